@@ -40,7 +40,8 @@ func Distribute(ctx context.Context, conn *pgx.Conn, listed []string) error {
 	if err != nil {
 		return fmt.Errorf("distribute the tables: %w", err)
 	}
-	// A second transaction: Citus registers the functions' types over another connection, which must see the tables.
+	// This needs a second transaction, because Citus registers the functions' types over another connection, which
+	// must see the committed tables.
 	return Apply(ctx, conn)
 }
 
@@ -84,8 +85,8 @@ func checkCluster(ctx context.Context, conn *pgx.Conn, listed []string) error {
 	})
 }
 
-// prepareWorkers does nothing unless the database is distributed. The workers commit on their
-// own, so it runs after the schema has committed there.
+// prepareWorkers sets up the Citus workers, and does nothing unless the database is distributed. Each worker
+// commits separately, so it runs only after the schema change has committed on them.
 func prepareWorkers(ctx context.Context, conn *pgx.Conn) error {
 	var role string
 	err := conn.QueryRow(ctx, "SELECT payments.get_node_role()").Scan(&role)

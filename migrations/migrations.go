@@ -21,8 +21,8 @@ import (
 //go:embed *.sql online
 var Files embed.FS
 
-// VersionTable holds the number of the last migration applied. It stands in
-// the public schema, since the first migration makes the others.
+// VersionTable holds the number of the last migration applied. It is in the public schema, because the other schemas do
+// not exist before the first migration.
 const VersionTable = "public.payonce_schema_version"
 
 // Newest is the schema version of this program: the number of its last migration.
@@ -31,15 +31,14 @@ var Newest = count(Files)
 func count(files fs.FS) int32 {
 	found, err := migrate.FindMigrations(files)
 	if err != nil {
-		panic(fmt.Sprintf("migrations in the program: %v", err)) // a test looks at them
+		panic(fmt.Sprintf("migrations in the program: %v", err)) // a test checks the embedded files
 	}
 	return int32(len(found)) //nolint:gosec // a handful
 }
 
-// Apply brings the database behind conn to the newest schema, gives the server's
-// role its rights anew and takes those of all others. Everything that a server would
-// notice is one transaction, so that an upgrade that ends early has changed nothing. It is safe
-// to call from several processes at once, and again.
+// Apply migrates the database to the newest schema, grants the server's role its privileges again and revokes those of
+// other roles. Every change that a server would notice is in one transaction, so an interrupted upgrade changes
+// nothing. It is safe to repeat, and to call from several processes at once.
 func Apply(ctx context.Context, conn *pgx.Conn) error {
 	if err := refuseWorker(ctx, conn); err != nil {
 		return err
@@ -83,8 +82,8 @@ BEGIN
 END;
 $do$`
 
-// makeIndexes makes the indexes that an install leaves out in a large table, since
-// claims would wait for them. Several processes may do so at once.
+// makeIndexes builds the indexes that an install skips in a large table, where building them would block claims.
+// Several processes may call it at once.
 func makeIndexes(ctx context.Context, conn *pgx.Conn) error {
 	missing := func() ([]string, error) {
 		rows, err := conn.Query(ctx, "SELECT guard.missing_indexes()")
@@ -138,16 +137,16 @@ func apply(ctx context.Context, conn *pgx.Conn, tables, functions fs.FS) error {
 	return prepareWorkers(ctx, conn)
 }
 
-// A table that is in use is waited for a second, since whoever comes after waits
-// too. Then it is the others' turn for as long.
+// A migration waits at most a second for a table's lock, because requests queue behind it meanwhile. It then pauses for
+// lockPause to let them run, and tries up to lockTries times.
 const (
 	lockPause = time.Second
 	lockTries = 60
 )
 
-// begin takes the lock that tern and `payonce sql` take too, and bounds the wait
-// for any other. Functions run as their owner: what a superuser upgrades stays
-// the owner's, new tables and functions included.
+// begin starts each migration transaction. It takes the same advisory lock as tern and `payonce sql`, and limits the
+// wait for any other lock. It also switches to the schema's owner: functions run as their owner, so a superuser's
+// upgrade must leave all tables and functions, including new ones, with that owner.
 const begin = `
 SELECT pg_catalog.set_config('citus.multi_shard_modify_mode', 'sequential', true); -- or Citus refuses
 SELECT pg_catalog.pg_advisory_xact_lock(9628173550095224);
@@ -223,7 +222,7 @@ func upgrade(ctx context.Context, conn *pgx.Conn, steps []*migrate.Migration, in
 	return nil
 }
 
-// Known refuses the schema version that a newer payonce has made.
+// Known returns an error if a newer payonce has migrated the database past the newest known version.
 func Known(have, newest int32) error {
 	if have > newest {
 		return fmt.Errorf("a newer payonce has migrated the database: it has schema version %d, and this one knows %d. Use the newer one", have, newest)
@@ -231,9 +230,8 @@ func Known(have, newest int32) error {
 	return nil
 }
 
-// Versions tells the schema version that the database has and the newest one.
-// A database that was never migrated has version 0. It only reads: tern would make
-// its table, which a server's role may not.
+// Versions returns the database's schema version and the newest version. A database that was never migrated has version
+// 0. It does not use tern, which would create its version table, and a server's role may not do that.
 func Versions(ctx context.Context, conn *pgx.Conn) (have, want int32, err error) {
 	var migrated bool
 	err = conn.QueryRow(ctx, "SELECT pg_catalog.to_regclass($1) IS NOT NULL", VersionTable).Scan(&migrated)

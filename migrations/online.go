@@ -24,7 +24,8 @@ type onlineStep struct {
 }
 
 var onlineSteps = []onlineStep{
-	// In this order: a refund that changes after it was counted is found by its status.
+	// The order of the backfills matters: a refund that changes after it was counted is found again by its
+	// status.
 	{version: 5, backfills: []string{"refunds.sql", "refunded.sql"}},
 	{version: 8, backfills: []string{"merchants.sql"}},
 	{version: 16, since: 9, backfills: []string{"origins.sql"}},
@@ -34,8 +35,8 @@ const (
 	firstReleased = 3
 	// lastWithRowDefaults is the last schema whose functions need online/row_defaults.sql.
 	lastWithRowDefaults = 12
-	// onlineLock is polled: CREATE INDEX CONCURRENTLY waits for every transaction,
-	// including one that waits for a lock.
+	// onlineLock is the advisory lock for the online steps. It is polled and not waited for, because CREATE
+	// INDEX CONCURRENTLY waits for every transaction, including one that is waiting for a lock.
 	onlineLock = 9628173550095225
 	// closeGate waits for running calls and holds back new ones; see online/gate.sql.
 	closeGate = "SELECT pg_catalog.pg_advisory_xact_lock(9628173550095226);"
@@ -152,7 +153,8 @@ func execAll(ctx context.Context, conn *pgx.Conn, statements ...string) error {
 	return nil
 }
 
-// insist tries again while a table is in use: requests that waited behind us go first.
+// insist retries do after a lock timeout. It pauses between tries, so that the requests that queued behind
+// the migration can run.
 func insist(ctx context.Context, do func() error) error {
 	for tries := 1; ; tries++ {
 		err := do()

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// A call that waited for the upgrade ends within milliseconds. A transaction that takes longer is somebody else's.
+	// longestCall limits the wait for running transactions. A payonce call that was blocked by the upgrade ends within
+	// milliseconds, so a longer transaction belongs to another program.
 	longestCall = 3 * time.Second
 	callPoll    = 10 * time.Millisecond
 
@@ -19,7 +20,8 @@ const (
  WHERE l.locktype = 'virtualxid' AND l.granted AND l.pid <> pg_catalog.pg_backend_pid() AND a.datname = pg_catalog.current_database()
    AND a.usesysid IS NOT NULL AND ($1::text[] IS NULL OR l.virtualxid = ANY ($1))`
 
-	// Any write to a schema's catalog row makes all sessions analyze their prepared statements again. This one changes no right.
+	// Any write to a schema's catalog row makes all sessions analyze their prepared statements again. This GRANT makes
+	// such a write without changing any privilege.
 	touchSchema = "GRANT USAGE ON SCHEMA payments TO payonce_app"
 )
 

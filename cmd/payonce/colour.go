@@ -7,8 +7,9 @@ import (
 	"golang.org/x/term"
 )
 
-// colour is an SGR colour of a terminal. Each has two digits, so that cells of
-// one column stay equally wide in a table that counts bytes.
+// colour is a terminal's SGR colour code. Every code has two digits, so that
+// the cells of a column stay equally wide in a table that measures them in
+// bytes.
 type colour string
 
 const (

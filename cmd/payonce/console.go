@@ -65,7 +65,7 @@ const (
 	consoleReadPassword = "PAYONCE_CONSOLE_READ_PASSWORD"
 )
 
-// variable is os.Getenv, except that the password file flags replace their _FILE variables.
+// variable is like os.Getenv, but returns the password file flags for the passwords' _FILE variables.
 func (c consoleSettings) variable(name string) string {
 	switch name {
 	case consolePassword + secret.FileSuffix:
@@ -126,8 +126,9 @@ func (s *settings) withConsole(
 	}), pool.Close, nil
 }
 
-// openConsolePool follows the primary through a switchover, as the server's pool does. Only a console that was
-// given a read replica of its own stays on a server that takes no writes.
+// openConsolePool opens the console's database pool, which follows the primary through a switchover, as the
+// server's pool does. It accepts a read-only server only if the console's own database URL names a read
+// replica.
 func (s *settings) openConsolePool(ctx context.Context, databaseURL string) (*pgxpool.Pool, error) {
 	var onReplica bool
 	if s.console.databaseURL != "" {

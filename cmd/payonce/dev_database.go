@@ -25,8 +25,8 @@ SELECT pg_catalog.format('%I.%I', n.nspname, c.relname)
                                              'payments.recovery_lists', 'payments.servers')
  ORDER BY n.nspname <> 'payments', c.relname <> 'orders', 1`
 
-	// devWasFirstSQL works on every released schema. payonce dev stores its key before it serves a request,
-	// so anything older than that key was there before it.
+	// devWasFirstSQL checks that no data is older than the API key of payonce dev. That command stores its key
+	// before it serves a request, so older data is somebody else's. The query works on every released schema.
 	devWasFirstSQL = `
 SELECT d.first IS NOT NULL
        AND NOT EXISTS (SELECT FROM payments.api_keys WHERE created_at < d.first)
@@ -35,7 +35,8 @@ SELECT d.first IS NOT NULL
        pg_catalog.to_regclass('payments.installation') IS NOT NULL
   FROM (SELECT min(created_at) FROM payments.api_keys WHERE merchant = $1 AND label = $2) AS d (first)`
 
-	// servedSinceSQL finds the policy of a server with real providers. Schemas before 14 record none.
+	// servedSinceSQL checks whether a server with real providers has recorded its policy. Schemas before 14
+	// record no policy.
 	servedSinceSQL = `SELECT EXISTS (SELECT FROM payments.installation AS i WHERE to_jsonb(i) #>> '{policy,simulated}' = 'false')`
 )
 

@@ -29,7 +29,8 @@ func (s *settings) simulateMerchant(ctx context.Context, merchant string, option
 	for _, provider := range providers.Names() {
 		environment[providers.Variable(provider, "notify_url")] = webhook(provider)
 	}
-	// Only Stripe uses this default. The path that the simulator appends ends up in the fragment.
+	// Only the simulated Stripe uses this default URL. The trailing # turns the path that the
+	// simulator appends into a fragment, which is not sent.
 	options.Keys, options.NotifyURL = keys, webhook("stripe")+"#"
 	context.AfterFunc(ctx, simulate(listener, options, options.Logger))
 	options.Logger.InfoContext(ctx, "simulating a merchant's providers", "merchant", merchant, "address", simulator)

@@ -26,8 +26,9 @@ const aliasFlag = "alias"
 
 var formatFlags = []string{"format", formatJSON, formatCSV}
 
-// addFormatFlags adds --format, --json and --csv. Only the flags in withVariable read
-// the environment: a script that exports PAYONCE_JSON relies on the commands that ignore it.
+// addFormatFlags adds --format, --json and --csv. Only the flags in withVariable can be set from
+// the environment, because a script that exports PAYONCE_JSON relies on the other commands
+// ignoring it.
 func addFormatFlags(cmd *cobra.Command, withVariable ...string) {
 	flags := cmd.Flags()
 	flags.String("format", formatText, "output format: text, json or csv")
@@ -42,7 +43,8 @@ func addFormatFlags(cmd *cobra.Command, withVariable ...string) {
 	}
 }
 
-// resolveFormat leaves the chosen format in --format. The command line overrides the environment.
+// resolveFormat determines the output format and stores it in the --format flag. The command line
+// overrides the environment.
 func resolveFormat(cmd *cobra.Command) error {
 	flags := cmd.Flags()
 	if flags.Lookup("format") == nil {
@@ -117,7 +119,8 @@ func printLine(message string) func(io.Writer) error {
 	}
 }
 
-// printRefusal exits with exitRefused. Programs get the result, and people the reason.
+// printRefusal reports that nothing was changed and exits with exitRefused. The text format shows
+// the reason, and JSON and CSV show the result.
 func printRefusal[T any](cmd *cobra.Command, result T, reason string) error {
 	if getFormat(cmd) == formatText {
 		return exitError{exitRefused, fmt.Errorf("nothing was changed: %s", reason)}

@@ -16,7 +16,7 @@ func notifyHangups() (signals <-chan os.Signal, stop func()) {
 	return hangups, func() { signal.Stop(hangups) }
 }
 
-// logHangups is for a server that has nothing to reload.
+// logHangups logs and ignores each SIGHUP, for a server that has nothing to reload.
 func logHangups(ctx context.Context, hangups <-chan os.Signal, log *slog.Logger) {
 	for {
 		select {

@@ -68,7 +68,7 @@ CSV has all rows unless you give --limit. Connect as the owner of the schemas.`
 	return cmd
 }
 
-// bounds reads the days and checks the state.
+// bounds parses the date flags and validates --state.
 func (l *listing[T]) bounds() (*time.Location, error) {
 	if l.query.State != "" && !slices.Contains(l.states, l.query.State) {
 		return nil, fmt.Errorf("--state is %s; it may be %s", sanitize(l.query.State), strings.Join(l.states, ", "))
@@ -99,7 +99,7 @@ func (l *listing[T]) bounds() (*time.Location, error) {
 	return zone, nil
 }
 
-// rows reads pages until there are enough.
+// rows reads pages until it has --limit rows or the list ends.
 func (l *listing[T]) rows(ctx context.Context, desk *operator.Desk) ([]T, error) {
 	var rows []T
 	for q := l.query; ; {

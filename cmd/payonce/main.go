@@ -88,7 +88,8 @@ PAYONCE_DATABASE_URL_FILE. Choose --json, --csv or --format on the command line.
 	return root
 }
 
-// clampLimit keeps --limit within PostgreSQL's integer, so that SQL can refuse it by name or accept it.
+// clampLimit keeps --limit within the range of PostgreSQL's integer. The SQL function then validates it, and its error
+// names the flag.
 func clampLimit(flags *pflag.FlagSet) error {
 	if limit, err := flags.GetInt("limit"); err == nil && int(int32(limit)) != limit { //nolint:gosec // this is the overflow check
 		return flags.Set("limit", strconv.Itoa(min(max(limit, math.MinInt32), math.MaxInt32)))

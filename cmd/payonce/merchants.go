@@ -24,7 +24,7 @@ func (s *settings) merchantsFlag(flags *pflag.FlagSet) {
 		"YAML file of merchants with their own provider accounts and webhook endpoint; a server reloads it on SIGHUP (docs/merchants.md)")
 }
 
-// serverSource is where a server's merchants come from.
+// serverSource returns the source from which a server loads its merchants.
 func (s *settings) serverSource(env providers.Environment) (source merchants.Source, err error) {
 	source = merchants.Source{Path: s.merchantsFile, Env: env, Client: s.config.Tracing.Client(), NumberPrefix: &s.config.NumberPrefix}
 	if s.outboxURL != "" {
@@ -35,7 +35,8 @@ func (s *settings) serverSource(env providers.Environment) (source merchants.Sou
 	return source, nil
 }
 
-// loadMerchants reads the merchants for a command. Beside payonce dev, they use its simulators.
+// loadMerchants reads the merchants for a command. If payonce dev serves this database, they use its simulated
+// providers.
 func (s *settings) loadMerchants(databaseURL string) (merchants.Set, error) {
 	source := merchants.Source{Path: s.merchantsFile, Env: os.Getenv}
 	if dev, ok := s.readSimulated(databaseURL); ok {
@@ -49,7 +50,8 @@ func lookupIn(variables map[string]string) providers.Environment {
 	return func(name string) string { return variables[name] }
 }
 
-// watchAccounts warns of accounts that unresolved payments still need, unsigned webhooks and expiring certificates.
+// watchAccounts logs warnings about missing provider accounts that unresolved payments still need, unsigned
+// webhooks and expiring certificates.
 func watchAccounts(ctx context.Context, db guard.DB, set merchants.Set, log *slog.Logger) {
 	report, err := doctor.CheckAccounts(ctx, db, set.Providers())
 	if err != nil && ctx.Err() == nil {

@@ -21,7 +21,8 @@ var repaymentRefusals = map[string]string{
 	"gone":               "the order has no repayment with that reference",
 }
 
-// repaymentCommand has what the two commands about a repayment share.
+// repaymentCommand holds the flags that the commands to record and to reverse a
+// repayment share.
 type repaymentCommand struct {
 	manualAction
 

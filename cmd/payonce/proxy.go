@@ -133,8 +133,8 @@ func (s *proxySettings) proxy(
 	defer stopBackground()
 	log.InfoContext(ctx, "guarding", "upstream", upstream.Redacted(), "address", listener.Addr().String(),
 		"version", version.Get().Version)
-	// Whole requests and responses have no timeout, because an unguarded route may stream. The proxy limits guarded requests
-	// itself.
+	// The server sets no timeout for a whole request or response, because an unguarded route may stream. The proxy
+	// applies its own timeouts to guarded requests.
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(true)

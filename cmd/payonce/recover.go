@@ -139,7 +139,8 @@ func (c *recoverCall) run(cmd *cobra.Command, desk *operator.Desk) error {
 	return cmp.Or(err, errWait)
 }
 
-// chooseMerchant refuses an unknown name, under which no look-up could find anything.
+// chooseMerchant defaults to the only merchant, if there is just one. It refuses an unknown merchant,
+// because no look-up could find anything under that name.
 func (c *recoverCall) chooseMerchant(ctx context.Context, desk *operator.Desk) error {
 	names, err := desk.ListMerchants(ctx)
 	if c.merchant == "" && len(names) == 1 {
@@ -151,7 +152,8 @@ func (c *recoverCall) chooseMerchant(ctx context.Context, desk *operator.Desk) e
 	return err
 }
 
-// warnOfOrderIDs keeps an operator from concluding that nothing was lost after looking up the wrong column.
+// warnOfOrderIDs warns if the file's IDs do not look like the merchant's order IDs. An operator who
+// exported the wrong column would otherwise conclude that nothing was lost.
 func (c *recoverCall) warnOfOrderIDs(cmd *cobra.Command, desk *operator.Desk) error {
 	recent, err := desk.ListRecentOrderIDs(cmd.Context(), c.merchant)
 	if err == nil && len(recent) == 0 {
@@ -205,7 +207,8 @@ func (c *recoverCall) endWindow(cmd *cobra.Command, desk *operator.Desk) error {
 	if proof = describeProof(verdict, false); err != nil || proof == "" || c.force {
 		return err
 	}
-	// The proof has arrived since the report, as it can while the question waits.
+	// Proof of a loss arrived after the report was read, for example while the confirmation prompt
+	// was waiting. Open the window again.
 	return cmp.Or(desk.OpenRecovery(cmd.Context(), report.Window.Since), refuseToEnd(proof))
 }
 

@@ -117,7 +117,8 @@ func (s *settings) serve(
 	running.Go(func() { reloading.run(background, set) })
 	defer running.Wait()
 	defer stopBackground()
-	// The reconciler may wait for a provider; it gets as long as requests do.
+	// The reconciler may be waiting for a provider at shutdown. Its calls get as long to finish as requests do, and are
+	// then cancelled.
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(s.config.HaltAfter(), served.Service.Halt) })()
 	log.InfoContext(ctx, "serving the API", "address", listener.Addr().String(), "providers", served.Service.Providers(),
 		"merchants", len(set)-1, "version", version.Get().Version)
@@ -148,7 +149,7 @@ func (s *settings) newServer(handler http.Handler) *http.Server {
 	}
 }
 
-// runServer is run for a server with limits of its own.
+// runServer is like run, but takes an http.Server whose limits the caller has set.
 func (s *settings) runServer(ctx context.Context, listener net.Listener, web *http.Server, stop shutdownHooks) error {
 	httpserver.EvictIdle(ctx, web, s.config.MaxConnections)
 	return httpserver.Serve(ctx, listener, web, httpserver.Shutdown{

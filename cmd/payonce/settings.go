@@ -42,7 +42,7 @@ func (s *settings) databaseFlags(flags *pflag.FlagSet) {
 	markSecret(flags, "database-url")
 }
 
-// listenerFlags are what serve and proxy have in common.
+// listenerFlags adds the flags that serve and proxy share.
 func (s *settings) listenerFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.listen, "listen", "127.0.0.1:8080", "address to serve on")
 	s.config = server.DefaultConfig()
@@ -137,7 +137,8 @@ func variable(flag *pflag.Flag) string {
 func fromEnvironment(cmd *cobra.Command) error {
 	var failed error
 	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
-		// Aliases have no variable: PAYONCE_FORMAT must not change commands that ignored it.
+		// Skip the output format flags, which resolveFormat handles: PAYONCE_FORMAT must not affect
+		// commands that have always ignored it.
 		if _, alias := flag.Annotations[aliasFlag]; alias || flag.Changed || failed != nil {
 			return
 		}

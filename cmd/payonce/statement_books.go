@@ -22,7 +22,7 @@ import (
 
 const feesUsage = "the highest fees that were agreed, by provider, currency and card country, such as alipay=0.6%,stripe/USD=4.4%+0.30,stripe/USD/US=2.9%+0.30; a payment that cost more becomes a case"
 
-// booksFlags are the flags of the commands that import.
+// booksFlags adds the flags of the commands that import statements.
 func (s *settings) booksFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.config.Fees, "fees", "", feesUsage)
 	s.prefixFlag(flags)
@@ -63,7 +63,7 @@ func (s *settings) withAccounts(ctx context.Context, merchant string, needProvid
 	})
 }
 
-// withBooks is for the commands that need no configuration.
+// withBooks opens statement reconciliation for the commands that need neither provider settings nor fees.
 func (s *settings) withBooks(ctx context.Context, merchant string, do func(*reconciliation.Books) error) error {
 	return s.withPool(ctx, func(pool *pgxpool.Pool) error { return do(&reconciliation.Books{DB: pool, Account: merchant}) })
 }
@@ -83,7 +83,7 @@ func (s *settings) fetchStatements(cmd *cobra.Command, merchant string, day time
 	})
 }
 
-// printDownloads also returns the errors of the downloads that failed.
+// printDownloads prints the result of each download, and returns the errors of those that failed.
 func printDownloads(cmd *cobra.Command, done []reconciliation.Fetched) (failed error) {
 	type download struct {
 		Provider string `json:"provider"`

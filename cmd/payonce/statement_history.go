@@ -70,7 +70,8 @@ Connect as the owner of the schemas.`,
 		if err != nil {
 			return fmt.Errorf("%s is not an import ID: `payonce statement imports` lists them", sanitize(args[0]))
 		}
-		// Scripts have always run this command without a prompt.
+		// Prompt only on a terminal, because existing scripts run this command
+		// without --yes.
 		if in, ok := cmd.InOrStdin().(*os.File); ok && term.IsTerminal(int(in.Fd())) && !*yes &&
 			!confirmed(cmd.ErrOrStderr(), in, fmt.Sprintf("The lines of import %d will no longer count. Type yes to undo it: ", id)) {
 			return errors.New("nothing was changed")

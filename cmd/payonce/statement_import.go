@@ -84,7 +84,7 @@ func importStatements(cmd *cobra.Command, books *reconciliation.Books, names []s
 		if err != nil {
 			failed = errors.Join(failed, explainFileError(name, err))
 		} else if results = append(results, result); getFormat(cmd) == formatText {
-			failed = errors.Join(failed, printResult(cmd, result, message)) // at once: the next file may take minutes
+			failed = errors.Join(failed, printResult(cmd, result, message)) // print now, as the next file may take minutes
 		}
 		if cmd.Context().Err() != nil {
 			failed = cmp.Or(failed, cmd.Context().Err())

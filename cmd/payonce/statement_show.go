@@ -17,7 +17,7 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// shownDifferences limits the differences of the text format.
+// shownDifferences limits how many discrepancies the text format lists.
 const shownDifferences = 1000
 
 func newStatementShow() *cobra.Command {
@@ -72,7 +72,8 @@ func parseDay(text string) (time.Time, error) {
 	return day, nil
 }
 
-// listFigures makes a table row of each figure, apart from most of those that are zero.
+// listFigures returns a table row for each figure. Most figures are left out if they
+// are zero.
 func listFigures(figures []reconciliation.Figure) (rows [][]string) {
 	for _, f := range figures {
 		lines := ""

@@ -112,7 +112,8 @@ func newStockCommand(use, short string, arguments int, run func(stockCall, []str
 	return cmd
 }
 
-// requireListed keeps a mistyped or unlisted name from getting a stock that no order uses.
+// requireListed refuses a merchant that is not in the merchants file. Stock under a
+// mistyped or unlisted name would never be used by an order.
 func (s *settings) requireListed(merchant string) error {
 	if merchant == "" {
 		return nil
@@ -154,7 +155,8 @@ func (c stockCall) change(change payments.StockChange) error {
 	}
 }
 
-// show prints a SKU and the orders that hold it. CSV has one table, so it has only the SKU.
+// show prints a SKU and the orders that hold it. CSV output can hold only one table, so it
+// omits the orders.
 func (c stockCall) show(stock payments.Stock, limit int) error {
 	if getFormat(c.cmd) == formatCSV {
 		return c.print(0, stock)

@@ -18,7 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/operator/timeline"
 )
 
-// stateColours are those of keys, charges, refunds and orders.
+// stateColours has the colour for each state of a key, charge, refund or order.
 var stateColours = map[string]colour{
 	"in_doubt": red, "failed": red,
 	"held": yellow, "processing": yellow, "pending": yellow,
@@ -230,7 +230,7 @@ func printTimeline(out io.Writer, p painter, story []operator.Event) error {
 	return table(out, p, "TIME (UTC)\tFROM\tWHAT\tOF\tFACTS", rows)
 }
 
-// facts writes an event's details by name.
+// facts formats an event's details as name=value pairs, sorted by name.
 func facts(detail map[string]any) string {
 	var parts []string
 	for _, fact := range operator.Facts(detail) {

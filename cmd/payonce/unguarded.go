@@ -14,7 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/server"
 )
 
-// newUnguarded is the other side of the demo, as a process that can be killed.
+// newUnguarded returns the command that serves the demo's unguarded shop. It is
+// a separate process so that the demo can kill it.
 func newUnguarded() *cobra.Command {
 	s := settings{config: server.DefaultConfig()}
 	s.config.StopWithin = 10 * time.Second

@@ -42,7 +42,8 @@ interrupted, 2 a step failed, 3 none failed but one was not checked.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			options.Provider = args[0]
 			if reportFile != "" {
-				// A wrong path must not cost a second payment.
+				// Check the report's path before any payment is made, so that a wrong path does not force a
+				// second run and a second payment.
 				if err := checkWritable(reportFile); err != nil {
 					return fmt.Errorf("--report: %w", err)
 				}
@@ -124,7 +125,8 @@ func (s *settings) verify(cmd *cobra.Command, options verify.Options, yes bool) 
 	return report, err
 }
 
-// awaitAnswer returns the zero value when ctx ends, because reading the terminal does not end on Ctrl-C.
+// awaitAnswer returns the result of ask, or the zero value if ctx ends first. A read from the terminal does not
+// return on Ctrl-C by itself.
 func awaitAnswer[T any](ctx context.Context, ask func() T) (answer T) {
 	answered := make(chan T, 1)
 	go func() { answered <- ask() }()
@@ -155,11 +157,12 @@ func printPayment(out io.Writer, link string, isQRCode bool) {
 	_, _ = fmt.Fprintf(out, "\nScan this code and pay:\n%s%s\n\n", drawQRCode(link, painterFor(out)), sanitize(link))
 }
 
-// drawQRCode draws the light modules, two rows per line. That suits a dark terminal; with colours, it suits any.
+// drawQRCode draws a QR code as text, with two rows of modules per line. It prints the light modules, which
+// needs a dark background unless colours are on.
 func drawQRCode(content string, p painter) string {
 	code, err := qr.Encode(content, qr.M, qr.Auto)
 	if err != nil {
-		return "" // too long for a code, and the link follows
+		return "" // too long for a QR code; the link is printed anyway
 	}
 	const margin = 4
 	size := code.Bounds().Dx()
@@ -188,7 +191,8 @@ func drawQRCode(content string, p painter) string {
 	return picture.String()
 }
 
-// checkWritable leaves an existing file unchanged, and creates none.
+// checkWritable checks that a file can be written at path. It leaves an existing file unchanged, and leaves no
+// new file behind.
 func checkWritable(path string) error {
 	file, err := os.OpenFile(filepath.Clean(path), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err == nil {

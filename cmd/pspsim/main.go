@@ -60,7 +60,8 @@ docs/psp/simulator.md lists its controls.`,
 			}
 			if printEnv {
 				variables := options.Keys.Environment("http://"+listen, options.NotifyURL)
-				// The simulator works without it, but Alipay does not, so payonce doctor and verify require it.
+				// The simulator does not need this URL, but the real Alipay does, so payonce doctor and payonce
+				// verify require it.
 				variables["PAYONCE_ALIPAY_NOTIFY_URL"] = options.NotifyURL + "/webhooks/alipay"
 				return printExports(cmd.OutOrStdout(), variables)
 			}

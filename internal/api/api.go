@@ -94,7 +94,7 @@ func pathID(r *http.Request) string {
 	return id
 }
 
-// authenticateWithID returns the merchant and the path's ID. If it is not ok, it has written the response.
+// authenticateWithID returns the merchant and the path's ID. If ok is false, it has already written the error response.
 func (api *API) authenticateWithID(w http.ResponseWriter, r *http.Request) (merchant, id string, ok bool) {
 	merchant, ok = api.authenticate(w, r)
 	if !ok {
@@ -123,8 +123,8 @@ func allowedMethods(router *mux.Router, r *http.Request) []string {
 	return methods
 }
 
-// authenticate returns the caller's merchant after checking the API key and its permission. If it is not ok, it has written
-// the response.
+// authenticate returns the caller's merchant after checking the API key and its permission. If it returns false, it has
+// already written the error response.
 func (api *API) authenticate(w http.ResponseWriter, r *http.Request) (string, bool) {
 	scheme, apiKey, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	apiKey = strings.TrimSpace(apiKey)
@@ -166,7 +166,8 @@ var permissionDetails = map[apikeys.Permission]string{
 	apikeys.MayCharge: "This API key may read and charge; it may not refund, erase or change stock.",
 }
 
-// authenticateWithKey returns the merchant and the idempotency key. If it is not ok, it has written the response.
+// authenticateWithKey returns the merchant and the idempotency key. If it returns false, it has already written the
+// error response.
 func (api *API) authenticateWithKey(w http.ResponseWriter, r *http.Request) (guard.Request, bool) {
 	merchant, ok := api.authenticate(w, r)
 	if !ok {
@@ -181,7 +182,8 @@ func (api *API) authenticateWithKey(w http.ResponseWriter, r *http.Request) (gua
 	return guard.Request{Scope: merchant, Key: key, Path: r.Method + " " + r.URL.Path}, true
 }
 
-// readGuardedRequest reads the merchant, the idempotency key and the body. If it is not ok, it has written the response.
+// readGuardedRequest reads the merchant, the idempotency key and the body. If it returns false, it has already written
+// the error response.
 func (api *API) readGuardedRequest(w http.ResponseWriter, r *http.Request) (guard.Request, *fields, bool) {
 	request, ok := api.authenticateWithKey(w, r)
 	if !ok {

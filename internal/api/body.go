@@ -54,7 +54,8 @@ func readObject(w http.ResponseWriter, r *http.Request) ([]byte, *fields, *https
 	return hash[:], &fields{values: values}, nil
 }
 
-// isNull reports a member that counts as absent. Many serializers write an unset field as null.
+// isNull reports whether a JSON member is null. Such a member counts as absent, because many serializers write an unset
+// field as null.
 func isNull(_ string, value json.RawMessage) bool { return string(value) == "null" }
 
 type need bool
@@ -162,7 +163,8 @@ func (f *fields) money() money.Money {
 	return m
 }
 
-// upperASCII leaves other letters alone: strings.ToUpper would turn some of them into ASCII.
+// upperASCII converts only ASCII letters to upper case. strings.ToUpper would turn some non-ASCII letters into ASCII
+// ones.
 func upperASCII(r rune) rune {
 	if r >= 'a' && r <= 'z' {
 		return r - 'a' + 'A'
@@ -183,7 +185,8 @@ func (f *fields) futureTime(name string) time.Time {
 	return at
 }
 
-// maxUnixTime is the end of the year 9999. A time in milliseconds exceeds it.
+// maxUnixTime is the end of the year 9999. A timestamp that was sent in milliseconds by mistake exceeds it and is
+// rejected.
 const maxUnixTime = 253402300799
 
 // parseTime reads RFC 3339, or seconds since 1970 as Jackson 2 writes them. It returns the zero time for anything else.
@@ -199,8 +202,8 @@ func parseTime(value json.RawMessage) time.Time {
 	return time.UnixMilli(int64(math.Round(seconds * 1000)))
 }
 
-// rest returns the unread members. They are the provider's own fields and must be strings. An empty one is absent, so
-// that one request class can serve all providers.
+// rest returns the unread members. They are the provider's own fields and must be strings. An empty string counts as
+// absent, so that a client can use one request class for all providers.
 func (f *fields) rest() map[string]string {
 	others := make(map[string]string, len(f.values))
 	for _, name := range slices.Sorted(maps.Keys(f.values)) {

@@ -152,8 +152,8 @@ func storedCharge(charge payments.Movement) (guard.Response, error) {
 	}, nil
 }
 
-// replayOrRefuse responds to a request with an invalid field. Validity depends on the time, the settings and
-// the version, so a stored response goes first.
+// replayOrRefuse responds to a request with an invalid field. A request that was valid once can become invalid as
+// time passes or the settings or the version change, so a stored response is replayed if there is one.
 func (api *API) replayOrRefuse(w http.ResponseWriter, r *http.Request, request guard.Request, refused httpserver.Problem) {
 	result, err := api.payments.FindResponse(r.Context(), request)
 	if err != nil {
@@ -223,7 +223,8 @@ func (api *API) getCharge(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// findMovement returns the charge or refund that the path names. If it is not ok, it has written the response.
+// findMovement returns the charge or refund that the path names. If it returns false, it has already written the
+// error response.
 func (api *API) findMovement(w http.ResponseWriter, r *http.Request, kind payments.Kind) (payments.Movement, bool) {
 	merchant, id, ok := api.authenticateWithID(w, r)
 	if !ok {

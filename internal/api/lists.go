@@ -30,8 +30,8 @@ type parameter struct {
 
 type parameters map[string]parameter
 
-// readList authenticates a list request and reads its limit and other parameters, in alphabetical
-// order. If it is not ok, it has written the response.
+// readList authenticates a list request and reads its limit and other parameters, in alphabetical order.
+// If ok is false, it has already written the error response.
 func (api *API) readList(w http.ResponseWriter, r *http.Request, known parameters) (merchant string, limit int, ok bool) {
 	if merchant, ok = api.authenticate(w, r); !ok {
 		return "", 0, false
@@ -43,7 +43,7 @@ func (api *API) readList(w http.ResponseWriter, r *http.Request, known parameter
 	}}
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	var f fields
-	if err != nil { // a filter would be dropped silently
+	if err != nil { // ignoring a malformed query would drop a filter silently
 		f.refuse("query", "must be URL-encoded")
 	}
 	for _, name := range slices.Sorted(maps.Keys(query)) {

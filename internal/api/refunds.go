@@ -93,7 +93,8 @@ func storedRefund(refund payments.Movement) (guard.Response, error) {
 	return guard.Response{Status: status, Headers: map[string]string{"Content-Type": contentType}, Body: body}, nil
 }
 
-// explainRefundFailure tells a failure that a new attempt may overcome from one that is final.
+// explainRefundFailure returns the problem for a failed refund. It says whether a new attempt
+// may succeed or the failure is final.
 func explainRefundFailure(refund payments.Movement) httpserver.Problem {
 	reason, final := providers.Describe(refund.Provider).FinalRefundFailure(refund.FailureCode)
 	if !final {

@@ -19,7 +19,7 @@ func isSKU(text string) bool {
 	return text != "" && utf8.ValidString(text) && utf8.RuneCountInString(text) <= maxSKU && storable(text)
 }
 
-// pathSKU reads the SKU of a path. If it is not ok, it has written the response.
+// pathSKU reads the SKU of a path. If it returns false, it has already written the error response.
 func pathSKU(w http.ResponseWriter, r *http.Request) (string, bool) {
 	sku, err := url.PathUnescape(mux.Vars(r)["sku"])
 	if err != nil || !isSKU(sku) {
@@ -40,7 +40,7 @@ func (api *API) listStock(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	// This is the first possible SKU after the cursor's.
+	// Appending \x01 gives the smallest SKU that sorts after the cursor's.
 	found, err := api.payments.ListStock(r.Context(), api.payments.AccountOf(merchant), from.ID+"\x01", limit+1)
 	if err != nil {
 		api.failDatabase(w, r, err)
@@ -123,10 +123,11 @@ func (api *API) changeStock(w http.ResponseWriter, r *http.Request, change payme
 	}
 }
 
-// writeStockOutOfRange adds the reserved units, which are the lowest count that is accepted.
+// writeStockOutOfRange writes the problem for a refused stock change. It includes the number of reserved
+// units, which is the lowest quantity that is accepted.
 func (api *API) writeStockOutOfRange(w http.ResponseWriter, r *http.Request, change payments.StockChange, result payments.Result) {
 	stock, err := api.payments.GetStock(r.Context(), change.Owner, change.SKU)
-	if err != nil { // the refusal stands without the detail
+	if err != nil { // send the refusal without the detail
 		writeResult(w, result)
 		return
 	}
@@ -138,7 +139,7 @@ func (api *API) writeStockOutOfRange(w http.ResponseWriter, r *http.Request, cha
 // writeOutOfStock names the item that a charge could not reserve.
 func (api *API) writeOutOfStock(w http.ResponseWriter, r *http.Request, charge payments.ChargeRequest, result payments.Result) {
 	item, err := api.payments.FindShortItem(r.Context(), charge.Guard.Scope, charge.OrderID)
-	if err != nil || item == nil { // the refusal stands without the detail
+	if err != nil || item == nil { // send the refusal without the detail
 		writeResult(w, result)
 		return
 	}

@@ -28,8 +28,8 @@ const (
 	cacheTTL = 5 * time.Second
 	// cacheSize bounds the memory for known keys.
 	cacheSize = 10_000
-	// unknownKeyPoolDivisor limits keys that this server has never seen to a part of the pool,
-	// so that guessing cannot take the database away from real callers.
+	// unknownKeyPoolDivisor limits the lookups of API keys that this server has never seen to a fraction of the pool,
+	// so that somebody who guesses keys cannot use up the connections of real callers.
 	unknownKeyPoolDivisor = 4
 	// busyWait bounds the wait for a connection.
 	busyWait = time.Second
@@ -59,7 +59,7 @@ const (
 
 var permissions = []Permission{MayRead, MayCharge, MayRefund}
 
-// Includes reports whether a key with this permission may do what requires needed.
+// Includes reports whether this permission is at least the needed one.
 func (r Permission) Includes(needed Permission) bool {
 	return slices.Index(permissions, r) >= slices.Index(permissions, needed)
 }
@@ -137,7 +137,8 @@ func (k *Authenticator) Caller(ctx context.Context, apiKey string) (Caller, erro
 			return Caller{}, err
 		}
 		defer done()
-		// Concurrent requests often bring the same new key, which the first has now cached.
+		// Check the cache again. Concurrent requests often have the same new API key, and the first of them may have
+		// cached it by now.
 		if caller, _ := k.remembered(hash); caller.Merchant != "" {
 			return caller, nil
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 )
 
-// Action is what an operator should do about a case now. The SQL function payments.decide_case_action decides it, except for
-// what only a provider's descriptor knows (revise). It selects the text of the advice.
+// Action is what an operator should do about a case now. The SQL function payments.decide_case_action decides it, and
+// revise adjusts it for facts that only a provider's descriptor has. It selects the text of the advice.
 type Action string
 
 // The actions. docs/support.md explains them.
@@ -43,12 +43,13 @@ func (a Action) IsIrreversible() bool {
 	}, a)
 }
 
-// mayRepay reports whether the text of the action can end with money for the buyer.
+// mayRepay reports whether following the action's advice can lead to paying money to the buyer.
 func (a Action) mayRepay() bool {
 	return a.IsIrreversible() && a != EndCharge || a == CompareRefunds || a == ComparePayments || a == CheckRepayment
 }
 
-// usualActions are those of the texts in cases. Every other kind needs an investigation.
+// usualActions has the default action for each kind of case, matching its text in cases. Every other kind needs an
+// investigation.
 var usualActions = map[string]Action{
 	"second_payment": RefundAtProvider, "paid_twice": RefundAtProvider, "refund_failed": RefundAgain, "dispute": ContestOrAccept,
 	"paid_after_close": DeliverOrRefund, "oversold": DeliverOrRefund, "fraud_warning": DeliverOrRefund, "charge_stuck": EndCharge,
@@ -93,7 +94,8 @@ func revise(c Case, action Action, todo i18n.Text) (Action, i18n.Text) {
 }
 
 var (
-	// repayInsteadOfRefund and findEarlierRefund replace a retry that the provider would refuse again.
+	// repayInsteadOfRefund and findEarlierRefund replace the advice to retry a refund when the provider would refuse
+	// the retry too.
 	repayInsteadOfRefund = i18n.Text{
 		"Do not retry this refund: {provider} can never make it. Check in {portal} that the buyer has not got this money since, by a refund or a dispute.\n" +
 			"Pay the buyer in another way, such as by bank transfer.\nRecord that repayment on the order, which closes this case.",
@@ -165,7 +167,8 @@ var revisedSteps = map[Action]i18n.Text{
 	},
 }
 
-// repayExtraOutside is RepayOutside for a payment that the order did not take. A record would count against the order's own payment.
+// repayExtraOutside is RepayOutside for a payment that the order did not take. The operator must not record that
+// transfer, because it would count as a refund of the order's own payment.
 var repayExtraOutside = i18n.Text{
 	"The extra payment[ {trade_no}] can no longer be refunded, because you lost a dispute over part of it. {gone} of it has gone back to the buyer. " +
 		"Unless a refund or dispute of the order's own payment has made up for the rest, pay {left} by bank transfer. Do not record that transfer on the order.\nClose this case.",

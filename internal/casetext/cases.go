@@ -22,7 +22,8 @@ type Case struct {
 	Detail map[string]any
 	// State is nil if the order is unknown, and for advice as of the case's opening.
 	State *State
-	// Resolved withdraws the advice, so that an old case or a late webhook prompts no second refund.
+	// Resolved suppresses the advice, so that an old case or a late webhook does not lead to a second
+	// refund.
 	Resolved bool
 }
 
@@ -428,7 +429,8 @@ func (c Case) fact(name string) string {
 	}
 }
 
-// failureCode says why the case's refund failed last, which a retry may have changed.
+// failureCode returns the code of the latest failure of the case's refund. After a retry, it may differ
+// from the code that the case stored.
 func (c Case) failureCode() string {
 	if c.State != nil && c.State.FailureCode != "" {
 		return c.State.FailureCode
@@ -441,7 +443,8 @@ func (c Case) provider() string {
 		return provider
 	}
 	if c.Kind == "refund_undelivered" && !providers.Describe(c.Provider).HoldsUndeliveredRefunds {
-		// The refund belongs to another charge than the one that paid the order.
+		// The order's provider never holds undelivered refunds, so this refund belongs to another charge.
+		// Use the provider that does.
 		for _, d := range providers.All() {
 			if d.HoldsUndeliveredRefunds {
 				return d.Name

@@ -6,7 +6,8 @@ import "github.com/payonce/payonce/internal/i18n"
 type UnreportedChange struct {
 	// What names it for `payonce recover` and the runbook.
 	What string
-	// check is the step that begins the advice of a case, if losing the change makes that advice repay twice.
+	// check is the first step of a case's advice after lost commits. It is set if following the advice without
+	// the lost change could repay the buyer twice.
 	check i18n.Text
 }
 
@@ -32,7 +33,7 @@ var UnreportedChanges = []UnreportedChange{
 	{What: "statement imports, undone imports, days declared empty, sign-offs and reopened months"},
 }
 
-// addLossChecks begins advice with the checks that lost commits call for.
+// addLossChecks puts the checks that are needed after lost commits in front of the advice.
 func addLossChecks(todo i18n.Text) (checked i18n.Text) {
 	for language, steps := range todo {
 		for _, change := range UnreportedChanges {

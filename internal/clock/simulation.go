@@ -24,7 +24,7 @@ func Now() time.Time {
 // Set stops the clock of the whole process at the given time.
 func Set(now time.Time) { stopped.Store(&now) }
 
-// OnSleep passes the time for which Sleep is called. A simulation replaces it.
+// OnSleep is called by Sleep to let the time pass. A simulation replaces it.
 var OnSleep = time.Sleep
 
 // Sleep lets d pass, or returns the error of ctx if that has ended.

@@ -1,5 +1,6 @@
-// Package guard calls the functions of schema guard, each in one round trip.
-// The functions decide; this package only carries their words into Go.
+// Package guard calls the functions of schema guard, each in one round trip. The
+// SQL functions make all decisions, and this package only converts their results
+// to Go types.
 package guard
 
 import (
@@ -13,7 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Outcome is what claim and complete say. Schema payments adds its own.
+// Outcome is the result of a claim or a completion. Schema payments defines
+// further outcomes.
 type Outcome string
 
 // The outcomes of guard.claim and guard.complete; sql/guard says what each means.
@@ -57,7 +59,7 @@ type Request struct {
 	Hash []byte
 }
 
-// Holder proves a claim: the newest fence of a key.
+// Holder identifies the holder of a claim by the key and its fencing token.
 type Holder struct {
 	Scope string
 	Key   string
@@ -81,8 +83,8 @@ const (
 	abandonSQL = `SELECT guard.abandon(p_scope => $1::text, p_key => $2::text, p_fence => $3::bigint)`
 )
 
-// Statements lists what each piece of work calls, to be prepared when a
-// connection is made.
+// Statements lists the statements that a guarded request runs, so that they can
+// be prepared on each new connection.
 func Statements() []string {
 	return []string{claimSQL, completeSQL, releaseSQL, extendSQL, abandonSQL, openSQL, closeSQL, openSet.SQL, closeSet.SQL}
 }

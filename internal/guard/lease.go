@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	// callWithin bounds one call, so that a connection that went silent leaves time
-	// to ask through another.
+	// callWithin bounds one call, so that there is time to retry on another connection
+	// if this one stops responding.
 	callWithin = 2 * time.Second
-	// endWithin bounds how long the end of a claim is tried, a database's restart or
-	// failover included.
+	// endWithin bounds the retries of the call that ends a claim. It allows for a
+	// restart or failover of the database.
 	endWithin = 10 * time.Second
-	// leasePart is the part of a lease after which it is extended.
+	// A lease is extended each time 1/leasePart of it has passed.
 	leasePart = 3
 )
 
@@ -29,10 +29,11 @@ type Lease struct {
 	over, ended bool
 }
 
-// KeepLease extends a claim's lease, which is length long, until End is called. Work
-// that ends soon costs a timer, and no goroutine.
+// KeepLease keeps extending a claim's lease by length until End is called. Work that
+// ends quickly needs only a timer, and no goroutine.
 func KeepLease(ctx context.Context, db DB, holder Holder, length time.Duration, log *slog.Logger) *Lease {
-	// Not cancelled by the end: what the database has already read would come after it.
+	// An extension is never cancelled. The database might still run a cancelled one
+	// later, after the claim has ended.
 	ctx = context.WithoutCancel(ctx)
 	l := &Lease{}
 	l.extending.Lock()
@@ -50,13 +51,13 @@ func KeepLease(ctx context.Context, db DB, holder Holder, length time.Duration, 
 		if err != nil {
 			log.WarnContext(ctx, "could not extend the lease, will retry", "error", err)
 		} else if !held {
-			l.next.Stop() // taken over: the fence keeps this holder out
+			l.next.Stop() // the key was taken over, so this fencing token is stale
 		}
 	})
 	return l
 }
 
-// stop returns when the lease is extended no more.
+// stop ends the extensions, and waits for one that is running.
 func (l *Lease) stop() {
 	l.extending.Lock()
 	defer l.extending.Unlock()
@@ -64,9 +65,10 @@ func (l *Lease) stop() {
 	l.next.Stop()
 }
 
-// End calls until the database answers; ctx cannot cancel that. The lease is
-// extended no more: an extension after the key was abandoned would lock out the
-// retry. The call carries the fence, so that repeating it changes nothing.
+// End stops extending the lease, and then retries call until the database responds;
+// ctx cannot cancel that. The extensions stop first, because an extension after the
+// key was abandoned would block the client's retry. The call is safe to repeat,
+// because it carries the fencing token.
 func (l *Lease) End(ctx context.Context, call func(context.Context) error) error {
 	l.stop()
 	err := postgres.Retry(context.WithoutCancel(ctx), endWithin, callWithin, call)
@@ -74,11 +76,11 @@ func (l *Lease) End(ctx context.Context, call func(context.Context) error) error
 	return err
 }
 
-// Ended tells whether End has returned: a panic on the way leaves it false.
+// Ended reports whether End has returned. It stays false if the work or End panicked.
 func (l *Lease) Ended() bool { return l.ended }
 
-// Insist calls until the database answers, for as long as a lease: for what
-// nobody waits for any more.
+// Insist retries call until the database responds, for up to the length of a lease. It
+// is for background calls that no client is waiting for.
 func Insist(ctx context.Context, lease time.Duration, call func(context.Context) error) error {
 	return postgres.Retry(ctx, max(lease, endWithin), callWithin, call)
 }

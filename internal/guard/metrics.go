@@ -2,7 +2,8 @@ package guard
 
 import "github.com/payonce/payonce/internal/telemetry/metrics"
 
-// KeyMetrics tells where idempotency keys stand, by the database's clock.
+// KeyMetrics reads the number of idempotency keys in each state. Ages are
+// measured by the database's clock.
 var KeyMetrics = metrics.Reading{
 	Name: "keys",
 	SQL: `SELECT s.held::double precision, s.in_doubt::double precision, s.completed::double precision,

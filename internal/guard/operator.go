@@ -11,7 +11,7 @@ const (
 	Held  Outcome = "held"
 )
 
-// Operation is what a person does to a key.
+// Operation is an operator's manual action on a key.
 type Operation struct {
 	Scope string
 	Key   string
@@ -29,8 +29,7 @@ const operatorTakeSQL = `SELECT outcome, coalesce(fence, 0)
   FROM guard.operator_take(p_scope => $1::text, p_key => $2::text, p_action => $3::text, p_actor => $4::text,
        p_reason => $5::text, p_force => $6::boolean)`
 
-// TakeByHand takes an open key over for a person; the holder is valid with
-// outcome Taken alone.
+// TakeByHand takes over an unfinished key for an operator. The returned Holder is valid only if the outcome is Taken.
 func TakeByHand(ctx context.Context, db DB, o Operation) (Outcome, Holder, error) {
 	holder := Holder{Scope: o.Scope, Key: o.Key}
 	var outcome string
@@ -52,7 +51,8 @@ const operatorForgetSQL = `SELECT forgotten, unfinished
   FROM guard.operator_forget(p_scope => $1::text, p_key => nullif($2::text, ''), p_actor => $3::text, p_reason => $4::text,
        p_whole_scope => $5::boolean)`
 
-// Forget deletes a completed key with its response, and logs that. With wholeScope and no key, it deletes all of the scope's.
+// Forget deletes a completed key with its response, and logs that. With wholeScope and no key, it deletes all completed
+// keys of the scope.
 func Forget(ctx context.Context, db DB, o Operation, wholeScope bool) (Forgotten, error) {
 	var result Forgotten
 	err := db.QueryRow(ctx, operatorForgetSQL, o.Scope, o.Key, o.Actor, o.Reason, wholeScope).Scan(&result.Forgotten, &result.Unfinished)

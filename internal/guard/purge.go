@@ -53,7 +53,8 @@ func purgeOnce(ctx context.Context, pool *pgxpool.Pool) error {
 	if scheduled {
 		return nil
 	}
-	// A purge ends before the role's statement_timeout, with keys left: go on.
+	// The purge procedure stops before the role's statement_timeout, even if expired keys remain. Read
+	// that timeout, to know when to call it again.
 	var limit float64
 	if err := pool.QueryRow(ctx, limitSQL).Scan(&limit); err != nil {
 		return fmt.Errorf("read statement_timeout: %w", err)
@@ -62,7 +63,7 @@ func purgeOnce(ctx context.Context, pool *pgxpool.Pool) error {
 		began := time.Now()
 		_, err := pool.Exec(postgres.WithCallTimeout(ctx, purgeTimeout), purgeSQL)
 		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-			continue // Either many keys have expired, or that connection was silent.
+			continue // Either many keys have expired, or the connection stopped responding.
 		}
 		if err != nil {
 			return fmt.Errorf("delete expired keys: %w", err)

@@ -9,8 +9,9 @@ import (
 const (
 	// maxBacklog is the longest expected wait for the database at which new work is admitted.
 	maxBacklog = 250 * time.Millisecond
-	// firstStepsInBacklog is how many first steps may run during a backlog. It is not zero,
-	// or clients that need no first step could lock the others out.
+	// firstStepsInBacklog is how many first steps (see AdmitFirstStep), such as creating an order,
+	// may run during a backlog. If it were zero, clients that charge without a first step could
+	// starve the others.
 	firstStepsInBacklog = 16
 )
 
@@ -31,7 +32,7 @@ func (a *Admission) Admit(next http.HandlerFunc) http.HandlerFunc {
 		defer a.running.Add(-1)
 		switch {
 		case a.Limit > 0 && running > int64(a.Limit):
-			w.Header().Set("Connection", "close") // the remaining connections are for other requests
+			w.Header().Set("Connection", "close") // free the connection for other requests
 			refuseBusy(w, r)
 		case a.Backlog() > maxBacklog:
 			refuseBusy(w, r)
@@ -41,8 +42,9 @@ func (a *Admission) Admit(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// AdmitFirstStep is Admit for a request that another will follow, as a charge follows its order.
-// It is refused earlier, so that those who are admitted can finish.
+// AdmitFirstStep is like Admit, for a request that another will follow, as a charge follows the
+// creation of its order. Under load these requests are refused first, so that the clients already
+// admitted can finish.
 func (a *Admission) AdmitFirstStep(next http.HandlerFunc) http.HandlerFunc {
 	return a.Admit(func(w http.ResponseWriter, r *http.Request) {
 		running := a.firstSteps.Add(1)
@@ -55,7 +57,8 @@ func (a *Admission) AdmitFirstStep(next http.HandlerFunc) http.HandlerFunc {
 	})
 }
 
-// refuseBusy logs nothing beside the access log, since an overloaded server refuses many requests.
+// refuseBusy responds that the server is busy. It writes only the access log, because an overloaded
+// server refuses many requests.
 func refuseBusy(w http.ResponseWriter, r *http.Request) {
 	InfoOf(r.Context()).Outcome = ServerBusy.Code()
 	RetryAfter(w, time.Second)

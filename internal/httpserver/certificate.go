@@ -21,7 +21,8 @@ type certificate struct {
 
 	mu     sync.Mutex
 	loaded *tls.Certificate
-	// seen is the content of the files at the last read, even if it was no key pair. A renewal can leave their sizes and times unchanged.
+	// seen is the content of the files at the last read, even if it was not a valid key pair. Contents are compared
+	// because a renewal can leave the files' sizes and times unchanged.
 	seen      [2]string
 	checkedAt time.Time
 }

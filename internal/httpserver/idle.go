@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// minIdle spares a connection whose client is about to send its next request.
+// minIdle is how long a connection must be idle before it may be closed, because its client may be
+// about to send the next request.
 const minIdle = time.Second
 
 // EvictIdle closes a server's idle connections whenever limit connections are open, until ctx ends.

@@ -23,10 +23,12 @@ func (e *localError) Error() string { return e.english.Error() }
 
 func (e *localError) Unwrap() error { return e.english }
 
-// Explain writes an error in this language, as far as Errorf made it and its causes.
+// Explain translates an error into this language. Only errors and causes that were created by
+// Errorf are translated.
 func (l Language) Explain(err error) string {
 	var local *localError
-	// The text of a wrapper that Errorf did not make must not be lost.
+	// If another error wraps the translatable one, return the untranslated text, so that the
+	// wrapper's part is not lost.
 	if !errors.As(err, &local) || local.Error() != err.Error() {
 		return err.Error()
 	}

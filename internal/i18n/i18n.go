@@ -21,7 +21,7 @@ type Locale struct {
 	Language Language
 	// Zone is the time zone for displayed times. Nil means UTC.
 	Zone *time.Location
-	// Now decides whether a day needs its year; zero: the present.
+	// Now is the time against which Day decides whether to show the year. Zero means the current time.
 	Now time.Time
 }
 
@@ -64,7 +64,8 @@ func substitute(text string, placeholders *regexp.Regexp, value func(placeholder
 	return said.String()
 }
 
-// Sentence is Format for a text that may begin with a provider, which may have no name.
+// Sentence is like Format, but capitalizes the first letter if the text begins with {provider}, whose
+// fallback name is in lower case.
 func (l Locale) Sentence(text Text, facts Facts) string {
 	said := l.Format(text, facts)
 	if !strings.HasPrefix(text[l.Language], "{provider}") {

@@ -48,7 +48,8 @@ func readFile(path string) ([]entry, error) {
 	if content, err = textfile.Decode(content); err != nil {
 		return nil, err
 	}
-	// Comments may be in a Windows code page. In a key or value, the replacement character is refused.
+	// Invalid UTF-8 is replaced and not refused here, because comments may be in a Windows code page. A replacement
+	// character in a key or value is refused later.
 	decoder := yaml.NewDecoder(bytes.NewReader(bytes.ToValidUTF8(content, []byte(string(utf8.RuneError)))))
 	var documents []entry
 	for {
@@ -62,7 +63,7 @@ func readFile(path string) ([]entry, error) {
 			documents = append(documents, entry{line: root.Line, value: root})
 		}
 	}
-	// An empty file may be one that an editor is still writing.
+	// An empty file is refused, because an editor may still be writing it.
 	empty := errors.New("line 1: the file lists no merchants; if that is intended, write merchants: {}")
 	if len(documents) == 0 {
 		return nil, empty
@@ -103,7 +104,7 @@ func (e entry) entries(known ...string) ([]entry, error) {
 			return nil, child(key.Value, key.Line).errorf("already defined in line %d", first)
 		}
 		if key.Tag == "!!null" {
-			key.Tag = "!!str" // the decoder would drop it
+			key.Tag = "!!str" // the decoder would drop a null key
 		}
 		lines[key.Value] = key.Line
 	}

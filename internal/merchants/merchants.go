@@ -33,7 +33,8 @@ type Merchant struct {
 	Webhook      outbox.Receiver
 }
 
-// Set has each listed merchant by name, and under "" what all others share.
+// Set maps each listed merchant's name to its configuration. The entry "" is shared by all
+// unlisted merchants.
 type Set map[string]Merchant
 
 // Accounts is the argument of payments.Service.SetMerchants.
@@ -226,7 +227,8 @@ func (s Source) loadProvider(e entry, use prefixUse, used prefixes) (psp.Provide
 	if err != nil {
 		return nil, err
 	}
-	// A reverse proxy may use a path of its own. One of our paths must be this merchant's.
+	// A reverse proxy may use any path. But if the URL has payonce's own webhook path, that
+	// path must name this merchant.
 	if notify, err := url.Parse(values["notify_url"]); err == nil && strings.Contains(notify.Path, "/webhooks/"+e.key) {
 		if own := "/webhooks/" + e.key + "/" + use.merchant; !strings.HasSuffix(notify.Path, own) {
 			return nil, e.errorf("notify_url must end with %s", own)

@@ -11,7 +11,8 @@ import (
 // accountID identifies an account at a provider. It may hold a secret.
 type accountID struct{ provider, id string }
 
-// identify reads the first setting of a provider that was built from the same settings.
+// identify returns the ID of a provider account, which is the value of the provider's first
+// setting. The provider has already been built from these settings, so errors are ignored.
 func identify(provider string, lookup func(key string) string) accountID {
 	key := providers.Describe(provider).Settings[0].Key
 	id, _, _ := secret.ReadEither(lookup, key, key+fileSuffix)

@@ -24,7 +24,8 @@ func (s *Sum) Add(other Sum) {
 	s.Amount += min(other.Amount, math.MaxInt64-s.Amount)
 }
 
-// Summary counts the charges or refunds of one span that agree in all its fields.
+// Summary counts the charges or refunds of one time span that have the same kind, provider, currency, status and
+// failure code.
 type Summary struct {
 	Sum
 
@@ -85,7 +86,8 @@ type Totals struct {
 	Rows []Total
 }
 
-// add counts a charge that the buyer replaced with another as closed, which is how the lists show it.
+// add adds a row to the totals. A charge that the buyer replaced with another counts as closed, which is how the lists
+// show it.
 func (t *Totals) add(row Summary, sum Sum) {
 	status, currency := row.Status, row.Currency
 	if row.FailureCode == casetext.Replaced {
@@ -107,8 +109,9 @@ const (
 	maxSummarized = 367 * 24 * time.Hour
 )
 
-// Totals adds up all rows of a list of orders, payments or refunds. It reads a short list itself. A longer list of payments
-// or refunds needs a range of at most a year and no amount filter.
+// Totals adds up all rows of a list of orders, payments or refunds. A short list is read row by row. The totals of a
+// longer list of payments or refunds come from the summaries, which needs a range of at most a year and no amount
+// filter.
 func (d *Desk) Totals(ctx context.Context, list List, q Query) (Totals, error) {
 	sql, kind, more := listOrdersSQL, "", []any{q.Amounts.encode()}
 	if list != ListOrders {

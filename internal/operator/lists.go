@@ -13,7 +13,7 @@ import (
 // ErrCursor reports an invalid Query.After.
 var ErrCursor = errors.New("invalid page cursor: start with the first page")
 
-// pageTime is how long a page keeps searching for sparse rows before it returns what it has.
+// pageTime is how long a page keeps searching when few rows match, before it returns what it has found.
 const pageTime = 50 * time.Millisecond
 
 // Query selects the rows of a list. An empty field matches all.

@@ -315,7 +315,8 @@ func (e *AmbiguousError) Error() string {
 	return fmt.Sprintf("%d merchants have an order %q, such as %q", len(e.Merchants), e.OrderID, e.Merchants[:min(len(e.Merchants), 10)])
 }
 
-// Order returns an order, or ErrNotFound. The merchant may be empty unless that gives an AmbiguousError.
+// Order returns an order, or ErrNotFound. The merchant may be empty, but the result is then an AmbiguousError if
+// several merchants use the ID.
 func (d *Desk) Order(ctx context.Context, merchant, id string) (Order, error) {
 	var order Order
 	if !d.payments {

@@ -20,7 +20,7 @@ type Purchase struct {
 	ChargeRefunded int64 `json:"-"`
 }
 
-// buyerKeys are the keys of metadata that name a buyer, the most telling first.
+// buyerKeys are the metadata keys that name a buyer, in order of preference.
 var buyerKeys = []string{"buyer", "email", "customer", "name", "phone"}
 
 // Buyer names the buyer, if the shop's metadata does. payonce stores nothing else about a buyer.
@@ -69,7 +69,7 @@ func (d *Desk) readPurchases(ctx context.Context, keys []PurchaseKey) (map[Purch
 	return found, wrapError("read what was bought", err)
 }
 
-// overlay returns p with whatever another one has.
+// overlay returns p with the non-empty values of other in place of its own.
 func (p Purchase) overlay(other Purchase) Purchase {
 	metadata := map[string]string{}
 	maps.Copy(metadata, p.Metadata)

@@ -39,7 +39,7 @@ type RecoveryWindow struct {
 	Listed  []string `json:"listed"`
 	Checked int64    `json:"checked"`
 	Waiting int64    `json:"waiting"`
-	// Outstanding can outlast the window: those accounts and orders then stay in recovery alone.
+	// Outstanding may remain after the window has ended. Only those accounts and orders then stay in recovery.
 	Outstanding []Outstanding `json:"outstanding"`
 }
 
@@ -50,7 +50,7 @@ type Outstanding struct {
 	Provider string `json:"provider"`
 	// Orders is 0 for a list.
 	Orders int64 `json:"orders"`
-	// Error is the last one. It is empty for a list that has not failed.
+	// Error is the most recent error. It is empty for a list that has not failed.
 	Error string `json:"error"`
 }
 
@@ -181,8 +181,8 @@ func (d *Desk) ListMerchants(ctx context.Context) (names []string, err error) {
 	return names, wrapError("list the merchants", err)
 }
 
-// QueueLookups has the servers look orders up in the open window. One transaction each keeps
-// requests for these orders from waiting, and lets Citus delegate the call.
+// QueueLookups queues orders for a look-up in the open recovery window. Each order gets its own transaction, so that
+// requests for these orders do not wait, and so that Citus can delegate the call.
 func (d *Desk) QueueLookups(ctx context.Context, merchant string, orderIDs []string) error {
 	for _, orderID := range orderIDs {
 		if err := d.db.QueryRow(ctx, `SELECT payments.needs_lookup(p_merchant => $1, p_order_id => $2)`, merchant, orderID).Scan(new(bool)); err != nil {
@@ -204,8 +204,9 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	if err != nil || report.Window == nil {
 		return report, wrapError("report on the recovery", err)
 	}
-	// An adopted charge has the time in its ID, which a server's clock may have set early. A client's retry changes the origin of an
-	// adopted refund, so that is recognized as in payments.has_adopted: the journal does not have its start.
+	// An adopted charge's time comes from its ID, and may be too early if the server's clock was behind. An adopted
+	// refund's origin changes when a client retries it, so it is recognized as in payments.has_adopted: it has no
+	// refund_started journal entry.
 	rows, err := d.pool.Query(ctx, `
 		SELECT m.merchant, m.order_id, m.kind, m.provider, m.number, m.amount, m.currency
 		  FROM payments.movements AS m

@@ -30,7 +30,8 @@ var (
 	ErrSuperseded = errors.New("nothing was recorded: somebody else has just taken this key over, or a webhook says otherwise; look at the key again")
 )
 
-// errUnrecorded leaves the result unknown until the operator's own lease has expired.
+// errUnrecorded means that the database did not confirm the resolution. The result is unknown until the operator's own
+// lease has expired.
 var errUnrecorded = errors.New("the database did not respond, so nobody knows whether this was recorded; look at the key again in a minute")
 
 // Resolution is the result of a key's request: Verdict for a charge or refund, and Response for anything else.

@@ -15,7 +15,8 @@ const (
 	maxTerms  = 50
 	// maxIDLength is the length of the longest identifier, an idempotency key.
 	maxIDLength = 255
-	// Next to a term with longNumber digits, a term shorter than shortNumber is a quantity or a price.
+	// If a pasted text has a term with at least longNumber digits, terms shorter than shortNumber characters are not
+	// searched, because they are probably quantities or prices.
 	shortNumber, longNumber = 4, 8
 )
 

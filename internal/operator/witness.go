@@ -7,14 +7,16 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// A running server checks in every second. One that stays silent for all these polls will not prove a crash harmless either.
+// A running server checks in every second, so awaitWitness gives up after these polls. A server that is silent for that
+// long could not prove a crash harmless either.
 const (
 	witnessPolls    = 30
 	witnessInterval = 100 * time.Millisecond
 )
 
-// awaitWitness returns once a crash can no longer lose the commits so far without opening a recovery window. It follows the
-// changes whose loss would make a case ask for the same money again, because no provider can report them.
+// awaitWitness waits until a server has checked in after the operator's commits, so that a crash that loses them opens
+// a recovery window. It is called after changes that no provider can report, because their loss would make a case ask
+// for the same money again.
 func (d *Desk) awaitWitness(ctx context.Context) error {
 	var since *time.Time
 	for range witnessPolls {

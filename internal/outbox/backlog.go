@@ -10,17 +10,18 @@ import (
 
 const (
 	backlogPage = 500
-	// backlogRest separates two passes over a merchant's backlog. It delays no recovery, because a shorter outage
-	// backs nothing off for longer than this.
+	// backlogRest is the minimum pause between two passes over a merchant's backlog. It does not delay delivery
+	// after an outage, because an outage shorter than this causes no backoff longer than this.
 	backlogRest = 10 * time.Second
 
 	advanceSQL = `SELECT payments.advance_backlog(p_merchant => $1::text, p_after => $2::timestamptz, p_limit => $3::int)`
 )
 
-// backlogPasses lets one delivery at a time go over a merchant's backlog, with a rest in between.
+// backlogPasses allows one pass over a merchant's backlog at a time, with a pause between passes.
 type backlogPasses struct {
 	mu sync.Mutex
-	// restsUntil is by merchant. The zero time means that a pass is running.
+	// restsUntil has, for each merchant, the time when the next pass may start. The zero time means that a pass is
+	// running.
 	restsUntil map[string]time.Time
 }
 
@@ -34,7 +35,8 @@ func (p *backlogPasses) begin(merchant string) bool {
 	return true
 }
 
-// end rests longer after a long pass, so that a huge backlog of rejected events takes little of the database's time.
+// end records that a pass has finished, and sets the pause before the next one. The pause grows with the duration of
+// the pass, so that a huge backlog of rejected events takes little of the database's time.
 func (p *backlogPasses) end(merchant string, began time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -32,7 +32,8 @@ type openedCase struct {
 	Chinese casetext.Advice `json:"zh"`
 }
 
-// mayChange follows advice that repays the buyer or frees stock, because a person may read the webhook days later.
+// mayChange is a warning that is appended to advice that repays the buyer or frees stock, because a person may
+// read the webhook days later.
 var mayChange = i18n.Text{" Read this case in payonce again before you act: its advice changes with the order.", "操作前请在 payonce 中重新查看本事项：处理办法会随订单状态变化。"}
 
 // addAdvice adds what happened and what to do to the facts of a case.
@@ -48,7 +49,7 @@ func addAdvice(facts json.RawMessage) (json.RawMessage, error) {
 		return nil, fmt.Errorf("read the facts of a case: %w", err)
 	}
 	if c.State != nil && c.State.Action == casetext.RefundExtra {
-		c.State.Action = casetext.RefundAtProvider // the reader may have no console, and so no button
+		c.State.Action = casetext.RefundAtProvider // the reader may have no console with a refund button
 	}
 	about := casetext.Case{Kind: c.Kind, OrderID: c.OrderID, Currency: c.Currency, Provider: c.Provider, Detail: c.Detail, State: c.State, Resolved: c.ResolvedAt != nil}
 	for language, advice := range map[i18n.Language]*casetext.Advice{i18n.English: &c.English, i18n.Chinese: &c.Chinese} {

@@ -18,12 +18,13 @@ var ErrCursor = errors.New("invalid cursor")
 // Page is a part of a merchant's event feed, oldest first.
 type Page struct {
 	Events []Event `json:"events"`
-	// Next continues after this page. An empty page has one too.
+	// Next is the cursor for the following page. It is set even if this page is empty.
 	Next    string `json:"next"`
 	HasMore bool   `json:"has_more"`
 }
 
-// encodeCursor adds a checksum, because a damaged cursor or another merchant's would skip events.
+// encodeCursor encodes a feed position with a checksum, because a damaged cursor or another
+// merchant's cursor would skip events.
 func encodeCursor(merchant string, position int64) string {
 	text := strconv.FormatInt(position, 36) + "_"
 	return fmt.Sprintf("%s%08x", text, crc32.ChecksumIEEE([]byte(text+merchant)))

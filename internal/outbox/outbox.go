@@ -46,7 +46,7 @@ type Endpoints map[string]Receiver
 // Sender delivers webhooks. Several servers may run one at the same time.
 type Sender struct {
 	db        postgres.SanitizingDB
-	calls     chan struct{} // leaves connections for the API
+	calls     chan struct{} // limits concurrent database calls, to leave connections for the API
 	queue     postgres.Queue
 	woken     signal
 	passes    backlogPasses
@@ -62,7 +62,7 @@ func NewSender(pool *pgxpool.Pool, endpoints Endpoints, transport http.RoundTrip
 		db: postgres.SanitizingDB{DB: pool}, calls: make(chan struct{}, max(2, pool.Config().MaxConns/2)), woken: newSignal(), log: log,
 		client: &http.Client{
 			Transport: cmp.Or(transport, httpclient.Transport), Timeout: sendTimeout,
-			// A redirect could point into our own network.
+			// Redirects are not followed, because they could point into our own network.
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
 	}

@@ -7,21 +7,22 @@ import (
 )
 
 const (
-	// A merchant gets minWorkers requests at once, and up to maxWorkers while events wait and
-	// its endpoint keeps up. A request gives up its worker after slowAfter, so orders on which
-	// an endpoint hangs do not hold up the others.
+	// A merchant's endpoint gets up to minWorkers concurrent requests. The limit grows to maxWorkers while
+	// events are waiting and the endpoint keeps up. A request stops counting against the limit after
+	// slowAfter, so that orders on which the endpoint hangs do not delay the others.
 	minWorkers = 20
 	maxWorkers = 256
 	slowAfter  = time.Second
 
 	pollEvery = time.Second
-	// minGap separates two polls, and two claims for a merchant, so that under load each finds several events.
+	// minGap is the minimum time between two polls, and between two claims for a merchant, so that under load
+	// each finds several events.
 	minGap     = 25 * time.Millisecond
 	restFactor = 10
 	maxRest    = 30 * time.Second
 )
 
-// signal wakes one goroutine, and remembers one wake-up while that is busy.
+// signal wakes one goroutine. If that goroutine is busy, one wake-up is kept for it.
 type signal chan struct{}
 
 func newSignal() signal { return make(signal, 1) }
@@ -56,7 +57,7 @@ func (s *Sender) run(ctx context.Context, every time.Duration) {
 			running.Go(func() {
 				start := time.Now()
 				found := s.drain(ctx, merchant, due, &running)
-				if !found { // a merchant that left the file may have a long backlog that nobody delivers
+				if !found { // pause: a merchant that is no longer listed may have a long, undeliverable backlog
 					sleep(ctx, min(restFactor*time.Since(start), maxRest))
 				}
 				if draining.Delete(merchant); found && len(due) > 0 {
@@ -127,7 +128,7 @@ func (s *Sender) drain(ctx context.Context, merchant string, due signal, running
 func (s *Sender) deliver(ctx context.Context, receiver Receiver, row eventRow, released chan<- bool) {
 	slow := time.AfterFunc(slowAfter, func() { released <- false })
 	result := s.send(ctx, receiver, row)
-	quick := slow.Stop() // a slow database is no reason to claim more
+	quick := slow.Stop() // stop the timer now, so that a slow database does not free the worker early
 	err := s.record(ctx, result)
 	s.logFailure(ctx, err)
 	if quick {

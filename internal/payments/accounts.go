@@ -104,7 +104,7 @@ func (s *Service) policyOf(m Movement) psp.Policy {
 	if provider, ok := s.Provider(m.Account, m.Provider); ok {
 		return provider.Policy()
 	}
-	return psp.Policy{ChargeWindow: maxTTL, RefundWindow: maxTTL} // Without the provider's windows, doubt must not end by time.
+	return psp.Policy{ChargeWindow: maxTTL, RefundWindow: maxTTL} // Without the provider's policy, doubt must never time out.
 }
 
 // absent stands for a provider that is no longer configured: nothing reaches it, and no status

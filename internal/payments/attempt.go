@@ -142,7 +142,7 @@ func (a *attempt) cancelOverdue(ctx context.Context, found report) report {
 
 func (a *attempt) age() time.Duration { return clock.Now().Sub(a.claimedAt) }
 
-// evidenceOf adds what only the holder knows to a report.
+// evidenceOf converts a report to evidence, and adds the facts that only the claim's holder knows.
 func (a *attempt) evidenceOf(r report) *evidence {
 	m := a.movement
 	e := r.evidence(m)
@@ -158,11 +158,13 @@ func (a *attempt) evidenceOf(r report) *evidence {
 		if m.Kind == Refund {
 			window = policy.RefundWindow
 		}
-		// Two margins keep a "not found" from ending the doubt too early. A request leaves up to one deadline after its time was recorded.
-		// This report may be as old as the claim, which is at most another deadline unless the server was paused.
+		// The provider's in-flight window gets two margins, so that a "not found" does not fail the attempt too early.
+		// First, a request may be sent up to one deadline after its time was recorded. Second, this report may be as
+		// old as the claim, which is at most one more deadline unless the server was paused.
 		e.InFlightWindow = interval(window + a.config.Deadline + max(a.config.Deadline, a.age()))
 		if r.Rejected && !m.sentBefore {
-			// A query may be a deadline old when it is recorded. The reference counts as used up, so that nothing else is sent under it.
+			// The provider's query lag gets a margin of one deadline, because a query's result may be that old when it
+			// is recorded. The reference counts as used up, so that nothing else is sent under it.
 			e.RejectionLag, e.Spent = interval(policy.QueryLag+a.config.Deadline), true
 		}
 	}

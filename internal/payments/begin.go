@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// callTime bounds one database call, so that a silent connection leaves time to retry on another.
+	// callTime bounds one database call, so that there is time to retry on another connection if this one stops
+	// responding.
 	callTime = 2 * time.Second
 	// settleTime bounds all tries to store an attempt's result. It outlasts a restart or a failover, and the lease covers it.
 	settleTime = 10 * time.Second
@@ -43,8 +44,9 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 		row = resultRow{}
 		return call(ctx, s.finishing(claim.OrderID, busyWait), true).Scan(row.targets()...)
 	})
-	// The first call may have claimed the key, which would stay held until its lease ends. That includes a
-	// conflict: a repeated call recognizes its own claim only for a new attempt.
+	// The first call, whose response was lost, may have claimed the key, which would then stay held until its lease
+	// ends. Withdraw that claim later if the retries failed too, or if they got a conflict. A conflict may be with our
+	// own claim, because a retry recognizes its own claim only if that claim started a new attempt.
 	if postgres.IsRetryable(err) || err == nil && row.guard.Result().Outcome == guard.Conflict {
 		s.withdrawLater(claim)
 	}
@@ -54,8 +56,8 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 	return row, false, err
 }
 
-// errNotEnded reports a lock that the first call itself may hold, such as while its commit waits for a standby.
-// The attempt may therefore have started.
+// errNotEnded means that a retry timed out on a lock that our own first call may still hold, for example while its
+// commit waits for a standby. The attempt may therefore have started.
 var errNotEnded = errors.New("the database is still busy with an earlier call")
 
 // busyOr returns OrderBusy for a locked order, and otherwise the error. The lock may belong to a commit that waits

@@ -54,8 +54,8 @@ func (s *Service) logResult(ctx context.Context, m Movement, operation string, r
 	return result
 }
 
-// checkFirst makes the call that outcome query_first or close_first asks for, and records its
-// result. It returns the attempt as it then is.
+// checkFirst makes the status query or close that the outcome query_first or close_first
+// requires, and records its result. It returns the updated attempt.
 func (s *Service) checkFirst(ctx context.Context, asked Result) (report, Movement, error) {
 	ctx = context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))
@@ -70,8 +70,8 @@ func (s *Service) checkFirst(ctx context.Context, asked Result) (report, Movemen
 	return r, m, err
 }
 
-// recordEvidence applies evidence without a key, and returns the attempt as it then is. Only
-// the holder of the attempt passes its fence.
+// recordEvidence applies evidence without a key, and returns the updated attempt. Only the
+// holder of the attempt passes its fencing token.
 func (s *Service) recordEvidence(ctx context.Context, m Movement, e *evidence, fence *int64) (Movement, error) {
 	encoded, err := e.encode()
 	if err != nil {

@@ -73,12 +73,12 @@ const (
 	// minCheckout exceeds the five minutes in which WeChat Pay refuses to close a new order
 	// (pay.weixin.qq.com/wiki/doc/api/native.php?chapter=9_3).
 	minCheckout = 10 * time.Minute
-	// The guard accepts no longer lease or TTL.
+	// maxLease and maxTTL are the longest lease and TTL that the guard accepts.
 	maxLease = 24 * time.Hour
 	maxTTL   = 3600 * 24 * time.Hour
 )
 
-// Validate names the flag whose value cannot work.
+// Validate returns an error that names the flag whose value is invalid.
 func (p Policy) Validate() error {
 	switch {
 	case p.Deadline <= 0:

@@ -150,7 +150,7 @@ func (r report) evidence(m Movement) *evidence {
 	}
 	if r.invalidField() != nil {
 		e.Spent = true
-		if m.Kind == Refund || r.Code == "" { // start_refund lets a refund with this code change its amount
+		if m.Kind == Refund || r.Code == "" { // start_refund lets a refund's retry change the amount after this code
 			e.Code = "field_invalid"
 		}
 	}

@@ -45,8 +45,9 @@ func (a *attempt) finish(ctx context.Context, r *report) Result {
 	a.log.ErrorContext(ctx, "could not store a payment's outcome; will keep trying", "error", err)
 	result = Result{Outcome: LeftInDoubt, Movement: a.movement, RetryAfter: time.Second}
 	if a.movement.Kind == Refund && r != nil && !a.inFlight && (r.Verdict == psp.Transient || r.Verdict == psp.Terminal) {
-		// The write may have succeeded, and SQL then assumes that the client has seen the failure: it opens no case, and may send no
-		// webhook. After a 504 the client could leave the refund to us, so it gets an error that makes it retry.
+		// The refund has failed, and the write may have succeeded although it was not confirmed. SQL then assumes that
+		// the client has seen the failure, so it opens no case and may send no webhook. After a 504 the client might
+		// wait for us to report the outcome, so return an error instead, which makes it retry.
 		result.err = err
 	} else {
 		later.unattended = true
@@ -62,8 +63,9 @@ func (a *attempt) finish(ctx context.Context, r *report) Result {
 // caller makes a database call, and decides how often to try it.
 type caller func(ctx context.Context, call func(context.Context) error) error
 
-// conclude hands a report to SQL. To save a round trip, it sends along the response that the report suggests. If SQL
-// decides on another status, conclude builds the response for that status and calls again.
+// conclude passes a provider's report to SQL. To save a round trip, it also passes the response for the status that the
+// report is expected to lead to. If SQL decides on another status, conclude builds the response for that status and
+// calls again.
 func (a *attempt) conclude(ctx context.Context, r *report, try caller) (Result, error) {
 	var e *evidence
 	if r != nil {

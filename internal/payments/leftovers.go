@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// leftoverLife and maxLeftovers bound what a server remembers during an outage. The reconciler resolves the rest
-	// after their leases, by asking the providers.
+	// leftoverLife and maxLeftovers limit how long and how many unconfirmed writes a server keeps during an outage.
+	// The reconciler resolves the other attempts after their leases expire, by querying the providers.
 	leftoverLife = time.Hour
 	maxLeftovers = 10_000
 	// withdrawals is how often a server tries to withdraw a claim whose response was lost. Once is not
@@ -46,20 +46,22 @@ func (l *leftovers) take() (items []leftover) {
 	return items
 }
 
-// writeLater leaves a write to FinishLeftovers. The write must be safe to repeat at any later time.
+// writeLater queues a write for FinishLeftovers. The write must be safe to repeat at any later time.
 func (s *Service) writeLater(times int, write func(context.Context) error) {
 	s.leftovers.keep(leftover{write: write, times: times, until: clock.Now().Add(leftoverLife)})
 }
 
-// withdrawLater ends the claim that a call with an unknown result may have made. The request has sent nothing.
+// withdrawLater queues the withdrawal of a claim that a database call with an unknown result may have made. The
+// request has sent nothing to the provider.
 func (s *Service) withdrawLater(claim claimant) {
 	s.writeLater(withdrawals, func(ctx context.Context) error {
 		return s.finishing(claim.OrderID, busyWait).QueryRow(ctx, withdrawClaim.SQL, withdrawClaim.Args(claim)...).Scan(new(bool))
 	})
 }
 
-// FinishLeftovers writes what this server learned while the database was unavailable, so that an outage blocks a key
-// or an order for no longer than it lasts. It stops at the first sign that the database is still unavailable.
+// FinishLeftovers retries the writes that this server could not confirm while the database was unavailable, so that
+// an outage blocks a key or an order for no longer than it lasts. It stops at the first sign that the database is
+// still unavailable.
 func (s *Service) FinishLeftovers(ctx context.Context) (failed error) {
 	items := s.leftovers.take()
 	for n, item := range items {

@@ -61,5 +61,6 @@ func (s *Service) ListMovements(ctx context.Context, f MovementFilter) ([]Listed
 // PatientDatabase returns the database for background work, which may wait longer for a connection than a request does.
 func (s *Service) PatientDatabase() guard.DB { return s.settling }
 
-// Database gives other reads of an API request the service's connections and time limits.
+// Database returns the database handle for an API request's other reads, with the service's connections and time
+// limits.
 func (s *Service) Database() guard.DB { return s.db }

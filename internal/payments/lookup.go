@@ -53,7 +53,8 @@ func (s *Service) checkInIfOverdue(ctx context.Context) error {
 	return s.config.Witness.CheckInIfOverdue(ctx)
 }
 
-// lookUpFirst runs a request, and once more after a look-up if SQL asks for one.
+// lookUpFirst runs a request. If SQL first requires a look-up of the order at the providers, it makes the look-up and
+// runs the request again.
 func (s *Service) lookUpFirst(ctx context.Context, merchant, orderID string, price money.Money, request func() (Result, error)) (Result, error) {
 	if err := s.checkInIfOverdue(ctx); err != nil {
 		return Result{}, err

@@ -18,7 +18,8 @@ const (
 )
 
 // applyListedRefunds records the refunds of a payment that its provider lists, and returns p_listed of start_refund.
-// That is empty if a refund may be missing, as it may while a lost request is in flight for the given time.
+// The result is empty if the list may be incomplete, for example while a lost request may still be in flight. inFlight
+// is how much longer that is possible.
 func (s *Service) applyListedRefunds(ctx context.Context, request RefundRequest, charge Movement, inFlight time.Duration) (listed string, err error) {
 	ctx = context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))
@@ -54,8 +55,8 @@ func (s *Service) applyRefunds(ctx context.Context, charge Movement, refunds []p
 	return listed, nil
 }
 
-// findLostRetries asks about the later attempts of the requested refund. The query of its next attempt alone could
-// find a failure, and the client would get 402 for a refund whose lost retry was paid.
+// findLostRetries queries the provider for all later attempts of the requested refund. Querying only the next attempt
+// could find a failure, and the client would then get 402 for a refund that an even later, lost retry has paid.
 func (s *Service) findLostRetries(ctx context.Context, request RefundRequest, charge Movement) (refunds []psp.Notification, responded bool, err error) {
 	if request.RefundID == "" { // A retry names its refund.
 		return nil, true, nil
@@ -84,7 +85,8 @@ func SearchAttempts(
 ) (refunds []psp.Notification, responded bool) {
 	m, charge := refund, refund.Parent
 	m.TradeNo = ""
-	// The stored attempt may have used up its reference without the provider's query saying so.
+	// Assume that the stored attempt has used up its reference, because the provider's status query may not report
+	// that.
 	spent := refund.Number != ""
 	if spent {
 		attempts = append([][]string{{refund.Number}}, attempts...)

@@ -82,7 +82,8 @@ var ErrNotFound = errors.New("not found")
 
 // Service charges and refunds orders.
 type Service struct {
-	// db fails early when every connection is in use. settling is for work that has started, and waits longer.
+	// db is for new work, and fails early when every connection is in use. settling is for work that has already
+	// started, and waits longer.
 	db, settling guard.DB
 	pool         *pgxpool.Pool // for lists
 	batcher      *postgres.Batcher

@@ -10,14 +10,15 @@ import (
 const (
 	guardColumns = `r.outcome, r.fence, r.recovered, r.response_status, r.response_headers, r.response_body, r.retry_after_ms`
 
-	// A result without a movement, which is that of most charges, has two nulls here.
+	// Both columns are null for a result without a movement, which is what most charges return.
 	movementColumnList = `pg_catalog.to_json(r.movement), pg_catalog.to_json(r.charge)`
 
 	resultColumns = guardColumns + `, r.may_send, r.number, r.at, r.expires_at, ` + movementColumnList
 
 	cancelOrderSQL = `SELECT payments.cancel_order(p_merchant => $1::text, p_order_id => $2::text)`
 
-	// commitSQL makes a commit if commits wait for a standby, so it times out while that standby is absent.
+	// commitSQL commits an empty WAL message if a synchronous standby is configured, so it times out while
+	// that standby is unavailable.
 	commitSQL = `SELECT payments.await_standby(p_merchant => $1::text)`
 
 	listDueSQL = `SELECT d.merchant, d.order_id, d.movement_id

@@ -182,9 +182,9 @@ func (s *Service) Expire(ctx context.Context, workers int) (int, error) {
 	return int(closed.Load()), failed
 }
 
-// SettleCases resolves the cases whose cause is gone. On Citus, a case of the shared account reads all
-// workers, so a healthy worker fails here when another is down. SettleCases tracks its failures in a layout
-// of its own, so that the healthy worker's other background work continues.
+// SettleCases resolves the cases whose cause is gone. On Citus, a case of the shared account reads all workers, so a
+// healthy worker fails here when another is down. SettleCases tracks its failures in a separate citus.Layout, so that
+// the healthy worker's other background work continues.
 func (s *Service) SettleCases(ctx context.Context) error {
 	_, err := citus.Collect(ctx, s.caseLayout, func(ctx context.Context, node string) ([]int, error) {
 		return nil, s.db.QueryRow(ctx, settleCasesSQL, node).Scan(new(int))

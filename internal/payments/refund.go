@@ -76,7 +76,8 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 			if listed {
 				return started, nil
 			}
-			// Start again even if the list is incomplete: it may have had this very refund, which start_refund then takes over.
+			// Call start_refund again even if the provider's list is incomplete. The list may have included this same
+			// refund, which start_refund then takes over.
 			if params.Listed, err = s.applyListedRefunds(ctx, request, started.Movement, started.RetryAfter); err != nil {
 				return Result{}, err
 			}
@@ -95,7 +96,8 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 			return Result{}, err
 		}
 		if !found.Verdict.IsConclusive() {
-			// This request has started nothing. LeftInDoubt would tell the client that the reconciler will finish it.
+			// Return RefundInProgress, because this request has started nothing. LeftInDoubt would tell the client that
+			// the reconciler will finish its refund.
 			return Result{Outcome: RefundInProgress, Movement: earlier, RetryAfter: max(time.Second, found.RetryAfter)}, nil
 		}
 		params.Queried = earlier.attemptID

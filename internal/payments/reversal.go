@@ -30,7 +30,7 @@ func (s *Service) reverseCharge(ctx context.Context, m Movement, status psp.Resu
 		return status // Another system's payment has our reference.
 	}
 	policy, deadline := s.policyOf(m), s.config.Deadline
-	isLate := func() bool { return clock.Now().Sub(queriedAt) > deadline } // This server was paused.
+	isLate := func() bool { return clock.Now().Sub(queriedAt) > deadline } // True if this server was paused.
 	if isLate() {
 		return status
 	}
@@ -57,7 +57,8 @@ func (s *Service) reverseCharge(ctx context.Context, m Movement, status psp.Resu
 		unapplied = result.ReversalRefused
 	}
 	if unapplied {
-		// If this fails, a payment is reversed that could have been kept, which is safe.
+		// Withdraw the record of the refused reversal. If that fails, a later reversal returns a payment that could
+		// have been kept, which is safe.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTime)
 		defer cancel()
 		err := s.finishing(m.OrderID, busyWait).QueryRow(ctx, withdrawReversalSQL, m.Merchant, m.OrderID, m.attemptID, sentAt, earlierSentAt).Scan(new(bool))

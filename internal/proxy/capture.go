@@ -48,8 +48,8 @@ func capture(body io.Reader, expected, limit int64) (read []byte, whole bool, er
 	return buffer.Bytes(), int64(buffer.Len()) <= limit, nil
 }
 
-// isTruncated detects truncation in a response that ends only when its connection closes. That is possible only for
-// JSON and compressed content.
+// isTruncated detects truncation in a response that ends only when its connection closes. Detection is possible
+// only for JSON and compressed content.
 func isTruncated(response *http.Response, body []byte) bool {
 	if response.ContentLength >= 0 || len(response.TransferEncoding) > 0 || len(body) == 0 {
 		return false
@@ -97,7 +97,8 @@ func (r *Rule) stored(response *http.Response, body []byte) guard.Response {
 	return guard.Response{Status: response.StatusCode, Headers: headers, Body: body}
 }
 
-// tombstone returns what a retry gets if the response was too large to store.
+// tombstone returns the problem response that is stored for retries when the upstream's response is too large to
+// store.
 func (r *Rule) tombstone(response *http.Response) (guard.Response, error) {
 	gone := answerNotStored.Detail(fmt.Sprintf("The work was done, and the service responded with status %d. The response was larger "+
 		"than %d bytes, so that only the first caller got it. Ask the service for the result.",

@@ -16,8 +16,8 @@ const lockWait = 400 * time.Millisecond
 // It is then cancelled, or a retry would find the key in doubt although nothing ran.
 func (p *Proxy) claim(ctx context.Context, attempt *guard.Attempt) (guard.Result, error) {
 	result, err := attempt.Open(ctx, p.claims.For(attempt.Key))
-	// Each call waits only briefly for a lock, such as a migration's.
-	// The last one should end by that, and not by the deadline, which would leave its result unknown.
+	// Each call waits only briefly for a lock, such as a migration's, so it is retried. The retries stop while there is
+	// still time for a lock timeout, because a call that hits the deadline has an unknown result.
 	for deadline, _ := ctx.Deadline(); postgres.IsLockTimeout(err) && time.Until(deadline) > lockWait; {
 		result, err = attempt.Open(ctx, p.claims.For(attempt.Key))
 	}

@@ -83,7 +83,7 @@ func withBody(r *http.Request, body []byte) *http.Request {
 	r.ContentLength = int64(len(body))
 	r.TransferEncoding = nil
 	if len(r.Trailer) > 0 && len(body) > 0 {
-		r.ContentLength = -1 // only a body in chunks has trailers
+		r.ContentLength = -1 // only a chunked body can have trailers
 	}
 	return r
 }
@@ -130,8 +130,9 @@ func (x *exchange) handleResponse(response *http.Response) error {
 	}
 	restoreBody(response, body, whole)
 	if !whole {
-		// The claim has ended, and the rest is the client's download. ReverseProxy flushes a body of unknown length at
-		// once, so the client gets everything that arrived if it breaks off. The Content-Length header stays.
+		// The claim has ended, and only the client's download remains. Marking the length as unknown makes
+		// ReverseProxy flush each part at once, so the client gets everything that arrived if the upstream breaks off.
+		// The Content-Length header is still sent.
 		response.ContentLength = -1
 		x.timer.Stop()
 		context.AfterFunc(x.r.Context(), func() { x.stop(x.r.Context().Err()) })

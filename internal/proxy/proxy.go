@@ -66,7 +66,8 @@ type Options struct {
 type Proxy struct {
 	upstream *url.URL
 	config   Config
-	// Claims fail early if every connection is in use. The results of started work wait longer.
+	// claims is the queue for new claims, which fail early if every connection is in use. ends is for the
+	// results of started work, which wait longer.
 	claims, ends postgres.Queue
 	probes       *postgres.Bounded
 	metrics      *metrics.Metrics

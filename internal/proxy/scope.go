@@ -121,7 +121,8 @@ func (s Source) extract(header http.Header, anonymous bool) (string, error) {
 	case s.From == FromOptionalHeader:
 		return "", nil
 	case len(header.Values("Cookie")) > 0:
-		// The upstream identifies this caller, who must not get another caller's responses.
+		// The upstream may identify this caller by its cookie. The caller must not share the anonymous scope,
+		// where it would get other callers' responses.
 		return "", fmt.Errorf("%w: the header %s is missing, and a cookie does not count", errNoScope, s.Name)
 	case anonymous:
 		return "anonymous", nil

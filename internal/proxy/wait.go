@@ -16,7 +16,8 @@ const (
 	longestPause = 500 * time.Millisecond
 )
 
-// countWaiters leaves half of the admitted requests to those that do not wait.
+// countWaiters returns how many duplicates may wait at once: at most half of maxRequests,
+// so that other requests are still admitted.
 func countWaiters(maxRequests int) int {
 	if maxRequests == 0 {
 		return maxWaiters

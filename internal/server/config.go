@@ -56,7 +56,7 @@ func (c Config) Validate() error {
 	}
 	var errErase error
 	if c.EraseAfter != 0 && c.EraseAfter < max(c.Checkout, 24*time.Hour) {
-		// Erasure removes payment links too.
+		// Erasure also removes payment links, so it must not happen while a buyer can still pay.
 		errErase = fmt.Errorf("--erase-after is %s, but must be at least 24h and at least --checkout-time, or 0 for never", c.EraseAfter)
 	}
 	return errors.Join(c.Policy.Validate(), errFees, errPurge, errErase)

@@ -153,7 +153,8 @@ func (s *Server) Run(ctx context.Context, deliver bool) {
 	}
 }
 
-// recordPolicy only logs a failure: a server must be able to start while commits wait for an absent standby.
+// recordPolicy stores the server's policy in the database. It only logs a failure, because a server must be
+// able to start while commits wait for an unavailable standby.
 func (s *Server) recordPolicy(ctx context.Context) {
 	err := payments.RecordPolicy(ctx, s.pool, s.config.Policy)
 	if s.recorded = err == nil; err != nil && ctx.Err() == nil {

@@ -47,7 +47,8 @@ func Get() Info {
 
 func of(build *debug.BuildInfo, stamp string) Info {
 	module := build.Main.Version
-	// Without a tag, Go makes up a version that starts with v0.0.0. It is kept only where nothing else names the commit.
+	// Without a tag, Go makes up a version that starts with v0.0.0. That version is used only if the build has no other
+	// record of the commit.
 	hasRevision := slices.ContainsFunc(build.Settings, func(s debug.BuildSetting) bool { return s.Key == "vcs.revision" })
 	if module == "(devel)" || hasRevision && strings.HasPrefix(module, "v0.0.0-") {
 		module = ""

@@ -19,7 +19,7 @@ var (
 	utf16BE = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
 )
 
-// marks are the byte order marks. A mark must precede any mark that is its prefix.
+// marks are the byte order marks. If one mark is a prefix of another, the longer mark comes first.
 var marks = []struct {
 	mark, name string
 	encoding   encoding.Encoding
@@ -45,8 +45,8 @@ func Decode(content []byte) ([]byte, error) {
 		}
 		return nil, fmt.Errorf("the file begins as %s, but does not go on so: save it again as UTF-8", each.name)
 	}
-	// No text in UTF-8 has a NUL, and every text in UTF-16 that begins with an
-	// ASCII character has one at its beginning.
+	// Detect UTF-16 without a byte order mark. UTF-8 text has no NUL bytes, whereas UTF-16 text that begins
+	// with an ASCII character has a NUL in its first two bytes.
 	if len(content) > 1 && (content[0] == 0) != (content[1] == 0) {
 		utf16 := utf16LE
 		if content[0] == 0 {

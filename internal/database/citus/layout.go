@@ -18,7 +18,8 @@ import (
 const (
 	// refreshEvery is how soon a server notices a new worker or a moved shard.
 	refreshEvery = 5 * time.Second
-	// callTimeout is the longest that a worker holds up the others, once, when it stops responding.
+	// callTimeout is how long a worker that stops responding can delay the others. That happens
+	// only once, because Collect then stops waiting for it.
 	callTimeout = 5 * time.Second
 )
 
@@ -37,7 +38,7 @@ func IsDistributed(ctx context.Context, db DB) (bool, error) {
 	return distributed, nil
 }
 
-// Layout caches the nodes that store payments. A single server is asked only once.
+// Layout caches the nodes that store payments. Without Citus, it queries the database only once.
 type Layout struct {
 	db    DB
 	log   *slog.Logger
@@ -81,7 +82,7 @@ func (l *Layout) IsByMerchant(ctx context.Context) (bool, error) {
 
 var errLeftOut = errors.New("a database worker does not respond, so its merchants were left out")
 
-// CheckWorkers fails while Collect leaves a worker out.
+// CheckWorkers returns an error while Collect is skipping a worker whose last call failed.
 func (l *Layout) CheckWorkers() error {
 	for range l.failing.Range {
 		return errLeftOut
@@ -90,8 +91,8 @@ func (l *Layout) CheckWorkers() error {
 }
 
 // Collect calls list for all nodes at once and interleaves their rows. It fails only if all do.
-// After a failure, a node is called in the background until it responds. Those rows are dropped,
-// so list must not claim them.
+// After a failure, a node is called in the background until it responds. The rows of those
+// background calls are discarded, so list must not claim the rows that it returns.
 func Collect[T any](ctx context.Context, l *Layout, list func(ctx context.Context, node string) ([]T, error)) ([]T, error) {
 	nodes, err := l.Nodes(ctx)
 	if err != nil {
@@ -101,7 +102,7 @@ func Collect[T any](ctx context.Context, l *Layout, list func(ctx context.Contex
 		bounded, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 		rows, err := list(bounded, node)
-		if len(nodes) > 1 { // Leaving out the only node would help nobody.
+		if len(nodes) > 1 { // A single node is never skipped, as no other node is waiting.
 			l.record(ctx, node, err)
 		}
 		return rows, err
@@ -142,7 +143,8 @@ func (l *Layout) record(ctx context.Context, node string, err error) {
 	}
 }
 
-// interleave keeps one worker's backlog from going before all work of the others.
+// interleave takes one item from each list in turn, so that one worker's backlog does not delay
+// the work of all others.
 func interleave[T any](lists [][]T) []T {
 	var all []T
 	for i, more := 0, true; more; i++ {

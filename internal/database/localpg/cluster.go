@@ -240,9 +240,9 @@ func (c *Cluster) initialise(ctx context.Context) error {
 	return nil
 }
 
-// clearStalePID waits for a server whose program was killed to go away, and
-// removes a pid file that a crash left behind. PostgreSQL itself refuses to
-// start when the number in it now belongs to any other process.
+// clearStalePID waits for a server whose program was killed to go away, and removes a pid file that a crash
+// left behind. PostgreSQL itself refuses to start if the process ID in that file has been reused by another
+// process.
 func (c *Cluster) clearStalePID(ctx context.Context) error {
 	file := filepath.Join(c.dataDir(), "postmaster.pid")
 	deadline := time.Now().Add(stopTimeout)
@@ -334,7 +334,7 @@ func (c *Cluster) awaitReady(ctx context.Context) error {
 	}
 }
 
-// connect opens a connection to the database that every server has.
+// connect opens a connection to the default database, postgres, which every server has.
 func (c *Cluster) connect(ctx context.Context) (*pgx.Conn, error) {
 	config, err := pgx.ParseConfig(c.URL())
 	if err != nil {

@@ -50,7 +50,7 @@ func (c *Cluster) copyFrom(ctx context.Context, name, address string) error {
 		Scheme: "postgres", User: url.UserPassword(superuser, c.password), Host: address,
 		RawQuery: url.Values{"application_name": {name}, "sslmode": {"disable"}}.Encode(),
 	}
-	// --write-recovery-conf makes the copy a standby of where it came from.
+	// --write-recovery-conf configures the copy as a standby of the server that it was copied from.
 	backup := exec.CommandContext(ctx, c.binaries.path("pg_basebackup"), "--pgdata", c.dataDir(),
 		"--dbname", primary.String(), "--wal-method", "stream", "--checkpoint", "fast", "--write-recovery-conf")
 	backup.Dir = c.dir

@@ -4,6 +4,7 @@ package postgres
 
 import "net"
 
-// alive cannot tell without a message on this system; a broken connection
-// fails its next call, which the caller reports as the database being away.
+// alive always returns true, because this system cannot check a socket without
+// sending a message. A broken connection fails its next call, which the caller
+// reports as an unavailable database.
 func alive(net.Conn) bool { return true }

@@ -8,9 +8,10 @@ import (
 	"syscall"
 )
 
-// alive peeks at an idle connection's socket without sending or waiting.
-// Nothing there is health; an end of file, an error, or a message that nobody
-// asked for (a server that shuts down says so) makes the connection unfit.
+// alive peeks at an idle connection's socket without sending or waiting. The
+// connection is healthy if there is nothing to read. It is unusable after an end
+// of file, an error or an unexpected message, such as a server's shutdown
+// notice.
 func alive(conn net.Conn) bool {
 	if secured, ok := conn.(*tls.Conn); ok {
 		conn = secured.NetConn()
@@ -24,8 +25,8 @@ func alive(conn net.Conn) bool {
 		return false
 	}
 	healthy := false
-	// Not raw.Read: pgx may have left a read waiting in the background, and that
-	// holds the lock which Read would wait for.
+	// This uses Control instead of Read, because pgx may have left a read
+	// waiting in the background, which holds the lock that Read needs.
 	err = raw.Control(func(fd uintptr) {
 		var peeked [1]byte
 		_, _, err := syscall.Recvfrom(int(fd), peeked[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)

@@ -14,15 +14,17 @@ import (
 )
 
 const (
-	// memberTimeout bounds each statement of a batch, but not its commit. A batch cannot keep to
-	// the lock order, so it gives way: before a single call's lock_timeout (250 ms), and long
-	// before deadlock_timeout. It is a statement_timeout, as the functions set their own lock_timeout.
+	// memberTimeout bounds each statement of a batch, but not its commit. A batch cannot follow the
+	// usual lock order, so in a lock conflict it must time out first: before a single call's
+	// lock_timeout (250 ms), and long before deadlock_timeout. It is set as statement_timeout, because
+	// the functions set their own lock_timeout.
 	memberTimeout = 100 * time.Millisecond
 	// cancelWithin bounds the wait for the cancellation of a batch whose connection failed.
 	cancelWithin = 250 * time.Millisecond
 
-	// Citus delegates no call within a transaction, and then hides a worker's standby warning.
-	// The invalid value aborts the batch there, even if Citus was added after this server started.
+	// Batches must not run on Citus: inside a transaction it does not delegate calls to workers, and
+	// then hides a worker's standby warning. openBatchSQL therefore sets statement_timeout to this
+	// invalid value there, which aborts the batch even if Citus was added after this server started.
 	noBatches    = "payonce does not batch on Citus"
 	openBatchSQL = `SELECT pg_catalog.set_config('statement_timeout',
        CASE WHEN pg_catalog.to_regclass('pg_catalog.pg_dist_partition') IS NULL THEN $1::text ELSE '` + noBatches + `' END, true)`
@@ -41,7 +43,7 @@ func (b *Batcher) runBatch(l *lane) {
 	}
 }
 
-// commitBatch scans the members' rows only after the commit is confirmed.
+// commitBatch runs a batch, and scans its members' rows only after the commit is confirmed.
 func (b *Batcher) commitBatch(l *lane) (scanErrors []error, err error) {
 	calls := l.calls
 	wait, timeout := combineLimits(calls)
@@ -57,7 +59,8 @@ func (b *Batcher) commitBatch(l *lane) (scanErrors []error, err error) {
 	batch.Queue(openBatchSQL, strconv.FormatInt(b.memberTimeout.Milliseconds(), 10))
 	queueCalls(&batch, calls)
 	if err := conn.SendBatch(ctx, &batch).Close(); err != nil {
-		// The server may still be working through the batch. A member's retry should not overtake it.
+		// The database may still be running the batch. Wait for its cancellation, so that a member's
+		// retry does not run before it.
 		if conn.Conn().IsClosed() {
 			select {
 			case <-conn.Conn().PgConn().CleanupDone():
@@ -79,7 +82,8 @@ func (b *Batcher) commitBatch(l *lane) (scanErrors []error, err error) {
 	return scanErrors, nil
 }
 
-// combineLimits returns the most patient members' wait for a connection and time for a response.
+// combineLimits returns the longest wait for a connection and the longest timeout among the members of
+// a batch.
 func combineLimits(calls []*call) (wait, timeout time.Duration) {
 	for _, c := range calls {
 		left := maxCallTime
@@ -119,8 +123,8 @@ type sent struct{ error }
 func (s sent) Unwrap() error     { return s.error }
 func (s sent) SafeToRetry() bool { return false }
 
-// rolledBack reports proof that a batch had no effect. A standby warning, a fatal error and
-// a pooler's connection error are no proof: each can follow the commit.
+// rolledBack reports whether err proves that a batch had no effect. A standby warning, a fatal error
+// and a pooler's connection error do not prove that, because each can occur after the commit.
 func rolledBack(err error) bool {
 	if _, ok := errors.AsType[pgx.ErrPreprocessingBatch](err); ok {
 		return true
@@ -129,7 +133,7 @@ func rolledBack(err error) bool {
 	return ok && reported.SeverityUnlocalized == "ERROR" && !strings.HasPrefix(reported.Code, "08")
 }
 
-// conflicted reports that a batch gave way to another transaction.
+// conflicted reports whether a batch failed because of a conflict with another transaction.
 func conflicted(err error) bool {
 	reported, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && slices.Contains([]string{"57014", "55P03", "40001", "40P01"}, reported.Code)

@@ -18,7 +18,8 @@ type SetStatement struct {
 	Arguments int
 }
 
-// QueryRowInSet is QueryRow for a call that set replaces whenever the call is part of a batch.
+// QueryRowInSet is like QueryRow, but when the call is part of a batch, set runs in place of its own
+// statement.
 func (q Queue) QueryRowInSet(ctx context.Context, set *SetStatement, sql string, args ...any) pgx.Row {
 	c := q.newCall(ctx, sql, args)
 	c.set = set

@@ -34,20 +34,20 @@ const (
 	Starting
 )
 
-// Batcher lets concurrent calls share a round trip and a commit. A call never waits for company:
-// a batch is what queued while the connections were busy. docs/decisions/0008-batching.md has the rules.
+// Batcher lets concurrent calls share a round trip and a commit. A call never waits for others to arrive: a batch
+// consists of the calls that queued while the connections were busy. docs/decisions/0008-batching.md has the rules.
 type Batcher struct {
 	pool *pgxpool.Pool
-	// A lane is a connection at work. Beyond usualLanes, only a full batch opens one.
+	// usualLanes is how many transactions (lanes) normally run at once. Further ones start only for a full batch.
 	usualLanes                int
 	memberTimeout, stallAfter time.Duration
 
 	mu     sync.Mutex
 	queues [Starting + 1][]*call
 	lanes  []*lane
-	// subjects maps the subject of each running call to its lane.
+	// subjects maps the subject of each running call (see Queue.For) to its lane.
 	subjects map[string]*lane
-	// blocked has the subjects that last made a batch give way. Their retries go alone.
+	// blocked has the subjects whose locks most recently made a batch fail. Their retries run outside batches.
 	blocked [16]string
 	// backlogSince is when the queue of new work was last empty.
 	backlogSince time.Time
@@ -60,8 +60,8 @@ type Batcher struct {
 type BatchStats struct {
 	// SingleCalls had a transaction of their own; BatchedCalls shared one that committed.
 	SingleCalls, BatchedCalls int64
-	// Batches committed. The members of those RolledBack ran again singly; those Lost have no known result; those Refused
-	// got no connection and were never sent.
+	// Batches counts the committed batches. RolledBack counts those whose members then ran again one by one, Lost those
+	// with an unknown result, and Refused those that got no connection and were never sent.
 	Batches, RolledBack, Lost, Refused int64
 	// Queued calls are waiting now. SizeLimit is the current bound on a batch.
 	Queued, SizeLimit int
@@ -145,7 +145,8 @@ type turn struct {
 	lane *lane
 	// rerun means that its batch was rolled back, or that its SetStatement left it undone.
 	rerun bool
-	// Otherwise it ran in a batch of this size, with this result.
+	// If neither lane nor rerun is set, the call ran in a batch. size is that batch's size, and err is the call's
+	// result.
 	size int
 	err  error
 }

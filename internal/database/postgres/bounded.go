@@ -23,9 +23,8 @@ const maxCallTime = 5 * time.Second
 // idleCheckInterval is how often a call that waits for a new connection looks for an idle one.
 const idleCheckInterval = 50 * time.Millisecond
 
-// Bounded calls through a pool and waits for a free connection no longer than
-// a bound, so that a database that is slow makes requests fail early instead
-// of piling up.
+// Bounded makes calls through a pool, and limits how long each waits for a free connection. When the database is
+// slow, requests then fail early instead of piling up.
 type Bounded struct {
 	pool *pgxpool.Pool
 	wait time.Duration
@@ -61,7 +60,7 @@ func (b *Bounded) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 }
 
 // acquireFirstFree is pgxpool.Pool.Acquire, except that it also takes a connection that becomes idle while a new one
-// is being opened. Acquire alone waits for the new one. That one still joins the pool when it is ready.
+// is being opened. Acquire would wait for the new connection, which still joins the pool when it is ready.
 func (b *Bounded) acquireFirstFree(ctx context.Context) (*pgxpool.Conn, error) {
 	for {
 		attempt, interrupt := context.WithCancel(ctx)

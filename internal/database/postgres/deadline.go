@@ -20,9 +20,9 @@ const (
 	pingTimeout = 3 * time.Second
 )
 
-// OpenForServer is OpenConfig for a process that runs for a long time. When a primary loses power, its connections
-// stay open and silent, and afterwards its name may lead to a standby for a while. So every call has a deadline,
-// a timeout has the idle connections checked, and a server that takes no writes gets no connection.
+// OpenForServer is OpenConfig for a process that runs for a long time. When a primary loses power, its connections stay
+// open and silent, and afterwards its name may lead to a standby for a while. Therefore every call has a deadline, a
+// timeout triggers a check of the idle connections, and connections to a read-only server are refused.
 func OpenForServer(ctx context.Context, config *pgxpool.Config, statements ...string) (*pgxpool.Pool, error) {
 	RequirePrimary(config)
 	deadlines, tracing := new(deadlineTracer), config.ConnConfig.Tracer
@@ -42,8 +42,8 @@ func RequirePrimary(config *pgxpool.Config) {
 
 type callTimeoutKey struct{}
 
-// cancelKey finds a call's cancel function in its context. A query may prepare its statement, and the end
-// of that step must not cancel the query, so the two have a key each.
+// cancelKey finds a call's cancel function in its context. A query may prepare its statement, and the end of that step
+// must not cancel the query, so preparing and querying have separate keys.
 type cancelKey int
 
 const (
@@ -56,8 +56,8 @@ func WithCallTimeout(ctx context.Context, timeout time.Duration) context.Context
 	return context.WithValue(ctx, callTimeoutKey{}, timeout)
 }
 
-// deadlineTracer uses the tracing hooks because pgx runs each call with the context that they return.
-// No caller can therefore forget its deadline.
+// deadlineTracer gives every call a deadline, so that no caller can forget it. It uses pgx's tracing hooks, because pgx
+// runs each call with the context that they return.
 type deadlineTracer struct {
 	pool     atomic.Pointer[pgxpool.Pool]
 	checking atomic.Bool

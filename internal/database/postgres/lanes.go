@@ -7,9 +7,11 @@ import (
 )
 
 const (
-	// stallAfter is when a lane stops counting as one of the usual ones: it may be waiting for a lock.
+	// stallAfter is how long a lane may run before it counts as stalled, perhaps waiting for a lock. A stalled lane
+	// does not count against usualLanes.
 	stallAfter = 100 * time.Millisecond
-	// A batch has that long for each call, up to maxStallFactor: on a slow database, more batches would only conflict.
+	// A batch gets stallAfter for each of its calls, up to maxStallFactor times, before it counts as stalled. On a slow
+	// database, starting more batches would only cause conflicts.
 	maxStallFactor = 5
 	// burstTime is how long new work may queue before that counts as a backlog.
 	burstTime = time.Second
@@ -47,7 +49,7 @@ func (b *Batcher) countQueued() int {
 	return len(b.queues[alone]) + len(b.queues[Finishing]) + len(b.queues[Starting])
 }
 
-// enqueue returns false if the call is refused.
+// enqueue adds a call to its queue. It returns false if the call is refused.
 func (b *Batcher) enqueue(c *call) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -67,7 +69,7 @@ func (b *Batcher) enqueue(c *call) bool {
 	return true
 }
 
-// withdraw returns false if the call has left the queue already.
+// withdraw removes a call from its queue. It returns false if the call has already left the queue.
 func (b *Batcher) withdraw(c *call) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -86,10 +88,11 @@ func (b *Batcher) dispatch(now time.Time) {
 			b.scheduleRecheck()
 			return
 		}
-		// A SetStatement skips locked rows, so it is the safer way to use the last connections.
+		// When few connections are left, even a single call runs through its SetStatement, which skips locked rows and
+		// so cannot block a connection.
 		size, _ := b.pace.at(now)
 		isSingle := len(calls) == 1 && (calls[0].set == nil || calls[0].priority == alone || calls[0].mayWait || size == 1 || b.hasRoomToWait(now))
-		// All servers lock keys and orders in the same order.
+		// Sort by subject, so that all servers lock keys and orders in the same order.
 		slices.SortStableFunc(calls, func(x, y *call) int { return strings.Compare(x.subject, y.subject) })
 		opened := &lane{calls: calls, openedAt: now}
 		b.lanes = append(b.lanes, opened)
@@ -106,7 +109,7 @@ func (b *Batcher) dispatch(now time.Time) {
 	}
 }
 
-// scheduleRecheck dispatches again soon, in case that the open lanes stall.
+// scheduleRecheck runs dispatch again soon, in case the running lanes stall.
 func (b *Batcher) scheduleRecheck() {
 	if b.recheck != nil {
 		return
@@ -134,11 +137,12 @@ func (b *Batcher) hasRoomToWait(now time.Time) bool {
 	return waiting < max(2, b.pace.maxLanes/2)
 }
 
-// takeCalls removes the calls of the next lane from the queues; none if they should wait.
+// takeCalls removes the calls for the next lane from the queues and returns them. It returns none if the queued calls
+// should keep waiting.
 func (b *Batcher) takeCalls(now time.Time) []*call {
 	size, lanes := b.pace.at(now)
 	hasRoom := b.hasRoomToWait(now)
-	// One call per subject is enough to wait for its lock.
+	// At most one call per subject may wait for that subject's lock in the database.
 	mayGoAndWait := func(c *call) bool {
 		holder := b.subjects[c.subject]
 		return hasRoom && (holder == nil || !holder.calls[0].mayWait)
@@ -164,8 +168,9 @@ func (b *Batcher) takeCalls(now time.Time) []*call {
 				return false
 			}
 			if holder := b.subjects[c.subject]; holder != nil && size > 1 {
-				// It would wait for that lane's locks, so it waits here. Behind a single call
-				// that has stalled, it goes alone and lets the database decide.
+				// A running lane has the same subject, so this call would wait for its locks. It stays in the queue
+				// instead. If that lane is a single call that has stalled, this call runs alone and waits in the
+				// database.
 				if len(calls) > 0 || len(holder.calls) > 1 || !b.isStalled(holder, now) || !mayGoAndWait(c) {
 					return false
 				}

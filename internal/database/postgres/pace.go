@@ -2,11 +2,12 @@ package postgres
 
 import "time"
 
-// regrowAfter is how long batches must run without a lock conflict before one step back is undone.
+// regrowAfter is how long batches must run without a lock conflict before one step of the backoff
+// is undone.
 const regrowAfter = 2 * time.Second
 
-// pace backs off while batches get in each other's way. Fewer run at once, down to one, which ends
-// the conflicts within a server. If conflicts go on, batching pauses.
+// pace reduces batching while batches have lock conflicts. First fewer batches run at once, down
+// to one, which ends the conflicts within this server. If conflicts continue, batching pauses.
 type pace struct {
 	maxSize, maxLanes int
 	size, lanes       int
@@ -30,7 +31,7 @@ func (p *pace) at(now time.Time) (size, lanes int) {
 	return p.size, p.lanes
 }
 
-// backOff takes one step, unless the failed batch was opened before the last one.
+// backOff reduces batching by one step, unless the failed batch started before the previous step.
 func (p *pace) backOff(openedAt, now time.Time, running int) {
 	if openedAt.Before(p.changedAt) {
 		return

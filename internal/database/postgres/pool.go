@@ -11,14 +11,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Open makes a pool for a libpq URL and prepares the statements on each new
-// connection, unless the URL asks for a query exec mode without named prepared
-// statements (default_query_exec_mode=exec, for a transaction pooler that does
-// not track them).
+// Open makes a pool for a libpq URL and prepares the statements on each new connection, unless the URL asks for a
+// query exec mode without named prepared statements (default_query_exec_mode=exec, for a transaction pooler that
+// does not track them).
 //
-// An idle connection is not pinged before use, as pgx would do after a second:
-// that is a round trip on the next customer's payment. Instead its socket is
-// asked whether the server has hung up, which costs no message.
+// An idle connection is not pinged before use, as pgx would do after a second: that would add a round trip to the
+// next payment. Instead, the pool checks the socket for a disconnect, which sends nothing.
 func Open(ctx context.Context, url string, statements ...string) (*pgxpool.Pool, error) {
 	config, err := pgxpool.ParseConfig(url)
 	if err != nil {
@@ -85,8 +83,8 @@ func prepare(ctx context.Context, conn *pgx.Conn, statements []string) error {
 	return nil
 }
 
-// Connect opens one connection for a URL that may carry settings of a pool too,
-// such as pool_max_conns, which a server would refuse.
+// Connect opens a single connection. The URL may include pool settings such as pool_max_conns, which are removed
+// because PostgreSQL would refuse them.
 func Connect(ctx context.Context, url string) (*pgx.Conn, error) {
 	config, err := pgxpool.ParseConfig(url)
 	if err != nil {

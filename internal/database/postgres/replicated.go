@@ -20,15 +20,15 @@ import (
 // unreplicated is the code of that error, which is PostgreSQL's code for a warning.
 const unreplicated = "01000"
 
-// cancelledWaits are the routines that such a warning comes from: PostgreSQL's
-// own, and the one by which Citus hands on a worker's.
+// cancelledWaits names the source routines of such a warning: PostgreSQL's own, and the routine through which
+// Citus forwards a worker's warning.
 var cancelledWaits = map[string]bool{"SyncRepWaitForLSN": true, "DefaultCitusNoticeReceiver": true}
 
-// messages reads the server's messages, each of which is a letter, a length and
-// a body. A notice and an error differ in their letter alone.
+// messages reads the server's protocol messages, each of which has a type byte, a length and a body. A notice
+// and an error differ only in their type byte.
 type messages struct {
 	from *bufio.Reader
-	// left is what was not read yet of the present message.
+	// left is the number of unread bytes in the current message.
 	left int
 }
 

@@ -14,7 +14,7 @@ func isStaleCatalog(reported *pgconn.PgError) bool {
 		return true
 	case "XX000": // these texts are never translated
 		return strings.HasPrefix(reported.Message, "could not open relation with OID ") ||
-			strings.HasPrefix(reported.Message, "could not find valid entry for shard ") || // Citus split it
+			strings.HasPrefix(reported.Message, "could not find valid entry for shard ") || // Citus split the shard
 			strings.HasPrefix(reported.Message, "cache lookup failed for ")
 	}
 	return isStaleStatement(reported)

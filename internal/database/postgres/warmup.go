@@ -22,7 +22,8 @@ const warmUpCalls = 6
 // is left for the first real call to report. A permanent one fails the connection.
 func WarmUp(call func(context.Context, pgx.Tx) error) func(context.Context, *pgx.Conn) error {
 	return func(ctx context.Context, conn *pgx.Conn) error {
-		// Citus delegates no call inside a transaction, and one worker's failure must not block connections.
+		// Skip the warm-up on Citus. It does not delegate calls inside a transaction, and one worker's failure must not
+		// block new connections.
 		if distributed, _ := citus.IsDistributed(ctx, conn); distributed {
 			return nil
 		}

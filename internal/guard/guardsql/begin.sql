@@ -2,7 +2,8 @@ DO $do$
 DECLARE
     v_owner text;
 BEGIN
-    -- Citus changes a distributed table only so.
+    -- Citus can alter a distributed table in this transaction only in
+    -- sequential mode.
     PERFORM pg_catalog.set_config('citus.multi_shard_modify_mode', 'sequential', true);
     IF pg_catalog.current_setting('server_version_num')::int < 150000 THEN
         RAISE EXCEPTION 'the guard needs PostgreSQL 15 or newer, this is %',

@@ -3,7 +3,7 @@
 package guardsql
 
 import (
-	_ "embed" // the frame of the file
+	_ "embed" // for head.sql and begin.sql
 	"fmt"
 	"io"
 	"io/fs"
@@ -31,12 +31,12 @@ var guardMigration = regexp.MustCompile(`^\d+_guard(_\w+)?\.sql$`)
 // downMigration separates the two directions of a tern migration.
 const downMigration = "---- create above / drop below ----"
 
-// Options say for whom the file is.
+// Options adapt the generated SQL file to its database.
 type Options struct {
 	// Schema takes the place of guard, in a database where that name is taken.
 	Schema string
-	// Role is granted what a service needs. It has to exist; payonce_app, which
-	// stands for it otherwise, is made.
+	// Role is the role that is granted the rights that a service needs. It must already exist. If Role is empty,
+	// the role payonce_app is created and used.
 	Role string
 	// NoTransaction leaves BEGIN and COMMIT to the migration that the file is part of.
 	NoTransaction bool
@@ -58,8 +58,8 @@ SET LOCAL standard_conforming_strings = on;
 %s
 COMMIT;
 `
-	// One statement is one transaction, whoever runs it, and leaves that one's
-	// settings as they were.
+	// statement wraps the install in a single DO statement, which is atomic whichever tool runs it. It restores the
+	// settings that it changed, so that a surrounding transaction is unaffected.
 	statement = `
 DO $payonce$
 DECLARE
@@ -110,15 +110,17 @@ func write(w io.Writer, migrations, functions fs.FS, version int, options Option
 	return nil
 }
 
-// The places where the file names its schema and its role. Names with a quote, a
-// backslash or a percent sign would end the literals and formats around them.
+// schemaName matches the places where the file names its schema. plainName and possibleRole validate the names that
+// replace the schema and the role: a quote, a backslash or a percent sign would break the SQL literals and format
+// strings that contain them.
 var (
 	schemaName   = regexp.MustCompile(`\bguard\.([a-z_*%])|'guard'|\b((?i:schema) )guard\b`)
 	plainName    = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,62}$`)
 	possibleRole = regexp.MustCompile(`^[^'"\\%$\x00-\x1f]{1,63}$`)
 )
 
-// findRole refuses a role that does not exist, which making it would hide.
+// findRole raises an error if the requested role does not exist. Otherwise the install would create the role, and a
+// mistyped name would go unnoticed.
 const findRole = `DO $do$
 BEGIN
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = 'payonce_app') THEN

@@ -12,8 +12,8 @@ const spreadsheetDigits = 15
 
 var scientific = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
 
-// checkRounding refuses numbers that have been through a spreadsheet: 2.02612E+15, or long ones that all
-// end in zeros. One in ten IDs ends in a zero by chance, so a few zeros only get a warning.
+// checkRounding refuses IDs that a spreadsheet has rounded: those like 2.02612E+15, or long numbers that all end in
+// zeros. One in ten IDs ends in a zero by chance, so a few such IDs cause only a warning.
 func checkRounding(ids []string) (warnings []string, err error) {
 	const advice = "export the file again with that column formatted as text"
 	zeros, example, intact := 0, "", false

@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// jsonStart does not match a list that begins with an ID such as {3F25-04E0} or [eu]1001.
+// jsonStart matches the start of a JSON document, but not a plain list that begins with an ID such as {3F25-04E0} or
+// [eu]1001.
 var jsonStart = regexp.MustCompile(`^\s*(\{\s*("|'|\}|\w+\s*:|$)|\[[^\]]*(["',\n]|\]\s*$|$))`)
 
 func looksLikeJSON(text string) bool { return jsonStart.MatchString(text) }
@@ -88,7 +89,8 @@ func (c *collector) readItem(item any, n int) error {
 	return nil
 }
 
-// addValue adds a value if it stands where an ID belongs, and every member with a known name within it.
+// addValue collects the order IDs in a JSON value: the value itself if isID is true, and every nested member whose
+// name is a known name for an order ID.
 func (c *collector) addValue(value any, isID bool) (found bool) {
 	switch value := value.(type) {
 	case string:

@@ -1,7 +1,8 @@
 // Package orderlist reads the order IDs that a shop exports for a recovery: a list, a table or JSON.
 //
-// A missed ID hides a lost payment, whereas a needless one costs a few queries. So where a file is ambiguous, the
-// result has every reading and a warning, and a file that may hide an ID is refused.
+// A missed ID hides a lost payment, whereas a needless one costs a few queries. So if a file is ambiguous, the
+// result has every possible interpretation (a "reading") and a warning. A file in which an ID could be missed is
+// refused.
 package orderlist
 
 import (
@@ -85,7 +86,7 @@ func (c *collector) warn(format string, args ...any) {
 	}
 }
 
-// add adds every reading of some cells, and returns the distinct ones.
+// add adds every ID that the cells may stand for, and returns those IDs without duplicates.
 func (c *collector) add(cells ...string) []string {
 	var readings []string
 	for _, cell := range cells {

@@ -38,7 +38,8 @@ func listReadings(cell string) []string {
 		return r
 	}, norm.NFKC.String(cell)))
 	parts := append(spacedNumber.FindAllString(cell, -1), cell)
-	// Each round cuts finer, so that the comma in "100,200 paid" stays in one reading.
+	// Each round splits at more characters. The first rounds keep commas, so that "100,200 paid" also yields 100,200
+	// as one ID.
 	for _, cuts := range []string{" ", " |;\"'`()[]{}<>", " |;\"'`()[]{}<>,:="} {
 		parts = append(parts, strings.FieldsFunc(cell, func(r rune) bool { return isForeign(r) || strings.ContainsRune(cuts, r) })...)
 	}

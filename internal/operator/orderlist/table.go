@@ -21,7 +21,7 @@ const (
 var (
 	// decoration is a line of psql, mysql, Excel or Markdown that has no data.
 	decoration = regexp.MustCompile("^\\s*([-+|: ]{3,}|\\(\\d+ (rows?|行记录)\\)|sep=.|```[a-z]*)?\\s*$")
-	// remark is a comment around a provider's table. An ID such as #1001 or #A17 is not.
+	// remark matches a comment line before or after a provider's table, but not an ID such as #1001 or #A17.
 	remark = regexp.MustCompile(`^#(\D*$|[^!-~]|-)`)
 )
 
@@ -32,7 +32,7 @@ func (c *collector) readTable(lines []string) error {
 		if !slices.ContainsFunc(splitCells(line, separator), isOrderColumn) {
 			continue
 		}
-		for _, above := range lines[:at] { // usually a title, but files get joined
+		for _, above := range lines[:at] { // usually a title, but it may be another file's rows
 			if strings.ContainsAny(above, digits) && !remark.MatchString(above) {
 				c.addLine(above)
 			}
@@ -117,8 +117,8 @@ func isSummaryHeader(row []string) bool {
 	return len(row) > 2 && strings.HasPrefix(row[0], "总") && !strings.ContainsAny(strings.Join(row, ""), digits)
 }
 
-// listShiftedCells returns what may be in a column if the row has surplus more cells than its header, or fewer. An
-// unquoted separator may have cut any cell in two, including the ID.
+// listShiftedCells returns the cells that may hold a column's value when the row has more or fewer cells than its
+// header; surplus is the difference. An unquoted separator may have split any cell in two, including the ID.
 func listShiftedCells(row []string, column, surplus int, separator rune) (cells []string) {
 	window := row[min(len(row), max(0, column+min(0, surplus))):min(len(row), column+max(0, surplus)+1)]
 	for i, joined := range window {
@@ -134,7 +134,7 @@ func listShiftedCells(row []string, column, surplus int, separator rune) (cells 
 }
 
 func findSeparator(line string) rune {
-	// Providers put a tab after an ID to keep it text.
+	// Providers put a tab next to an ID so that spreadsheets keep it as text. That tab is not a separator.
 	line = strings.NewReplacer("\t,", ",", "\t\"", "\"", ",\t", ",").Replace(strings.TrimSpace(line))
 	for _, separator := range separators {
 		if strings.ContainsRune(line, separator) {

@@ -149,8 +149,9 @@ func Next(v i18n.Locale, order operator.Order) string {
 	return v.Format(todo, nil)
 }
 
-// isRefundImpossible reports whether the provider has refused the order's latest refund for good. A client that was told so
-// gets no case. A case has the advice in all other situations, also after it is closed.
+// isRefundImpossible reports whether the provider has refused the order's latest refund for good. It is false if that
+// refund has a case, open or resolved, because the case then gives the advice. No case exists if the client received
+// the failure in its response.
 func isRefundImpossible(order operator.Order) bool {
 	if len(order.Refunds) == 0 {
 		return false

@@ -17,8 +17,8 @@ const (
 	eraseEvery     = time.Minute
 	// batchTimeout bounds one batch, each of which commits.
 	batchTimeout = 30 * time.Second
-	// After a round, the work rests for restFactor times as long as its last batch took, but at most for maxRest.
-	// At a peak the figures therefore get older, and payments keep the database.
+	// After a round, a job pauses for restFactor times as long as its last batch took, but at most for maxRest. Under
+	// heavy load the console's figures are therefore updated less often, which leaves the database to payments.
 	restFactor = 20
 	maxRest    = 5 * time.Minute
 )
@@ -43,7 +43,8 @@ func Run(ctx context.Context, pool *pgxpool.Pool, eraseAfter time.Duration, log 
 	})
 }
 
-// repeatBatches calls batch until ctx ends, and passes the length of the latest rest. A backlog gets half of the time.
+// repeatBatches calls batch until ctx ends, passing it the length of the latest pause. While there is a backlog, it
+// spends half of the time working and half pausing.
 func repeatBatches(
 	ctx context.Context, every time.Duration, log *slog.Logger, failure string, batch func(context.Context, time.Duration) (bool, error),
 ) {

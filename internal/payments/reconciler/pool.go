@@ -9,16 +9,17 @@ import (
 	"github.com/payonce/payonce/internal/payments"
 )
 
-// pool is the workers of one provider, so that a provider that hangs holds up no other. It has one
-// worker for each call that the rate limit allows in a second: a claimed attempt waits at most
-// that long for its turn.
+// pool holds the workers of one provider, so that a provider that hangs does not delay the others.
+// It has one worker for each call that the rate limit allows per second, so a claimed attempt
+// waits at most a second for the rate limit.
 type pool struct {
 	provider string
 	workers  chan struct{}
 	filling  atomic.Bool
 }
 
-// poll starts to fill the idle pools if any of them has work.
+// poll checks whether any provider with an idle pool has due attempts, and if so starts to fill
+// the idle pools.
 func (r *Reconciler) poll(ctx context.Context, pools map[string]*pool, running *sync.WaitGroup) {
 	providers := r.service.Providers() // a reload of the merchants may add one
 	for _, name := range providers {

@@ -76,7 +76,8 @@ func (r *Reconciler) recoverLost(ctx context.Context) {
 	}
 }
 
-// finishLeftovers goes before any takeover, which would discard what this server knows.
+// finishLeftovers retries this server's unconfirmed writes. It runs before any attempt is taken over, because a
+// takeover would make those writes stale and lose their results.
 func (r *Reconciler) finishLeftovers(ctx context.Context) {
 	if err := r.service.FinishLeftovers(ctx); err != nil && ctx.Err() == nil {
 		r.log.WarnContext(ctx, "could not finish interrupted requests, will retry", "error", err)

@@ -70,8 +70,9 @@ func (o *orderSearch) mayHaveLostResend(m payments.Movement) bool {
 	return !o.dryRun && lostAt != nil && !m.CreatedAt.After(*lostAt) && m.Trade().Direct && m.Status != payments.Pending
 }
 
-// stopLostResend closes such a charge if it has failed, and reports whether no lost request can pay it any more. An unresolved
-// charge that the provider has not tried stays unchecked until the reconciler has failed it. Closing it here would look like a decline.
+// stopLostResend closes a failed charge that a lost request may have sent again, and reports whether no lost request
+// can still pay it. An unresolved charge that the provider has not tried is not closed, because that would look like a
+// decline. It stays unchecked until the reconciler has failed it.
 func (o *orderSearch) stopLostResend(ctx context.Context, m payments.Movement) bool {
 	if m.Status != payments.Failed {
 		verdict := o.query(ctx, m, false)

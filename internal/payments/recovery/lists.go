@@ -17,13 +17,15 @@ import (
 )
 
 const (
-	// listMargin covers clocks that differ, and webhooks that arrived late and were then lost.
+	// listMargin is how long before the loss the reading of an event list starts. It allows for clocks that differ, and
+	// for webhooks that arrived late and were then lost.
 	listMargin = 10 * time.Minute
-	// listLease is how soon another server takes over the list of one that has died.
+	// listLease is how soon another server takes over reading a list after its reader has died.
 	listLease = 30 * time.Second
 	// listRetries is how often one call is repeated before the failure is recorded for operators.
 	listRetries = 4
-	// listConcurrency reaches Stripe's rate for a list even if each call takes a second.
+	// listConcurrency is the number of concurrent list calls. It is enough to reach Stripe's rate limit even if each
+	// call takes a second.
 	listConcurrency = 16
 
 	findChargeOwnerSQL = `SELECT coalesce(payments.find_charge_owner(p_charge_id => $1::text, p_prefix => $2::text, p_order_id => $3::text), '')`
@@ -42,7 +44,8 @@ type eventList struct {
 	account, provider string
 	// debits is nil if the provider cannot list its direct debits.
 	debits psp.DebitLister
-	// required: its references cannot be derived from an order ID, so only the list finds them.
+	// required means that the provider's references cannot be derived from an order ID, so only the list can find its
+	// lost payments.
 	required bool
 	// lag is how long after a loss a reading must begin to be final.
 	lag time.Duration
@@ -82,7 +85,8 @@ func (r *Recovery) listEventLists() (lists []eventList) {
 // eventLists is what one server knows of the lists, by window and name.
 type eventLists struct {
 	running singleflight.Group
-	// progress outlasts a reading that failed. It is dropped when the list is finished.
+	// progress keeps the position in each list, so that a failed reading can resume. An entry is deleted when its list
+	// is finished.
 	progress sync.Map // of *psp.ListProgress
 	finished sync.Map
 }
@@ -199,9 +203,9 @@ func (r *Recovery) readList(ctx context.Context, list eventList, since time.Time
 	return r.applyEvents(ctx, list, events)
 }
 
-// applyEvents applies a list in order, except for payments that payonce refunded automatically.
-// Such a payment was an excess: the order's real payment is looked for and credited first, and
-// the refund goes before its payment, which then confirms no order.
+// applyEvents applies a list's events in order, except for payments that payonce refunded automatically. Such a payment
+// was an excess, so the order's real payment is looked up and credited first. The refund is then applied before its own
+// payment, so that this payment does not confirm an order.
 func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp.Notification) error {
 	installation, err := r.service.InstallationID(ctx)
 	if err != nil {
@@ -238,8 +242,9 @@ func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp
 	return nil
 }
 
-// applyListed treats a payment that has neither a mark nor a prefix like the result of a query, not like a webhook.
-// It is most likely another program's, so it opens a case only if it was made in the lost period.
+// applyListed applies one event of a list. A payment with neither passback metadata nor our reference prefix is applied
+// like a query result, not like a webhook. It is most likely another program's, so it opens a case only if it was made
+// in the lost period.
 func (r *Recovery) applyListed(ctx context.Context, list eventList, n psp.Notification) error {
 	if n.Event != psp.EventPaid || n.Mark.ChargeID != "" || n.More != nil || r.service.NumberPrefixes()[list.account] != "" {
 		return r.applyFound(ctx, list.account, list.provider, n)

@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// verdictWait is how long after a crash requests wait for the servers' proof instead of asking the providers.
+	// verdictWait is how long after a crash requests wait for the servers to prove that nothing was lost, before they
+	// query the providers.
 	verdictWait = 3 * time.Second
 	// dueLookupTime bounds the look-up that precedes the reconciler's work on an order.
 	dueLookupTime = 10 * time.Second
@@ -37,7 +38,8 @@ type Lookup struct {
 type FoundPayment struct {
 	Provider, Number, TradeNo string
 	Money                     money.Money
-	// Verified: its mark or its reference proves it ours. Others are left to a case.
+	// Verified means that its passback metadata or its reference proves that the payment is ours. An unverified payment
+	// gets a case.
 	Verified bool
 
 	charge payments.Movement
@@ -151,14 +153,15 @@ func (r *Recovery) lookUp(ctx context.Context, order orderLookup) (Lookup, error
 		return search.Lookup, nil
 	}
 
-	// Of two payments, the one that was not refunded has to pay the order.
+	// If an order has two payments, the one that was not refunded must be credited, so it sorts first.
 	slices.SortFunc(search.Payments, func(a, b FoundPayment) int {
 		rank := map[bool]int{true: 1}
 		return cmp.Or(rank[a.report.Refunded]-rank[b.report.Refunded], a.report.PaidAt.Compare(b.report.PaidAt), cmp.Compare(a.Provider, b.Provider))
 	})
 	for _, found := range search.Payments {
-		// A status query reports only the refunded total, which would be announced under a new refund ID. The event list names
-		// the refunds. A look-up that a list has asked for must not wait for another list, which may be waiting for it.
+		// For a refunded payment, wait for the event list, which names the refunds. A status query reports only the
+		// refunded total, which would be announced under a new refund ID. A look-up that was started by a list does not
+		// wait, because two lists could then wait for each other.
 		if list, ok := r.findEventList(found.charge.Account, found.Provider); ok && found.report.Refunded && order.except == "" {
 			r.awaitList(asking, search.plan.Window, list)
 		}

@@ -11,14 +11,16 @@ import (
 )
 
 const (
-	// requestShare is the rate of the look-ups that buyers wait for, as a multiple of the background rate. Each
-	// order has three references, so this allows somewhat more new orders a second than background calls.
+	// requestShare is the rate of the look-ups that buyers wait for, as a multiple of the background rate. Each order
+	// has three references, so this allows slightly more new orders per second than the background rate.
 	requestShare = 4
-	// hangsFor is how long requests leave a provider to the sweep after a call to it has timed out.
+	// hangsFor is how long requests skip a provider after a call to it has timed out. The background sweep queries it
+	// instead.
 	hangsFor = 30 * time.Second
 )
 
-// pacer keeps one provider account from delaying requests. They have their own rate limit, so they never queue behind the sweep.
+// pacer keeps one provider account from delaying clients' requests. Their look-ups have a separate rate limit, so they
+// never queue behind the background sweep.
 type pacer struct {
 	requests *rate.Limiter
 	hungAt   atomic.Pointer[time.Time]
@@ -40,7 +42,7 @@ func (p *pacer) isHanging() bool {
 	return hungAt != nil && time.Since(*hungAt) < hangsFor
 }
 
-// observe notes how a call ended that began at the given time.
+// observe records whether the provider responded to a call that began at the given time, or seems to hang.
 func (p *pacer) observe(ctx context.Context, began time.Time, responded bool) {
 	if responded {
 		p.hungAt.Store(nil)

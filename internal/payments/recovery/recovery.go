@@ -23,16 +23,18 @@ import (
 const (
 	// minRecovery is the least length of a recovery window.
 	minRecovery = 24 * time.Hour
-	// minSweepTime is the least that the sweep allows a look-up, which may be several calls in a row.
+	// minSweepTime is the minimum timeout of a background look-up, which may make several calls in a row.
 	minSweepTime = 30 * time.Second
-	// sweepWorkers is how many orders one server looks up at a time in the background. They are few, so
-	// that the reconciler's calls never queue behind many of theirs.
+	// sweepWorkers is how many orders one server looks up at a time in the background. The number is small, so that the
+	// reconciler's provider calls never queue behind many look-ups.
 	sweepWorkers = 4
-	// tick is how often a server checks in, and in a window looks for work. Outside one it looks every idleTicks.
+	// tick is how often a server checks in. It looks for recovery work on every tick during a recovery window, and
+	// otherwise once every idleTicks ticks.
 	tick      = time.Second
 	idleTicks = 10
 
-	// Citus does not delegate a call whose only column is another function.
+	// The query selects several columns, because Citus does not delegate a call whose only output column is another
+	// function call.
 	trackRecoverySQL = `SELECT r.detected_at, coalesce(r.since, 'epoch'), r.swept_to, r.listed, r.narrowed_at
   FROM payments.track_recovery(p_length => $1::interval, p_lists => $2::text[], p_optional => $3::text[], p_node => $4::text) AS r`
 	claimOrderLookupSQL = `SELECT l.merchant, l.order_id FROM payments.claim_order_lookup(p_node => $1::text) AS l`
@@ -58,7 +60,7 @@ func New(service *payments.Service, log *slog.Logger) *Recovery {
 	return &Recovery{id: rand.Text(), service: service, layout: citus.NewLayout(service.Database(), log), log: log}
 }
 
-// WithWitness has r check in for the witness of its service.
+// WithWitness makes r perform the check-ins of witness, which must be the Witness of r's service.
 func (r *Recovery) WithWitness(witness *Witness) *Recovery {
 	r.witness = witness
 	return r
@@ -127,7 +129,8 @@ func (r *Recovery) Run(ctx context.Context) {
 }
 
 func (r *Recovery) startWork(ctx context.Context, jobs *jobs) error {
-	// The heartbeat that tracking writes says when a loss began, so it must not be written to a database that has lost commits.
+	// Check in first. Tracking writes the heartbeat that later dates the start of a loss, so it must not run on a
+	// database with an undetected loss.
 	if r.witness != nil {
 		if err := r.witness.CheckInIfOverdue(ctx); err != nil {
 			return err

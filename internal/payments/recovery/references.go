@@ -48,7 +48,8 @@ func (r *Recovery) lookUpReferences(ctx context.Context) error {
 	}
 }
 
-// lookUpReference records only what the provider itself reports. False: it did not say.
+// lookUpReference queries the provider about a statement line, and records only what the provider itself reports. It
+// returns false if the provider gave no result.
 func (r *Recovery) lookUpReference(ctx context.Context, line referenceLookup) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.service.Policy().Deadline)
 	defer cancel()
@@ -99,7 +100,8 @@ func (r *Recovery) lookUpReference(ctx context.Context, line referenceLookup) (b
 	return true, r.applyFound(ctx, line.Account, line.Provider, refund)
 }
 
-// deriveMark stands in for a mark that the provider omits. It is empty unless this installation derived the line's reference.
+// deriveMark rebuilds the passback metadata that a provider omitted. The result is empty unless this installation
+// derived the line's reference.
 func (r *Recovery) deriveMark(ctx context.Context, line referenceLookup) (psp.Mark, error) {
 	prefix := r.service.NumberPrefixes()[line.Account]
 	orderID := r.service.Adapter(line.Account, line.Provider).Numbers("").GuessOrderID(prefix, line.Number)

@@ -45,7 +45,7 @@ func (o *orderSearch) listRefunds(ctx context.Context, charge payments.Movement)
 }
 
 // searchRetries follows a refund from one attempt to the next, and reports whether the provider responded. Without
-// it, a refund whose retry was paid would read failed, and its merchant would refund again.
+// it, a refund whose retry was paid would still show as failed, and its merchant would refund again.
 func (o *orderSearch) searchRetries(ctx context.Context, charge payments.Movement, refund retriableRefund) bool {
 	m := refund.Row.Movement()
 	m.Parent = &charge

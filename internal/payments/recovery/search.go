@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxUnknown is how many references in a row the provider must not know to end a search.
+	// maxUnknown ends a search after this many consecutive references that the provider does not know.
 	maxUnknown = 3
 	// maxOrdinal is the most references that one search tries.
 	maxOrdinal = 100
@@ -46,7 +46,8 @@ func (o *orderSearch) run(ctx context.Context, installation string) {
 		lost := lost
 		lost.Provider = name
 		group.Go(func() error {
-			// Nobody waits for a provider that hangs, until the order has been refused for it.
+			// On an order's first look-up, a client's request skips a provider that is hanging. A request waits for
+			// that provider only after an earlier look-up has left the order unchecked.
 			skipped := name == o.except || o.isAwaited() && o.plan.Unchecked == nil && o.pacerOf(account, name).isHanging()
 			if skipped || !allHold(func() bool { return o.queryKnown(ctx, name) }, func() bool { return o.searchLost(ctx, installation, lost) }) ||
 				o.mayLag(lost, began) {
@@ -60,7 +61,8 @@ func (o *orderSearch) run(ctx context.Context, installation string) {
 	_ = group.Wait() // no function returns an error
 }
 
-// allHold runs checks concurrently. Those that have not begun when one fails are left out.
+// allHold runs checks concurrently and reports whether all passed. After one fails, the checks that have not started
+// are skipped.
 func allHold(checks ...func() bool) bool {
 	var failed atomic.Bool
 	group := newGroup()
@@ -142,7 +144,8 @@ func (o *orderSearch) searchLost(ctx context.Context, installation string, lost 
 	}
 	prefix := o.service.NumberPrefixes()[lost.Account]
 	lost.ID = payments.NewChargeID(installation, prefix, o.merchant, o.orderID, "")
-	// Each round asks at once for all references that the search needs even if the provider knows none of them.
+	// Each round queries, concurrently, all the references that the search must try even if the provider knows none of
+	// them.
 	var recording sync.Mutex
 	for {
 		var round []func() bool
@@ -203,7 +206,7 @@ func (o *orderSearch) noteFailure(provider, reason string) {
 	o.failure = provider + ": " + reason
 }
 
-// queryStatus asks about a charge or refund within the provider's rate limit, and reports whether it got an answer.
+// queryStatus asks about a charge or refund within the provider's rate limit, and reports whether it got a result.
 func (o *orderSearch) queryStatus(ctx context.Context, m payments.Movement) (psp.Result, bool) {
 	if !o.awaitTurn(ctx, m) {
 		return psp.Result{}, false
@@ -218,7 +221,8 @@ func (o *orderSearch) queryStatus(ctx context.Context, m payments.Movement) (psp
 	return found, responded
 }
 
-// query notes a payment under the reference of m. It returns InDoubt if the provider gave no result.
+// query queries the provider for the reference of m, and remembers a payment that it finds. It returns InDoubt if the
+// provider gave no result.
 func (o *orderSearch) query(ctx context.Context, m payments.Movement, derived bool) psp.Verdict {
 	found, responded := o.queryStatus(ctx, m)
 	if !responded {

@@ -18,11 +18,14 @@ import (
 )
 
 const (
-	// checkInTime bounds one check-in, so that a silent connection does not use up the time that the database gives the servers.
+	// checkInTime bounds one check-in, so that an unresponsive connection does not use up the time that servers have to
+	// check in after a crash.
 	checkInTime = 3 * time.Second
-	// overdueAfter is shorter than any restore, and longer than the pause between check-ins.
+	// overdueAfter is how long a server may go without a check-in before it must check in ahead of a claim. It is
+	// shorter than any restore takes, and longer than the pause between check-ins.
 	overdueAfter = 3 * time.Second
-	// keptReceipts far exceeds the writes that can be in flight together. The older ones are implied by the newer.
+	// keptReceipts is how many receipts a server keeps, which is far more than the writes that can be in flight at
+	// once. Older receipts are not needed: if the newer writes survived a crash, so did the older ones.
 	keptReceipts = 8192
 
 	checkInSQL = `SELECT c.state, c.beat_at
@@ -45,11 +48,11 @@ type Witness struct {
 	regular        atomic.Bool
 	inContactUntil atomic.Pointer[time.Time]
 	checking       singleflight.Group
-	confirmedAt    *time.Time // only used within checking
+	confirmedAt    *time.Time // used only by the call that runs in checking
 
 	mu       sync.Mutex
 	receipts []payments.Receipt
-	noted    int64 // how many there have been in all
+	noted    int64 // the total number of receipts so far
 }
 
 // NewWitness creates a Witness without calling the database.
@@ -66,8 +69,9 @@ func (w *Witness) Note(receipt payments.Receipt) {
 	w.noted++
 }
 
-// CheckInIfOverdue implements payments.Witness. A copy that was taken after a clean shutdown gives the database itself
-// no sign of a loss, and behind a pooler the server does not even see a new connection.
+// CheckInIfOverdue implements payments.Witness. It is needed because a database that was restored from a copy taken
+// after a clean shutdown cannot detect the loss itself, and behind a pooler the server does not even see a new
+// connection.
 func (w *Witness) CheckInIfOverdue(ctx context.Context) error {
 	if until := w.inContactUntil.Load(); !w.regular.Load() || until != nil && time.Now().Before(*until) {
 		return nil

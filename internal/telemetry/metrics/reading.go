@@ -111,7 +111,7 @@ func (r *reader) Collect(metrics chan<- prometheus.Metric) {
 	}
 }
 
-// closed acts as a timeout that has already expired.
+// closed is a closed channel, which acts as a timeout that has already expired.
 var closed = func() <-chan time.Time {
 	over := make(chan time.Time)
 	close(over)

@@ -78,7 +78,7 @@ func FromEnvironment(ctx context.Context, log *slog.Logger) (*Tracing, error) {
 // New creates a Tracing that exports in the background. It samples every trace unless OTEL_TRACES_SAMPLER
 // says otherwise.
 func New(ctx context.Context, exporter sdktrace.SpanExporter) (*Tracing, error) {
-	// The detectors of processes are left out: a command line may hold a secret.
+	// The process detectors are left out, because a command line may contain a secret.
 	described, err := resource.New(ctx,
 		resource.WithAttributes(attribute.String("service.name", "payonce"), attribute.String("service.version", version.Get().Version)),
 		resource.WithTelemetrySDK(), resource.WithFromEnv())
@@ -88,7 +88,7 @@ func New(ctx context.Context, exporter sdktrace.SpanExporter) (*Tracing, error) 
 	provider := sdktrace.NewTracerProvider(sdktrace.WithResource(described), sdktrace.WithBatcher(discreet{exporter}))
 	return &Tracing{provider: provider, http: []otelhttp.Option{
 		otelhttp.WithTracerProvider(provider),
-		otelhttp.WithMeterProvider(metricnoop.NewMeterProvider()), // /metrics has them
+		otelhttp.WithMeterProvider(metricnoop.NewMeterProvider()), // /metrics already has the HTTP metrics
 		// Baggage is not propagated, because a client's values must not reach a provider.
 		otelhttp.WithPropagators(propagation.TraceContext{}),
 	}}, nil

@@ -16,7 +16,8 @@ import (
 // on port 0 cannot take a chosen port.
 const first, last = 10_000, 32_767
 
-// reserved keeps this process's reservations from the garbage collector, which would close them.
+// reserved holds the sockets that reserve this process's ports, so that the garbage collector does not close
+// them.
 var reserved sync.Map
 
 // Address returns an unused address on 127.0.0.1. Until this process ends, no caller in any process gets it
@@ -53,7 +54,8 @@ func findAddress(ctx context.Context, first, last int) (string, error) {
 	return "", fmt.Errorf("find a free port: %w", err)
 }
 
-// reserveAddress holds the UDP port of the same number as a lock between processes. The TCP port stays free.
+// reserveAddress reserves a TCP port among processes by binding the UDP port with the same number. The TCP
+// port itself stays free.
 func reserveAddress(ctx context.Context, address string) error {
 	var config net.ListenConfig
 	lock, err := config.ListenPacket(ctx, "udp", address)
