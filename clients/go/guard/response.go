@@ -61,7 +61,8 @@ func (c *recorder) SetReadDeadline(deadline time.Time) error {
 	return http.NewResponseController(c.w).SetReadDeadline(deadline)
 }
 
-// isComplete reports whether the handler has written its whole response, even if it failed afterwards.
+// isComplete reports whether the response written so far is whole, judging by its Content-Length, a 204 status or valid
+// JSON.
 func (c *recorder) isComplete() bool {
 	if length := c.header.Get("Content-Length"); length != "" {
 		return c.status != 0 && length == strconv.Itoa(len(c.body))

@@ -8,16 +8,16 @@
  * @typedef {{ database: Database, layer?: Layer, durableClaim: boolean, ambient: boolean, legacy: boolean, recovers: boolean, classify?: Classify,
  *   lease: number, ttl: number, limit: number, wait: number, store: string[] }} Settings
  * @typedef {{ scope: unknown, key: string, target: string, hash: Buffer, previousHash: Buffer | null }} Identity
- * @typedef {{ status: number, headers: Map<string, unknown>, body: Buffer | null }} Reply Without a body, only its success is stored.
+ * @typedef {{ status: number, headers: Map<string, unknown>, body: Buffer | null }} Reply If body is null, only the success is stored.
  * @typedef {{ status: number, headers: Record<string, string>, body: Buffer | null, result: Result | 'by_status' }} Ending
- * @typedef {[status: number, headers: string, body: Buffer | null, result: Ending['result']]} Stored An ending as SQL arguments.
+ * @typedef {[status: number, headers: string, body: Buffer | null, result: Ending['result']]} Stored An Ending as SQL arguments.
  */
 /**
- * Runs a statement apart from the handler's transaction. The timeout defaults to that of a claim.
+ * Runs a statement outside the handler's transaction. The timeout defaults to the claim timeout.
  * @typedef {{ call: (call: Step, timeout?: number, onSend?: () => void) => Promise<Row> }} Caller
  */
 /**
- * A way to hold a key; see claims/.
+ * How an attempt holds its key. The implementations are in claims/.
  * @typedef {object} KeyClaim
  * @property {Caller} caller
  * @property {string} downstreamKey
@@ -39,7 +39,7 @@ const { queryInTransaction } = require('./layers/once')
 const { SetupError, testing } = require('./setup')
 const { explainFailure } = require('./version')
 
-const LEASES = 10 // how long a handler may run
+const LEASES = 10 // a handler may run for this many lease lengths
 const RESULTS = ['success', 'failure', 'no_effect', 'unknown']
 const UNUSED = "a handler succeeded without using the route's transaction; if it wrote rows elsewhere, they did not commit with its response"
 const NO_TRANSACTION = { query () { throw new Error('claim.tx needs the route option transaction') } }
@@ -61,7 +61,7 @@ function explainRefusal (error) {
 class Attempt {
   /** @type {Transaction | undefined} */
   transaction
-  /** The guard ended the handler's transaction, because the handler's other work waited for it. */
+  /** True if the guard ended the handler's transaction because the handler's work on another connection was blocked by it. */
   waitedForItself = false
   #settings
   #key
@@ -87,7 +87,7 @@ class Attempt {
     this.#identity = identity
   }
 
-  /** What the handler has said of its result through its claim. */
+  /** The result that the handler has declared with claim.release() or claim.abandon(), if any. */
   get declared () {
     return this.#declared
   }
@@ -123,7 +123,7 @@ class Attempt {
   }
 
   /**
-   * Keeps the lease for ten times its length, then calls onHung.
+   * Returns the handler's claim. If the handler is still running after ten lease lengths, onHung is called.
    * @param {() => void} onHung
    * @returns {Claim<any>}
    */
@@ -134,7 +134,7 @@ class Attempt {
       if (left-- === 0) {
         clearInterval(this.#timer)
         onHung()
-      } else if (this.transaction) { // above READ COMMITTED, an extension would make its commit fail
+      } else if (this.transaction) { // no lease extension here: above READ COMMITTED, it would make the handler's commit fail
         if (left < 3 * (LEASES - 1)) this.#endSelfWait(this.transaction, onHung)
       } else {
         this.#extending ??= this.#claim?.extend?.().then(() => { this.#extending = undefined })
@@ -155,7 +155,10 @@ class Attempt {
     }
   }
 
-  /** @param {Transaction} transaction @param {() => void} onHung The handler goes on afterwards, so a retry must not run it again. */
+  /**
+   * Ends a request that is blocked by its own transaction. The handler continues afterwards, so the key is left in doubt.
+   * @param {Transaction} transaction @param {() => void} onHung
+   */
   async #endSelfWait (transaction, onHung) {
     if (!await transaction.isWaitingForItself() || transaction.ended) return
     console.error("payonce: ending a request that waits for itself: its work in outsideTransaction or run needs a lock of its own transaction")
@@ -171,7 +174,7 @@ class Attempt {
     return null
   }
 
-  /** Gives back a key whose handler never ran. */
+  /** Releases a key whose handler never ran. */
   async cancel () {
     if (this.transaction) this.transaction.ended = true
     await this.#session?.end(false).catch(this.#reportFailure)
@@ -190,7 +193,7 @@ class Attempt {
     const { transaction } = this
     const succeeded = ending.result === 'by_status' ? isSuccessStatus(ending.status) : ending.result === 'success'
     const stored = this.#describe(ending)
-    // After a failed commit, store finds out whether it took place after all, and waits for the standby if it did.
+    // If the commit seemed to fail, #store finds out whether it succeeded after all, and if so waits for the standby.
     const row = (transaction && await this.#endTransaction(transaction, stored, succeeded)) ?? await this.#store(stored, this.#state, succeeded)
     if (transaction && !transaction.used && row.outcome === 'abandoned') {
       console.warn("payonce: a handler failed without using the guard's transaction. It may have written elsewhere, so its key is in doubt")
@@ -216,7 +219,7 @@ class Attempt {
       if (!result && response && body && classify) result = await classify({ status, headers, body }) ?? undefined
       if (result !== undefined && !RESULTS.includes(result)) throw new TypeError(`it must return nothing or one of ${RESULTS.join(', ')}`)
     } catch (/** @type {any} */ error) {
-      // The message of a JSON error quotes the response.
+      // Log only the name of a JSON syntax error, because its message quotes the response.
       console.error('payonce: classify failed, so the result is unknown:', error instanceof SyntaxError ? error.name : String(error))
       result = 'unknown'
     }
@@ -225,7 +228,10 @@ class Attempt {
     return { status, headers, body, result: result ?? 'by_status' }
   }
 
-  /** Tells the database whether the handler's work was rolled back, or may have been done elsewhere. */
+  /**
+   * The transaction state to report to the database: 'ended' if the handler's work was rolled back, and 'none' if the work may
+   * have been done elsewhere.
+   */
   get #state () {
     return this.transaction?.used || this.#lost ? 'ended' : 'none'
   }

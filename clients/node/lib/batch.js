@@ -2,7 +2,7 @@
 // Sends several statements in one round trip. PostgreSQL skips the rest of a batch after an error.
 /** @import { PoolClient } from 'pg' */
 /** @typedef {{ name: string, text: string }} Statement */
-/** @typedef {Statement & { values?: unknown[] }} Step A step with values returns a row. A batch has at most one. */
+/** @typedef {Statement & { values?: unknown[] }} Step A step with values returns a row. A batch has at most one such step. */
 /** @typedef {{ name: string, dataTypeID: number }[]} Columns */
 /** @typedef {Map<string, Columns>} Prepared The statements that a connection has prepared, by name. */
 
@@ -10,7 +10,7 @@ const { createHash } = require('node:crypto')
 const { types } = require('pg')
 
 /**
- * The name follows the text, because guards with different schemas may share a pool.
+ * Names a prepared statement after a hash of its text, because guards with different schemas may share a pool.
  * @type {(text: string) => Statement}
  */
 const nameStatement = (text) => ({ text, name: `payonce_${createHash('sha256').update(text).digest('hex').slice(0, 16)}_step` })
@@ -19,7 +19,8 @@ const nameStatement = (text) => ({ text, name: `payonce_${createHash('sha256').u
 const encodeValue = (value) => value === null || Buffer.isBuffer(value) ? value : String(value)
 
 /**
- * The earlier constructor accepts any object as a scope, and only pg knows how it encodes that.
+ * Whether a step has an object among its values. idempotencyGuard() accepts any object as a scope, and only pg knows how to
+ * encode it.
  * @type {(step: Step) => boolean}
  */
 const hasObject = ({ values = [] }) => values.some((value) => typeof value === 'object' && value !== null && !Buffer.isBuffer(value))
@@ -31,7 +32,7 @@ function writeSteps (wire, steps, prepared) {
     const name = prepared ? step.name : ''
     const isNew = !name || !prepared?.has(name)
     if (isNew) {
-      if (name) wire.close({ type: 'S', name }) // a batch that failed may have prepared it
+      if (name) wire.close({ type: 'S', name }) // an earlier batch that failed may already have prepared this name
       wire.parse({ name, text: step.text })
     }
     wire.bind({ statement: name, values: step.values?.map(encodeValue) })
@@ -60,7 +61,8 @@ function sendBatch (client, steps, prepared) {
     let columns = prepared?.get(steps.find(({ values }) => values)?.name ?? '') ?? []
     /** @type {Record<string, unknown> | undefined} */
     let row
-    // pg's pipeline mode accepts only its own class. A wrapper may copy the query, so every method is an own property.
+    // Use pg's Query class, because pg's pipeline mode accepts no other. Every method is an own property, because a wrapper may
+    // copy the query.
     const query = Object.assign(new Query(steps.map(({ text }) => text).join('; ')), {
       name: '',
       submit: (/** @type {unknown} */ wire) => writeSteps(wire, steps, prepared),

@@ -1,5 +1,5 @@
 'use strict'
-// Holds back a handler's response. To the handler it looks sent.
+// Buffers a handler's response until the guard has stored it. To the handler, the response appears to have been sent.
 /** @import { Response } from 'express' */
 /** @typedef {{ status: number, message: string, headers: Map<string, string | number | string[]> }} Head */
 /** @typedef {Head & { body: Buffer }} Captured */
@@ -46,7 +46,7 @@ class Capture {
     this.#onEnd = onEnd
     this.#original = { write, end, writeHead, flushHeaders, destroy }
     this.#initialHead = readHead(res)
-    /** @type {Promise<Captured | null>} null if the handler broke off */
+    /** @type {Promise<Captured | null>} Resolves to null if the handler aborted its response. */
     this.response = new Promise((resolve) => { this.#resolve = resolve })
     this.releaseSocket = keepOpen(res.req.socket, (error) => {
       // Express destroys the socket when a handler fails after its headers were sent.
@@ -54,7 +54,8 @@ class Capture {
       this.#closing = this.#ended && !error
       return this.#closing
     })
-    // Express gives each response a shape of its own, which V8 copies for every new property, until one is deleted.
+    // An optimization: deleting a property switches res to V8's dictionary mode. Otherwise V8 would copy the hidden class of res,
+    // which is unique for each Express response, for every property that is added below.
     const { req } = res
     Reflect.deleteProperty(res, 'req')
     res.req = req
@@ -85,7 +86,7 @@ class Capture {
   #write (...args) {
     const [chunk, encoding] = args.filter((argument) => typeof argument !== 'function')
     if (chunk && !this.#ended) this.#parts.push(Buffer.from(chunk, encoding))
-    if (!this.#head) this.#res.writeHead(this.#res.statusCode) // through the hooks of later middleware
+    if (!this.#head) this.#res.writeHead(this.#res.statusCode) // call writeHead, so that the hooks of later middleware run
     if (typeof args.at(-1) === 'function') process.nextTick(args.at(-1))
     return true
   }
@@ -106,7 +107,8 @@ class Capture {
   }
 
   /**
-   * Undoes the capture and calls send, with the given head or the one from before the handler.
+   * Restores the response's original methods and calls send. If head is null, the status and headers from before the handler are
+   * used.
    * @param {Head | null} head @param {() => void} send
    */
   flush (head, send) {
@@ -123,7 +125,7 @@ class Capture {
       if (this.#closing) res.setHeader('Connection', 'close')
       send()
     } finally {
-      if (this.#closing) { // compression may still be writing
+      if (this.#closing) { // release the socket later, because compression middleware may still be writing
         res.once('finish', this.releaseSocket)
         setTimeout(this.releaseSocket, 10000).unref()
       } else {

@@ -2,12 +2,15 @@
 // For the testing module only: the keys that this process has claimed, which reset may delete from any database.
 /** @import { Source } from './connection' */
 /** @import { Database } from './database' */
-/** @typedef {{ scope: unknown, key: string, first: string, last: string }} Entry The row has a fencing token from first to last. */
+/**
+ * @typedef {{ scope: unknown, key: string, first: string, last: string }} Entry The key's fencing token is between first and last.
+ */
 
 const { commitCall } = require('./connection')
 const { renameSchema } = require('./sql')
 
-// A fencing token is the time of its claim, so it tells this process's key from one with the same name in another database.
+// A fencing token is the time of its claim, so it distinguishes a key that this process claimed from an unrelated key with the
+// same name in another database.
 const DELETE = `WITH deleted AS (
   DELETE FROM guard.idempotency_keys AS k USING unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) WITH ORDINALITY AS own (scope, key, first, last, place)
   WHERE k.scope = own.scope AND k.key = own.key AND k.fence BETWEEN own.first AND own.last RETURNING own.place::int)
@@ -20,7 +23,10 @@ class ClaimedKeys {
   /** @type {Set<Entry>} */
   #entries = new Set()
 
-  /** @param {unknown} scope @param {string} key @param {string} fence @param {boolean} recovered It is this process's key only if the earlier attempt was. */
+  /**
+   * Remembers a claimed key. A recovered key is remembered only if this process also made the earlier attempt.
+   * @param {unknown} scope @param {string} key @param {string} fence @param {boolean} recovered
+   */
   addClaim (scope, key, fence, recovered) {
     const previous = String(BigInt(fence) - 1n)
     if (recovered && ![...this.#entries].some((entry) => entry.key === key && entry.last === previous)) return
@@ -28,7 +34,8 @@ class ClaimedKeys {
   }
 
   /**
-   * Runs the statement of once, which does not return its fencing token, and notes when it ran.
+   * Runs the SQL of once() and remembers its key. That SQL does not return the fencing token, so the time at which it ran is
+   * noted instead.
    * @param {string} scope @param {string} key @param {string} statement @param {(statement: string) => Promise<any>} send
    */
   async watchOnce (scope, key, statement, send) {

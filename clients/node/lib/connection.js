@@ -9,7 +9,7 @@
  * @property {(client: PoolClient, broken: boolean) => void} release
  * @property {() => boolean} isFull
  * @property {() => boolean} isClosed
- * @property {(client: PoolClient) => boolean} [isShared] Whether the handler's statements reach the client without passing the guard.
+ * @property {(client: PoolClient) => boolean} [isShared] Whether the handler's statements reach the client without going through the guard.
  */
 
 const { setTimeout: sleep } = require('node:timers/promises')
@@ -22,7 +22,7 @@ const TRANSIENT = new RegExp(contract.transient_sqlstates)
 const UNKNOWN_STATEMENT = '26000' // after the application's DISCARD ALL
 const ABORTED = '25P02'
 const FIND_BACKEND = { name: '', text: 'SELECT pg_catalog.pg_backend_pid() AS pid', values: [] }
-// The two are equal only in the first command of a transaction.
+// Detects an open transaction: now() equals statement_timestamp() only in the first command of a transaction.
 const FIND_TRANSACTION = 'SELECT pg_catalog.now() <> pg_catalog.statement_timestamp() AS found'
 
 /** The wait for a synchronous standby was cancelled, so a failover may lose the commit. */
@@ -36,7 +36,8 @@ class PoolFullError extends Error {
 const isTransient = (error) => error.severity ? TRANSIENT.test(error.code) || error.code === UNKNOWN_STATEMENT : !(error instanceof TypeError)
 
 /**
- * Tells a lock timeout on a row, whose context has a tuple ID, from one on the table.
+ * Whether the error is a lock timeout on the key's row, and not on the whole table. Only the error for a row has a tuple ID in
+ * its context.
  * @type {(error: any) => boolean}
  */
 const isKeyLocked = (error) => error.code === '55P03' && /\(\d+, ?\d+\)/.test(error.where)
@@ -53,7 +54,7 @@ const describeTimeout = () => new Error('the database did not respond in time')
 const clients = new WeakMap()
 
 class Connection {
-  /** Its state is not known, so its pool must close it. */
+  /** True if the connection's state is unknown, so that its pool must close it. */
   broken = false
   /** @type {((error: Error) => void) | undefined} */
   onError
@@ -75,7 +76,8 @@ class Connection {
   }
 
   /**
-   * A pooler makes up the process ID that it announces, and may run each statement in another session.
+   * Detects a pooler by the fake process ID that it announces. A pooler may run each statement in another session, so nothing is
+   * prepared then.
    * @param {number} deadline
    */
   async detectPooler (deadline) {
@@ -87,7 +89,8 @@ class Connection {
   }
 
   /**
-   * Asks the server only if the driver does not know that there is none. Its status lags behind an error.
+   * Whether the connection is in a transaction. Unless the driver reports it as idle, the server is asked, because the driver's
+   * status can be out of date after an error.
    * @param {number} deadline
    */
   async hasTransaction (deadline) {
@@ -151,7 +154,7 @@ async function withConnection (source, timeout, use, patience = timeout, held = 
       connecting.then((late) => late.release(), () => {})
       if (!isTransient(error) || isKeyLocked(error) || error instanceof UnconfirmedError || source.isClosed()) throw error
       if (!source.isFull()) startTimeout()
-      // The pool's own timeout may come just before the deadline.
+      // Check isFull here too, because the pool's own timeout may fire just before the deadline.
       if (performance.now() + pause >= deadline) throw !connection && source.isFull() ? new PoolFullError() : error
       await sleep(pause)
     }

@@ -28,7 +28,7 @@ async function findMeaning (req, body, fingerprint) {
 }
 
 /**
- * Returns the request's hash, and the hash under which an earlier comparison would have stored it.
+ * Returns the request's hash, and a second hash that matches keys stored before the route used this kind of fingerprint.
  * @type {(req: Request, body: Buffer, fingerprint: Fingerprint) => Promise<[Buffer, Buffer]>}
  */
 async function hashBody (req, body, fingerprint) {

@@ -37,7 +37,7 @@ function planPools ({ pool, settingsFrom, ...config }, claimTimeout) {
 class Guard {
   /** @type {() => GuardPool} */
   #openPool
-  /** Two pools, so that long transactions cannot starve the claims of other routes. */
+  /** Claims and transactions use separate pools, so that long transactions cannot starve the claims of other routes. */
   #claims
   #transactions
   #database
@@ -52,7 +52,7 @@ class Guard {
       this.#openPool = planPools(connection, claimTimeout * 1000)
     } catch (error) {
       if (!testing.standIn) throw error
-      this.#openPool = () => refuse(error) // a test's settings may be missing, or come from a mock
+      this.#openPool = () => refuse(error) // under the stand-in, connection settings may be missing or mocked
     }
     this.#claims = this.#openPool()
     this.#transactions = this.#openPool()
@@ -84,7 +84,8 @@ class Guard {
   /** @type {api.Guard['run']} */
   run (scope, key, args, work, options) {
     const run = () => runJob(this.#base, (message) => this.#warnOnce(message, 'run: '), scope, key, args, /** @type {(claim: api.Claim<any>) => unknown} */ (work), options)
-    // The result commits by itself, so the function's rows must not roll back with a caller's transaction.
+    // A job's result commits independently, so run it outside the caller's transaction, whose rollback must not undo the job's
+    // writes.
     return testing.standIn || isInTestTransaction() ? run() : leaveTransaction(run)
   }
 
@@ -107,7 +108,7 @@ class Guard {
       await transaction.session.end(false)
       throw error
     }
-    await transaction.session.end(true) // a duplicate commits too, to wait for the standby
+    await transaction.session.end(true) // a duplicate also commits, so that it waits until the standby has the key
     return first
   }
 
@@ -124,7 +125,7 @@ class Guard {
   }
 
   /**
-   * Runs work on a pool of its own, so that it leaves no connection behind.
+   * Runs work on a temporary pool, so that no connection stays open afterwards.
    * @param {(source: Source) => Promise<unknown>} work
    */
   async #useOnce (work) {
@@ -136,7 +137,10 @@ class Guard {
     await Promise.all([this.#claims.close?.(), this.#transactions.close?.(), testing.onClose?.(this)])
   }
 
-  /** NestJS calls this. It only logs, because an application may start before its database or its migration. */
+  /**
+   * NestJS calls this at startup. It only logs a failed check, because an application may start before its database is up or
+   * migrated.
+   */
   async onApplicationBootstrap () {
     for (const pool of [this.#claims, this.#transactions]) pool.resume?.()
     await withDeadline(this.check(), performance.now() + this.#database.claimTimeout).catch((error) => {

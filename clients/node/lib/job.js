@@ -1,10 +1,10 @@
 'use strict'
-// Guard.run. A function's attempt is that of a route whose response is the function's result as JSON.
+// Implements Guard.run. A job is handled like a request whose response is the function's result as JSON.
 /** @import { Reply } from './attempt' */
 /** @import { Row } from './database' */
 /** @import { Base } from './route' */
 /** @import { Claim, RunOptions } from './types' */
-/** @typedef {{ reply: Reply, value?: unknown, error?: unknown }} Ended After status 200, error tells why the reply has no body. */
+/** @typedef {{ reply: Reply, value?: unknown, error?: unknown }} Ended With status 200, error says why the reply has no body. */
 
 const { Attempt } = require('./attempt')
 const contract = require('./contract.json')
@@ -16,7 +16,8 @@ const { readRunOptions } = require('./options')
 const { formatScope } = require('./scope')
 const { testing } = require('./setup')
 
-// PostgreSQL counts code points, and would get the same character for every lone surrogate.
+// Matches text that PostgreSQL stores faithfully: up to 255 code points, without NUL or lone surrogates, which would all become
+// the same character.
 const STORABLE = /^[^\0\p{Surrogate}]{1,255}$/u
 const HEADERS = new Map([['Content-Type', 'application/json']])
 const [RETURNED, THREW, STILL_RUNNING] = [200, 500, 504]
@@ -48,7 +49,7 @@ async function callFunction (work) {
 }
 
 /**
- * Returns a stored result, or throws the error that stands for any other outcome.
+ * Returns a stored result, or throws the matching error for any other outcome.
  * @type {(row: Row, lease: number) => { value: any, replayed: boolean }}
  */
 function readOutcome (row, lease) {
@@ -59,7 +60,7 @@ function readOutcome (row, lease) {
       try {
         return { value: JSON.parse(row.body.toString()), replayed: true }
       } catch {
-        throw new ResultNotStoredError() // the message of a JSON error quotes the result
+        throw new ResultNotStoredError() // omit the cause, because the message of a JSON error quotes the result
       }
     case 'conflict': throw new InProgressError(lease)
     case 'in_doubt': throw new InDoubtError()
@@ -75,7 +76,7 @@ function readOutcome (row, lease) {
  */
 async function runJob (base, warn, scope, key, args, work, given) {
   const identity = identify(scope, key, args)
-  // Calling a generator runs nothing, and its key would count as done.
+  // Reject generator functions: calling one runs none of its code, yet the key would be marked as done.
   if (typeof work !== 'function' || /Generator/.test(Object.prototype.toString.call(work))) throw new TypeError('run needs a function that does the work')
   const { transaction: client, signal, ...options } = readRunOptions(given)
   if (isChooser(client)) throw new TypeError('transaction must be true or a client, because a job has no request to choose one by')
@@ -89,7 +90,7 @@ async function runJob (base, warn, scope, key, args, work, given) {
     if (!refusal) await attempt.cancel()
     throw signal.reason
   }
-  if (refusal?.cause instanceof TypeError) throw refusal.cause // no retry repairs the setup
+  if (refusal?.cause instanceof TypeError) throw refusal.cause // a TypeError is a setup mistake, which a retry cannot fix
   if (refusal) return readOutcome(refusal, options.lease)
 
   const { transaction } = attempt

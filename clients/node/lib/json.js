@@ -4,7 +4,7 @@
 const { isUtf8 } = require('node:buffer')
 
 const MAX_DEPTH = 200
-const MAX_DIGITS = 15 // what every IEEE double keeps
+const MAX_DIGITS = 15 // the number of significant digits that every IEEE double preserves
 const LEAST_NORMAL = 2 ** -1022
 const DAMAGED = /[\p{Surrogate}\uFFFD]/u
 const NUMBER = /-?([\d.]+)(?:e[+-]?\d+)?/iy
@@ -81,7 +81,8 @@ function serialize (value, depth = 0) {
 }
 
 /**
- * Returns null unless the body is JSON that no parser would round or shorten (RFC 7493). Otherwise two amounts could share a form.
+ * Returns the canonical form of a JSON body, or null if some parser might round or drop part of it (RFC 7493). Otherwise two
+ * different amounts could get the same form.
  * @param {Buffer} body
  */
 function canonicalize (body) {

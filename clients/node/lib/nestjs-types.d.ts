@@ -1,7 +1,10 @@
 import type { RouteOptions } from './types'
 
 export interface IdempotentOptions extends Omit<RouteOptions, 'transaction'> {
-  /** As for Express, or the injection token of the client, such as DataSource or PrismaService. The provider may be request-scoped. */
+  /**
+   * Takes the same values as for Express, or the injection token of the client, such as DataSource or PrismaService. The provider may
+   * be request-scoped.
+   */
   transaction?: RouteOptions['transaction'] | string | symbol | (abstract new (...args: never[]) => unknown)
 }
 

@@ -16,7 +16,8 @@ const { addGuardResponses, markRoutes } = require('./openapi')
 const { STAND_IN_HINT, testing } = require('./setup')
 
 /**
- * Nest sends whatever an interceptor emits, so a response that the guard has sent must ignore it.
+ * Disables further writes after the guard has sent its own response, because Nest would still send whatever the interceptor
+ * emits.
  * @param {Response} res
  */
 function ignoreWrites (res) {
@@ -58,7 +59,7 @@ const guardHandler = (route, req, res, next) => new Observable((subscriber) => {
  */
 const chooseProvider = (modules, token) => (req) => {
   const context = ContextIdFactory.getByRequest(req)
-  const isNew = context !== ContextIdFactory.getByRequest(req) // Nest keeps one only for a request-scoped controller
+  const isNew = context !== ContextIdFactory.getByRequest(req) // Nest reuses the context ID only for a request-scoped controller
   if (isNew) modules.registerRequestByContextId(req, context)
   return modules.resolve(token, context, { strict: false })
 }

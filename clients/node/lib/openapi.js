@@ -1,5 +1,6 @@
 'use strict'
-// Describes guarded routes in the document of @nestjs/swagger. That library reads metadata, so it is no dependency.
+// Describes guarded routes in the document of @nestjs/swagger. It only writes metadata for that library to read, so the library
+// is not a dependency.
 /** @import * as api from './nestjs-types' */
 
 const { RequestMethod } = require('@nestjs/common')
@@ -32,13 +33,14 @@ function markMethod (prototype, name, { key, optional }) {
   /** @type {{ name: string, in: string }[]} */
   const parameters = metadata.getMetadata('swagger/apiParameters', method) ?? []
   if (key || parameters.some((parameter) => parameter.in === 'header' && isKeyName(parameter.name))) return
-  // The library would list the header twice if the handler reads it under another spelling.
+  // Reuse the handler's spelling of the header name. Otherwise @nestjs/swagger would list the header twice.
   const spelling = Object.values(metadata.getMetadata('__routeArguments__', prototype.constructor, name) ?? {}).map(({ data }) => data).find(isKeyName)
   metadata.defineMetadata('swagger/apiParameters', [...parameters, { ...KEY, name: spelling ?? KEY.name, required: !optional }], method)
 }
 
 /**
- * Adds the key's header to a method, or to a controller's methods. It waits for the class's other decorators, which may come later.
+ * Documents the Idempotency-Key header on a method, or on all methods of a controller. It first awaits, so that the class's other
+ * decorators have run.
  * @type {(target: any, name: string | symbol | undefined, options: api.IdempotentOptions) => Promise<void>}
  */
 async function markRoutes (target, name, options) {

@@ -7,11 +7,12 @@ const { formatScope } = require('./scope')
 
 const LEASE = 60
 const LIMIT = 1 << 20
-/** A queue may deliver a message again after days. */
+/** Jobs keep their results for 30 days, because a queue may redeliver a message days later. */
 const JOB_TTL = 30 * 86400
 
 /**
- * The earlier constructor passes any other value to pg as it is. Its stored keys depend on that, also for an array.
+ * Returns the scope to store. The legacy idempotencyGuard() passes the value to pg unchanged, even an array, because its stored
+ * keys depend on pg's encoding.
  * @type {(scope: unknown, legacy: boolean) => unknown}
  */
 function readScope (scope, legacy) {
@@ -37,7 +38,7 @@ function readOptions (options, legacy) {
   checkRanges({ lease, ttl, limit, wait })
   if ([key, classify].some((option) => option !== undefined && typeof option !== 'function')) throw new TypeError('key and classify must be functions')
   if (fingerprint !== 'raw' && fingerprint !== 'json' && typeof fingerprint !== 'function') throw new TypeError("fingerprint must be 'raw', 'json' or a function")
-  // Refusing these would stop programs that have always passed them.
+  // Unknown options only cause a warning, because rejecting them would break existing programs that pass them.
   const ignored = Object.keys(others).filter((name) => !legacy || !['pool', 'schema'].includes(name))
   if (ignored.length > 0) console.warn(`payonce: a route ignores the unknown options ${ignored.join(', ')}`)
   return {

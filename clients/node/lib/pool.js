@@ -10,13 +10,15 @@ const { FINISH_TIMEOUT, describePool, isPoolFull } = require('./connection')
 const { STAND_IN_HINT, refuse, testing } = require('./setup')
 const { outsideTransaction } = require('./transaction')
 
-// pg would close a connection after 10 idle seconds, and a new session has to compile the functions again.
+// Keep idle connections open. By default pg closes them after 10 seconds, and each new session has to compile the guard's
+// functions again.
 const DEFAULTS = { idleTimeoutMillis: 0, keepAlive: true, keepAliveInitialDelayMillis: 60000, allowExitOnIdle: true }
-// DROP DATABASE waits five seconds for other sessions.
+// After close(), idle connections end within a second, so that a test's DROP DATABASE, which waits five seconds for other
+// sessions, succeeds.
 const AFTER_CLOSE = { idleTimeoutMillis: 1000, min: 0 }
 
 /**
- * Without a listener, a database restart ends the process.
+ * Adds an error listener if the pool has none. Without one, a database restart would crash the process.
  * @type {(pool: Pool) => Pool}
  */
 const listenForErrors = (pool) => pool.listenerCount('error') ? pool : pool.on('error', (error) => console.warn('payonce: lost an idle connection:', error.message))
@@ -45,7 +47,7 @@ class OwnPool {
   }
 
   #open () {
-    // pg and Knex hide the password from a copy.
+    // Copy the password explicitly: pg and Knex make it non-enumerable, so a spread omits it.
     const describe = () => ({ ...this.#defaults, ...this.#settings, password: this.#settings.password, ...this.#config })
     class FollowingClient extends Client {
       constructor () { super(describe()) }
@@ -73,7 +75,7 @@ class OwnPool {
     return false
   }
 
-  /** A request that is still running can store its response afterwards, on a connection that is not kept. */
+  /** Closes the pool. A request that is still running can store its response afterwards, on a short-lived connection. */
   async close () {
     this.#closed = true
     this.#ending = Promise.all([this.#ending, this.#pool?.end()]).then(() => {})
@@ -81,14 +83,14 @@ class OwnPool {
     await this.#ending
   }
 
-  /** Keeps idle connections again, for the next application that uses the guard. */
+  /** Undoes close(), so that idle connections are kept again when another application instance reuses the guard. */
   resume () {
     this.#closed = false
   }
 }
 
 /**
- * Describes a pool that the application has reserved for the guard, and closes itself.
+ * Wraps a pool that the application has reserved for the guard. The application is responsible for closing it.
  * @type {(pool: Pool) => Source}
  */
 function adoptPool (pool) {

@@ -36,7 +36,8 @@ function readHeaderKey (req) {
 }
 
 /**
- * Calls a route's function. Before a parser, `req.body?.id` would find nothing, and an optional route would run unguarded.
+ * Calls one of the route's option functions, and rejects one that reads the body before a body parser has run. `req.body?.id`
+ * would then be undefined, and an optional route would run unguarded.
  * @type {<T>(req: Request, name: string, find: (req: Request) => T) => Promise<Awaited<T>>}
  */
 async function callOption (req, name, find) {
@@ -59,7 +60,7 @@ async function callOption (req, name, find) {
 async function findKey (req, find) {
   const value = await callOption(req, 'key', find)
   if (value === undefined || value === null || value === '') return { problem: 'key_missing' }
-  // JSON.parse rounds larger numbers, so different requests would share a key.
+  // Accept only safe integers as numeric keys: JSON.parse rounds larger numbers, so different requests could share a key.
   const isExact = typeof value === 'string' || typeof value === 'bigint' || Number.isSafeInteger(value)
   return isExact && PRINTABLE.test(String(value)) ? { key: String(value) } : { problem: 'key_invalid' }
 }
@@ -74,7 +75,7 @@ async function readBody (req, limit) {
     const body = serializeParsedBody(req)
     return body.length > limit ? 'body_too_large' : body
   }
-  // Listening before the parser has finished this packet would end an empty stream early.
+  // Let Node's HTTP parser finish the current packet first. Listening earlier would end an empty stream too soon.
   if (!req.complete) await new Promise(setImmediate)
   return new Promise((resolve) => {
     /** @type {Buffer[]} */

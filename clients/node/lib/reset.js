@@ -1,5 +1,6 @@
 'use strict'
-// The testing module's reset. It deletes every key of a test's database, and from any other only those of this process.
+// Implements reset() of the testing module. In a test database it deletes every key; in any other database, only the keys that
+// this process claimed.
 /** @import * as api from './testing-types' */
 
 const { ClaimedKeys } = require('./claimed')
@@ -13,9 +14,9 @@ const TEST_DATABASE = /(?:^|[^a-z])test(?:s|ing|db)?(?:[^a-z]|$)/i
 
 const claimed = testing.claimed = new ClaimedKeys()
 const warnOnce = createWarner()
-/** @type {WeakSet<object>} The guards that were reset on another database. The next run could not delete what their last test leaves. */
+/** @type {WeakSet<object>} Guards that were reset on a non-test database. A later run could not delete their last keys. */
 const cautious = new WeakSet()
-/** @type {Map<string, Guard>} The latest of them for each database and schema. */
+/** @type {Map<string, Guard>} For each non-test database and schema, the guard that deletes the leftover keys at exit. */
 const atExit = new Map()
 
 /** @param {any} guard */

@@ -7,7 +7,7 @@ const zlib = require('node:zlib')
 const contract = require('./contract.json')
 
 const DECODERS = new Map([['gzip', zlib.unzipSync], ['deflate', zlib.unzipSync], ['br', zlib.brotliDecompressSync]])
-const NEXT_COOKIE = /, (?=[^ ;,=]+=)/ // not the comma in Expires=Wed, 21 Oct
+const NEXT_COOKIE = /, (?=[^ ;,=]+=)/ // matches the comma between cookies, but not the one in Expires=Wed, 21 Oct
 
 /** @type {(res: Response, name: string) => void} */
 function sendProblem (res, name) {
@@ -20,7 +20,7 @@ function sendProblem (res, name) {
 }
 
 /**
- * Splits stored cookies, and keeps those that earlier middleware has set for this request under other names.
+ * Splits the stored Set-Cookie value, and adds the cookies with other names that earlier middleware has set for this request.
  * @type {(res: Response, stored: string) => string[]}
  */
 function mergeCookies (res, stored) {
@@ -31,7 +31,7 @@ function mergeCookies (res, stored) {
 
 /** @type {(res: Response, outcome: Row | string) => void} */
 function sendOutcome (res, row) {
-  if (res.headersSent) return // by a timeout middleware, for example
+  if (res.headersSent) return // for example, a timeout middleware has already responded
   if (typeof row === 'string') return sendProblem(res, row)
   if (row.outcome === 'other_schema') console.error(`payonce: ${contract.messages.other_schema}`)
   if (row.outcome !== 'replay') return sendProblem(res, row.outcome)

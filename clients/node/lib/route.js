@@ -8,7 +8,7 @@
 /** @import { Layer } from './transaction' */
 /** @typedef {{ database: Database, ownLayer?: Layer, legacy: boolean }} Base ownLayer serves `transaction: true`. */
 /**
- * Starts the handler. It is not called if the guard responds itself.
+ * run starts the handler. It is not called if the guard sends its own response.
  * @typedef {{ run: () => void, watchErrors: () => () => boolean }} Handler
  */
 
@@ -27,13 +27,13 @@ const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS', 'TRACE']
 const TENANTS = 'this route seems to serve several tenants, but its scope has one part; unless that is unique across tenants, return [tenant, user]'
 
 /**
- * Node.js discards the body of a client that has left.
+ * Whether a response was already sent, or the client has disconnected, in which case Node.js discards the request's body.
  * @type {(req: Request, res: Response) => boolean}
  */
 const isOver = (req, res) => res.headersSent || req.socket.readable === false
 
 /**
- * A request's path may hold IDs, so only its route's pattern is logged.
+ * Names a route for the log by its pattern, because the actual path may contain IDs.
  * @type {(req: Request) => string}
  */
 const nameRoute = (req) => req.route ? `${req.method} ${req.route.path}: ` : ''
@@ -49,10 +49,12 @@ class Route {
   #base
   #options
   #choose
-  /** @type {Settings | undefined} Those of a route whose client is the same for all requests. */
+  /** @type {Settings | undefined} The cached settings, if all requests of the route use the same client. */
   #fixed
   #warnOnce = createWarner()
-  /** @type {WeakMap<Request, (handler: Handler) => void>} An interceptor that retries enters the route again, and keeps its claim. */
+  /**
+   * @type {WeakMap<Request, (handler: Handler) => void>} Reruns a request's handler under the same claim when an interceptor retries it.
+   */
   #running = new WeakMap()
 
   /** @param {Base} base @param {Options} options */
@@ -111,7 +113,7 @@ class Route {
   }
 
   /**
-   * Runs the handler without a claim in the database. A test may have no login, so a broken scope is only reported.
+   * Runs the handler without a claim in the database. A test may not log in, so an invalid scope is only logged.
    * @param {StandIn} standIn @param {Request} req @param {Response} res @param {Handler} handler
    */
   async #handleInTest (standIn, req, res, handler) {
@@ -155,7 +157,8 @@ class Route {
       if (!this.#base.legacy) hasFailed = current.watchErrors()
       if (!joined) return current.run()
       joined.enter(() => {
-        // A body parser after the guard continues from the socket's events, which would leave the transaction.
+        // Bind the request's events to the transaction's async context. Otherwise a body parser after the guard would resume the
+        // handler outside the transaction.
         if (!req.readableEnded) req.emit = AsyncResource.bind(emit, 'payonce', req)
         current.run()
       })

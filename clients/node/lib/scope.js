@@ -18,7 +18,7 @@ function formatScope (scope) {
 }
 
 /**
- * Tells an invalid scope that identifies nobody from one of the wrong type.
+ * Whether an invalid scope merely has an empty part, such as for an anonymous caller, as opposed to a part of the wrong type.
  * @type {(scope: unknown) => boolean}
  */
 const isScopeMissing = (scope) => listParts(scope).every((part) => !part || isPart(part))

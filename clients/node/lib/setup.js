@@ -1,5 +1,5 @@
 'use strict'
-// Errors of an application that cannot work as it is set up, and the switch of the testing module's stand-in.
+// Setup errors, and the switch with which the testing module turns on the stand-in.
 /** @import { ClaimedKeys } from './claimed' */
 /** @import { Source } from './connection' */
 /** @import { StandIn } from './testing' */
@@ -11,20 +11,21 @@ const STAND_IN_HINT = "In a test without the database, call useStandIn() of 'pay
 /** @type {{ standIn?: StandIn, claimed?: ClaimedKeys, onClose?: (guard: object) => Promise<void> }} Only testing.js sets this. */
 const testing = {}
 
-/** As a TypeError, it is never retried. */
+/** Extends TypeError, because the guard never retries after a TypeError. */
 class SetupError extends TypeError {}
 
 /** @type {(name: keyof typeof contract.messages, values: Record<string, unknown>) => SetupError} */
 const describeSetup = (name, values) => new SetupError(contract.messages[name].replace(/\{(\w+)\}/g, (_, field) => String(values[field])))
 
 /**
- * Returns a pool that connects nowhere.
+ * Returns a pool that rejects every request for a connection with this error.
  * @type {(error: unknown) => Source}
  */
 const refuse = (error) => ({ acquire: () => Promise.reject(error), release () {}, isFull: () => false, isClosed: () => true })
 
 /**
- * Names a database that is not PostgreSQL. It does not throw, so the application's other routes keep working.
+ * Returns a pool that always fails because the database is not PostgreSQL. It does not throw, so the application's other routes
+ * keep working.
  * @type {(database: string) => Source}
  */
 function refuseDatabase (database) {

@@ -17,7 +17,7 @@ function renameSchema (text, schema = 'guard') {
 
 /** @type {typeof api.sql} */
 function sql (schema) {
-  // A bundler includes a module, but would leave a .sql file behind.
+  // The script is a JSON module, because a bundler would not include a .sql file.
   return renameSchema(require('./guard-sql.json').join('\n'), schema)
 }
 

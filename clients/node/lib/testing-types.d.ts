@@ -10,7 +10,9 @@ export function useStandIn (options?: { tx?: unknown }): () => void
 export function createClaim<Tx = Claim['tx']> (values?: Partial<Claim<Tx>>): Claim<Tx>
 /**
  * Deletes the test's keys and closes the guard's connections. The guard must connect as the owner of its schema.
- * It deletes every key if the guard's database is `database`, or without that option, if its name has the word `test`, as `shop_test` does.
- * Elsewhere it warns once and deletes only the keys that this process has claimed, and does so again when the guard closes or the process ends.
+ * In a test database, it deletes every key. A test database is the one that `database` names or, without that option, one with the word
+ * `test` in its name, such as `shop_test`.
+ * In any other database, it warns once and deletes only the keys that this process has claimed. It deletes those again when the guard
+ * closes or the process ends.
  */
 export function reset (guard: Guard, options?: { database?: string }): Promise<void>

@@ -27,7 +27,7 @@ const createClaim = (values) => /** @type {any} */ ({
 })
 
 /**
- * A mock may have every method of a client, but it does not have the client's state.
+ * Whether the client is real and not a mock. It checks the client's state, because a mock may have all of its methods.
  * @type {(client: any) => boolean}
  */
 function isConnectable (client) {
@@ -45,7 +45,7 @@ class StandIn {
   }
 
   /**
-   * Returns the data layer in whose transaction a handler runs, unless the test has none.
+   * Returns the data layer whose transaction a handler runs in, or undefined if the test uses a mock or passes its own tx.
    * @param {unknown} client
    * @returns {Layer | undefined}
    */
@@ -54,14 +54,17 @@ class StandIn {
     return findOtherDatabase(client) ? joinPortably(client) : findLayer(client)?.(client)
   }
 
-  /** @param {string} [key] @param {any} [client] The route's client. The mock of a DataSource has its manager as the transaction. */
+  /** @param {string} [key] @param {any} [client] The route's client. For a mocked DataSource, its manager becomes claim.tx. */
   createClaim (key = randomUUID(), client = undefined) {
     const mock = Object(client) === client ? (typeof client.manager === 'object' && client.manager) || client : NO_TX
     return createClaim({ key, tx: this.#tx ?? mock })
   }
 }
 
-/** The latest one applies. They may end in any order. @type {Set<StandIn>} */
+/**
+ * The active stand-ins. The most recent one applies, and they may be turned off in any order.
+ * @type {Set<StandIn>}
+ */
 const active = new Set()
 
 /** @type {typeof api.useStandIn} */

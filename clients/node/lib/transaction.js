@@ -10,24 +10,24 @@
  * @property {boolean} [isDirect] The guard reaches the connection itself, and not through an ORM.
  * @property {boolean} [isNested] It is a savepoint in a test's transaction, which only the test may end.
  * @property {Caller['call']} call
- * @property {() => Promise<void>} start Follows the claim.
+ * @property {() => Promise<void>} start Called after the key is claimed.
  * @property {(text: string) => Promise<unknown>} execute Runs a command after the handler's earlier statements.
  * @property {(savepoint: string | null) => Promise<unknown>} rollBackTo Without a savepoint, undoes everything.
  * @property {(keep: boolean, call?: Step) => Promise<Row | null>} end Commits or undoes the handler's rows, and frees the connection.
  *   It returns the call's row if that is known to be committed.
- * @property {(text: any) => Promise<unknown> | undefined} [seal] Precedes raw SQL that the session does not send itself.
+ * @property {(text: any) => Promise<unknown> | undefined} [seal] Called before raw SQL that the session does not send itself.
  */
 /**
- * A transaction of the handler.
+ * A transaction that the handler begins, nested in the guard's.
  * @typedef {object} Nested
  * @property {Nested | null} parent
- * @property {symbol[]} calls Those of the context in which it was requested.
+ * @property {symbol[]} calls The marks (see markCall) of the context that requested it.
  * @property {string | null} savepoint
- * @property {boolean} mixed A statement from outside it has run after its start.
+ * @property {boolean} mixed A statement from outside this transaction has run since it began.
  * @property {boolean} isNew Its BEGIN has not returned, so a transaction that is requested now cannot be inside it.
  * @property {Promise<unknown>} [turn] Set while it waits for a sibling.
  * @property {(() => Nested)[]} siblings Each opens a transaction that waits for this one.
- * @property {NodeJS.Timeout} [timer] Ends their wait.
+ * @property {NodeJS.Timeout} [timer] Stops the siblings from waiting forever.
  */
 /** @typedef {{ transaction: Transaction, nested: Nested | null, calls: symbol[] }} Context calls has a mark for each enclosing call of markCall. */
 /**
@@ -58,13 +58,15 @@ class TransactionEndedError extends Error {
 }
 
 /**
- * Running the storage turns on promise hooks, so applications that join no transaction never do.
+ * Runs work outside the guard's transaction. It avoids storage.run when possible, because that turns on promise hooks, which slow
+ * the application down.
  * @type {<T>(work: () => T) => T}
  */
 const outsideTransaction = (work) => storage.getStore() ? storage.run(undefined, work) : work()
 
 /**
- * The public form. It counts unfinished work, for which the handler may be waiting.
+ * The public version of outsideTransaction. It also counts unfinished work, so that the guard can detect a handler that is
+ * blocked by its own transaction.
  * @type {<T>(work: () => T) => T}
  */
 function leaveTransaction (work) {
@@ -76,7 +78,8 @@ function leaveTransaction (work) {
 }
 
 /**
- * Runs a data layer's transaction that has a callback. The context then tells a transaction inside that callback from one beside it.
+ * Runs a data layer's callback-style transaction, and marks the async context. The mark distinguishes a transaction nested inside
+ * the callback from one that runs in parallel.
  * @type {<T>(work: () => T) => T}
  */
 function markCall (work) {
@@ -84,7 +87,10 @@ function markCall (work) {
   return context ? storage.run({ ...context, calls: [...context.calls, Symbol('call')] }, work) : work()
 }
 
-/** @param {any} owner Its method transaction is marked whenever it gets a callback. */
+/**
+ * Wraps owner.transaction, so that every call with a callback goes through markCall.
+ * @param {any} owner
+ */
 function markTransactions (owner) {
   if (marked.has(owner)) return
   marked.add(owner)
@@ -102,11 +108,11 @@ class Transaction {
   tx
   /** Whether the handler has sent a statement. */
   used = false
-  /** Whether the handler chose a schema, as applications with one for each tenant do. */
+  /** Whether the handler has set the search path, as applications with a schema for each tenant do. */
   setsSearchPath = false
-  /** Connections that the data layer has borrowed, on which a statement may be about to arrive. */
+  /** The number of connections that the data layer has borrowed, on which it may be about to send a statement. */
   borrowed = 0
-  /** @type {Promise<unknown> | undefined} Settles when they can be used. */
+  /** @type {Promise<unknown> | undefined} Settles when the borrowed connections are ready. */
   connecting
   /** Calls of outsideTransaction that have not finished. */
   outside = 0
@@ -140,7 +146,10 @@ class Transaction {
     return this.client ? storage.run({ transaction: this, nested, calls: nested?.calls ?? [] }, handler) : handler()
   }
 
-  /** Whether a call on the application's client belongs to this transaction, or comes after the response. */
+  /**
+   * Whether a call on the application's client should join this transaction. It is false for a call made after the response,
+   * unless a nested transaction is still open.
+   */
   isJoinable () {
     return !this.ended && (!this.#responded || this.#open.length > 0)
   }
@@ -159,7 +168,10 @@ class Transaction {
     this.#settle(final)
   }
 
-  /** Holds back a call that comes after the response. If the handler may run again, the call would be repeated, so it fails. */
+  /**
+   * Delays a call that the handler makes after its response, until the attempt has ended. It throws if the handler may run again,
+   * because the call would then be repeated.
+   */
   async admitLateCall () {
     if (!await this.#final) throw new TransactionEndedError()
   }
@@ -167,7 +179,7 @@ class Transaction {
   /**
    * Runs one of the handler's statements.
    * @template T
-   * @param {Nested | null} nested @param {() => Promise<T>} send @param {boolean} isRead No rollback can lose its effect.
+   * @param {Nested | null} nested @param {() => Promise<T>} send @param {boolean} isRead True if the statement only reads.
    * @returns {Promise<T>}
    */
   submit (nested, send, isRead = false) {
@@ -185,7 +197,8 @@ class Transaction {
   }
 
   /**
-   * Begins a transaction of the handler. Locks exclude nothing on one connection, so parallel ones take turns.
+   * Begins a nested transaction. Parallel ones run one after another, because they share a connection, where locks would not
+   * isolate them.
    * @param {Nested | null} parent @param {string} modes
    * @returns {[Nested, Promise<unknown>]}
    */
@@ -207,13 +220,21 @@ class Transaction {
     return [nested, begun]
   }
 
-  /** @param {Nested} nested Returns an open transaction that this one cannot be inside. Without a callback, only a new one is known to be. */
+  /**
+   * Returns an open transaction that runs in parallel with this one, and does not enclose it. If the transactions have no callbacks, that
+   * is known only while the other one's BEGIN has not returned.
+   * @param {Nested} nested
+   */
   #findSibling ({ parent, calls }) {
     const last = this.#open.at(-1)
     return this.#open.find((other) => !isWithin(parent, other) && other.calls.some((call) => !calls.includes(call))) ?? (last?.isNew && last.parent === parent ? last : undefined)
   }
 
-  /** @param {Nested} current It may be waiting for one of them. @param {Nested['siblings']} siblings */
+  /**
+   * Makes the siblings wait for current to end. A timer starts them anyway if current sits idle, because it may be waiting for
+   * one of them.
+   * @param {Nested} current @param {Nested['siblings']} siblings
+   */
   #queueSiblings (current, siblings) {
     current.siblings.push(...siblings)
     current.timer ??= setInterval(() => {
@@ -224,7 +245,8 @@ class Transaction {
   }
 
   /**
-   * The first needs no savepoint, and only it may raise the isolation level, for the whole request.
+   * Opens a nested transaction. If nothing has run yet, it needs no savepoint, and may raise the isolation level for the whole
+   * request.
    * @param {Nested} nested @param {string} modes
    */
   async #openNested (nested, modes) {
@@ -235,7 +257,8 @@ class Transaction {
     this.#open.push(nested)
     const commands = [nested.savepoint && `SAVEPOINT ${nested.savepoint}`, modes && `SET TRANSACTION ${modes}`].filter(Boolean).join('; ')
     try {
-      await (commands ? this.session.execute(commands) : nextTurn()) // siblings arrive meanwhile
+      // Yield even if there is nothing to send, so that parallel transactions can queue up.
+      await (commands ? this.session.execute(commands) : nextTurn())
     } catch (error) {
       await this.rollBackNested(nested).catch(() => {})
       throw error
@@ -249,7 +272,8 @@ class Transaction {
     if (nested.turn) await nested.turn
     try {
       if (this.ended) throw new TransactionEndedError()
-      // Releasing a savepoint would also release the later ones of parallel transactions.
+      // Release only the most recent savepoint. Releasing an earlier one would also release the later savepoints of parallel
+      // transactions.
       if (nested.savepoint && this.#open.at(-1) === nested) await this.session.execute(`RELEASE SAVEPOINT ${nested.savepoint}`)
     } catch (error) {
       await this.rollBackNested(nested).catch(() => {})
@@ -290,13 +314,19 @@ class Transaction {
     if (!this.#open.length && !this.#running.size) this.#onIdle()
   }
 
-  /** Whether work that the handler has sent to another connection is unfinished, while its idle transaction blocks a connection. */
+  /**
+   * Whether the handler may be blocked by itself: it has unfinished work on another connection, and its idle transaction holds a
+   * lock that another connection waits for.
+   */
   async isWaitingForItself () {
     if (!this.outside || this.#running.size > 0 || !this.used || !this.session.isDirect) return false
     return this.session.execute(FIND_BLOCKED).then((/** @type {any} */ { rowCount }) => rowCount > 0, () => false)
   }
 
-  /** Throws unless the handler's rows may commit. It may have responded from inside its transaction, half of which must not commit. */
+  /**
+   * Throws unless the handler's writes may commit. It first waits for open nested transactions, because the handler may have responded
+   * from inside one, which must not commit half-finished.
+   */
   async awaitHandler () {
     if (this.borrowed) await this.connecting?.then(() => new Promise(setImmediate))
     const deadline = performance.now() + FINISH_TIMEOUT
@@ -309,7 +339,7 @@ class Transaction {
   }
 }
 
-/** Whether the running handler's transaction is inside a test's, which has the only connection. */
+/** Whether the running handler's transaction is nested in a test's transaction, so that no other connection is available. */
 const isInTestTransaction = () => storage.getStore()?.transaction.session.isNested === true
 
 /**

@@ -21,7 +21,9 @@ export type DataLayer =
   | { $client: Pool }
   | { createQueryRunner: unknown }
 export type Middleware = (req: IncomingMessage, res: ServerResponse, next: NextFunction) => void
-/** Its parameter may be declared as the application's own subtype of Request. */
+/**
+ * A function of the request. It is declared as a method, so that its parameter may be the application's own subtype of Request.
+ */
 export type RequestFunction<T> = { call (req: Request): T | Promise<T> }['call']
 export type ScopePart = string | number | bigint
 export type Scope = ScopePart | readonly ScopePart[]
@@ -60,7 +62,10 @@ export interface Claim<Tx = Register extends { tx: infer Registered } ? Register
   release (): void
   /** Declares that the result is unknown, so the key stays in doubt. */
   abandon (): void
-  /** Fences a transaction of your own: throws LeaseLostError, or blocks takeovers until tx ends. */
+  /**
+   * Protects a transaction that you opened yourself: throws LeaseLostError if another attempt has the key, and otherwise blocks
+   * takeovers until tx ends.
+   */
   hold (tx: Transaction): Promise<void>
 }
 
@@ -74,7 +79,9 @@ export interface RouteOptions {
   transaction?: boolean | DataLayer | RequestFunction<DataLayer>
   /** With false, only calls on `claim.tx` join the transaction. Use it if requests share a queue or a batch. Default true. */
   ambient?: boolean
-  /** Which bodies are the same request: equal bytes (the default), equal JSON, or equal results of a function. */
+  /**
+   * How to decide whether two bodies are the same request: by their bytes (the default), as JSON, or by the result of a function.
+   */
   fingerprint?: Fingerprint
   /** Finds the key in the request. Default: the Idempotency-Key header. */
   key?: KeyFunction
@@ -82,19 +89,22 @@ export interface RouteOptions {
   optional?: boolean
   /** Tells what a response means. If it returns nothing, the status decides. If it throws, the result is unknown. */
   classify?: Classify
-  /** The handler checks `req.claim.recovered`, so it may run again for a key in doubt. */
+  /** Set this if the handler checks `req.claim.recovered`. The handler may then run again for a key in doubt. */
   recovers?: boolean
   /** Commits the claim even inside a test's transaction, as `recovers` does. Everywhere else, every claim commits before the handler runs. */
   durableClaim?: boolean
-  /** Seconds that a claim outlives its process. With `transaction`, a retry may take over from a handler that runs longer. Default 60. */
+  /**
+   * How many seconds a key stays claimed after its process has died. With `transaction`, a retry may take over from a handler that runs
+   * longer. Default 60.
+   */
   lease?: number
   /** Seconds that a response is replayed. Default 86400. */
   ttl?: number
-  /** Bytes of the largest request body and stored response. Default 1 MiB. */
+  /** The maximum size, in bytes, of a request body and of a stored response. Default 1 MiB. */
   limit?: number
   /** Seconds that a duplicate waits for the first request, to get its response instead of 409. Default 0. */
   wait?: number
-  /** More response headers to replay. */
+  /** Additional response headers to store and replay. */
   store?: string[]
 }
 
@@ -103,12 +113,12 @@ export interface RunOptions extends Pick<RouteOptions, 'ambient' | 'recovers' | 
   transaction?: boolean | DataLayer
   /** Seconds that a result is replayed. Default 30 days. */
   ttl?: number
-  /** Bytes of the largest stored result. Default 1 MiB. */
+  /** The maximum size of a stored result, in bytes. Default 1 MiB. */
   limit?: number
-  /** Stops the call, with the signal's reason, until the function starts. It never interrupts the function. */
+  /** Aborts the call with the signal's reason, but only before the function has started. It never interrupts the function. */
   signal?: AbortSignal
 }
-/** What JSON keeps of a value. A Date, for example, becomes a string. */
+/** The type of a value after a round trip through JSON. A Date, for example, becomes a string. */
 export type Json<T> = unknown extends T ? T : T extends void ? null : JsonMember<T>
 type JsonMember<T> = T extends { toJSON (): infer Written } ? Written : T extends object ? { [Name in keyof T]: JsonMember<T[Name]> } : T
 /** The first call and a replay get the same value, decoded from the stored JSON. */
@@ -156,7 +166,7 @@ export class Guard {
 export class LeaseLostError extends Error {}
 /** The base of the errors with which `run` reports that it has no result. */
 export class RunError extends Error {}
-/** The key runs elsewhere, or this attempt lost its lease. Retry after `retryAfter` seconds. */
+/** Another attempt is running with this key, or this attempt lost its lease. Retry after `retryAfter` seconds. */
 export class InProgressError extends RunError {
   constructor (retryAfter: number)
   readonly retryAfter: number
@@ -166,7 +176,10 @@ export class UnavailableError extends RunError {
   constructor (retryAfter: number, options?: { cause?: unknown })
   readonly retryAfter: number
 }
-/** An earlier attempt did not finish and `recovers` is off, or this one called `claim.abandon()`. Park the job and alert somebody. */
+/**
+ * An earlier attempt did not finish and `recovers` is off, or this one called `claim.abandon()`. Stop retrying the job, and alert an
+ * operator.
+ */
 export class InDoubtError extends RunError {}
 /** The key was used with other arguments, or under another schema. A retry cannot succeed. */
 export class MismatchError extends RunError {}

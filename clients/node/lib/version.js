@@ -31,7 +31,7 @@ async function checkVersion (database, source) {
  */
 async function explainFailure (error, database, source = database.source) {
   if (!isSqlMissing(error)) return error
-  // In a test's transaction, which the error has aborted, the version cannot be read.
+  // The schema is missing. Do not query the version, which would fail in a test's transaction that this error has aborted.
   if (error.code === MISSING[0]) return describeSetup('no_sql', { needed: contract.guard_version, schema: database.schema })
   return checkVersion(database, source).then(() => error, (cause) => cause instanceof SetupError ? cause : error)
 }

@@ -11,7 +11,7 @@ const LONGEST_PAUSE = 500
 /** @type {(refusal: Row | null) => boolean} */
 const isConflict = (refusal) => refusal?.outcome === 'conflict'
 
-/** The duplicates that wait in one guard. Between two claims they hold nothing but a timer. */
+/** Tracks the duplicate requests of one guard that are waiting. Between tries, a duplicate holds no connection, only a timer. */
 class Waiters {
   #free
 

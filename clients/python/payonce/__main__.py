@@ -10,7 +10,7 @@ from ._postgres.database import Database
 
 
 def _describe_error(error: Exception) -> str:
-    """Leaves out the context of a server's error, where psycopg quotes the whole script."""
+    """Describes an error without the server's context, in which psycopg quotes the whole script."""
     fields = getattr(error, "diag", None)
     if not (fields and fields.message_primary):
         return str(error)

@@ -22,7 +22,7 @@ def upgrade_guard(schema: str = "guard") -> tuple[Step, Step]:
 
 
 def _build_steps(forward: str, backward: str | None) -> tuple[Step, Step]:
-    """Alembic logs the names of these functions."""
+    """Builds the functions upgrade and downgrade. Their names matter, because Alembic logs them."""
 
     def upgrade() -> None:
         _execute(forward)

@@ -23,7 +23,7 @@ _Test = TypeVar("_Test", bound=Callable[..., Any])
 _TEST_RUNNERS = ("_pytest", "unittest", "nose2", "behave")
 _TEST_NAME = re.compile(r"(?<![a-z])(?:py|unit)?test(?:s|ing|db)?(?![a-z])", re.IGNORECASE)
 _active: list["StandIn"] = []
-"""The latest one applies. They may end in any order."""
+"""The active stand-ins. The most recent one applies, and they may be stopped in any order."""
 switch.note_claim = note_claim
 
 
@@ -34,7 +34,11 @@ class StandIn:
         self._is_on, self._tx = is_on, tx
 
     def start(self) -> None:
-        """Applies it in every thread until stop is called. It does nothing while something other than a test runner imports the caller."""
+        """Turns the stand-in on in every thread until stop is called.
+
+        If this runs while a module is being imported outside a test runner, it only logs a warning, so that importing a test module in
+        production cannot turn the guard off.
+        """
         if self._is_on and _is_imported_outside_tests():
             log.warning("the stand-in of payonce.testing stays off, because no test runner imported the module that starts it")
         else:
@@ -70,7 +74,10 @@ class StandIn:
         return functools.wraps(test)(run_async if inspect.iscoroutinefunction(test) else run)
 
     def _cover_class(self, tests: Any) -> Any:
-        """A TestCase is covered from setUpClass to its last cleanup. Of another class, only the test methods are."""
+        """Decorates a test class.
+
+        A TestCase is covered from setUpClass to its last cleanup; in any other class, only the test methods are.
+        """
         if not issubclass(tests, unittest.TestCase):
             for name in dir(tests):
                 if name.startswith("test") and inspect.isfunction(method := inspect.getattr_static(tests, name)):
@@ -79,7 +86,7 @@ class StandIn:
         own = vars(tests).get("setUpClass")
 
         def set_up_class(case: Any) -> None:
-            case._payonce_stand_in.__enter__()  # a subclass may have its own
+            case._payonce_stand_in.__enter__()  # read it from the class, because a subclass may have its own stand-in
             case.addClassCleanup(case._payonce_stand_in.stop)
             parent: Any = super(tests, case)
             (own.__get__(None, case) if own else parent.setUpClass)()
@@ -89,7 +96,10 @@ class StandIn:
 
 
 def _is_imported_outside_tests() -> bool:
-    """An application that scans its package for routes or providers also imports the tests inside that package."""
+    """Reports whether an import outside a test runner led to this call.
+
+    That happens when an application scans its package for routes or providers, and so imports the tests inside it.
+    """
     callers = {str(frame.f_globals.get("__name__")).partition(".")[0] for frame, _ in traceback.walk_stack(None)}
     # The workers of Django's parallel runner import tests while they unpickle them, so no runner is on their stack.
     return "importlib" in callers and callers.isdisjoint(_TEST_RUNNERS) and "django.test.runner" not in sys.modules
@@ -107,9 +117,10 @@ def stand_in(enabled: bool = True, *, tx: Any = None) -> StandIn:
 def reset(guard: "Guard | django.Guard", *, install: bool = False, database: str | None = None) -> None:
     """Deletes the test's keys from the guard's database, in a commit of its own, and closes the guard's idle connections.
 
-    Those are all keys in Django's test database, in one with the word test in its name, and in the one that database names.
-    Elsewhere they are the keys that this process has claimed, and the last test's are deleted at exit.
-    The database role must own the guard's schema. install first installs the SQL if it is missing or old.
+    In a test database, it deletes every key. That is Django's test database, one with the word test in its name, or the one that
+    the argument database names. In any other database, it deletes only the keys that this process has claimed, and does so again
+    at exit.
+    The database role must own the guard's schema. With install=True, it first installs the SQL if that is missing or old.
     """
     if guard._database.supplied:
         raise TypeError("this guard was given an asynchronous pool: await reset_async(guard) in that pool's event loop")

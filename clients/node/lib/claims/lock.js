@@ -1,5 +1,5 @@
 'use strict'
-// The claim in a test's own transaction. It commits nothing, so the test's rollback removes the key.
+// Claims a key with a lock inside a test's transaction. Nothing is committed, so the test's rollback removes the key.
 /** @import { Identity, KeyClaim, Settings, Stored } from '../attempt' */
 /** @import { Session } from '../transaction' */
 

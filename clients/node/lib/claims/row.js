@@ -1,5 +1,5 @@
 'use strict'
-// The claim of a request: a row that commits before the handler runs.
+// Claims a key with a row that is committed before the handler runs. This is the normal kind of claim.
 /** @import { Caller, Identity, KeyClaim, Settings, Stored } from '../attempt' */
 /** @import { Row } from '../database' */
 /** @import { Session } from '../transaction' */
@@ -41,7 +41,8 @@ class RowClaim {
   async take () {
     const row = await this.#open().catch((error) => {
       if (error.code !== DENIED || this.caller !== this.#session) throw error
-      this.caller = this.#settings.database // the handler may set a role that has the privileges
+      // Use the guard's pool: this connection may get the privileges only when the handler sets a role.
+      this.caller = this.#settings.database
       return this.#open()
     })
     if (row.outcome !== 'claimed') return row
@@ -70,11 +71,16 @@ class RowClaim {
       if (isKeyLocked(error) || !isTransient(error)) unanswered--
       throw error
     } finally {
-      for (const delay of unanswered > 0 ? [500, 5000] : []) setTimeout(() => this.#cancel(token), delay) // twice, because the claim may still be running
+      // Cancel a claim whose result was lost. Try twice, because the claim may still be running the first time.
+      for (const delay of unanswered > 0 ? [500, 5000] : []) setTimeout(() => this.#cancel(token), delay)
     }
   }
 
-  /** @param {Buffer} token The call waits for a claim that waits for a standby, which must not tie up the application's pool. */
+  /**
+   * Cancels a claim. The call may block while that claim waits for a standby, so it gets a long timeout only on the guard's own
+   * pool.
+   * @param {Buffer} token
+   */
   async #cancel (token) {
     const { database, layer } = this.#settings
     const call = database.bind('cancel', [this.#identity.scope, this.#identity.key, token])

@@ -1,6 +1,6 @@
 'use strict'
-// What a handler or its data layer gets in place of a pg client. Its statements run in the guard's
-// transaction, its own transactions are nested in that one, and it never reaches another request.
+// The object that a handler or its data layer gets in place of a pg client. Its statements run in the guard's transaction, and a
+// BEGIN starts a transaction nested in that one. It can never reach another request's transaction.
 /** @import { PoolClient } from 'pg' */
 /** @import { Nested, Transaction } from '../transaction' */
 /** @import { PgSession } from './session' */
@@ -38,7 +38,7 @@ class JoinedClient {
     this.#transaction.noteStatement(text ?? '')
     const result = this.#control(text ?? '') ?? this.#submit(text, (client) => client.query(config?.callback ? { ...config, callback: undefined } : config, rest[0]))
     if (!callback) return result
-    // What a callback throws is the application's uncaught exception, as with pg.
+    // Call the callback outside the promise chain, so that an exception in it is an uncaught exception, as it is with pg.
     result.then((value) => process.nextTick(callback, null, value), (error) => process.nextTick(callback, error))
   }
 
@@ -60,7 +60,8 @@ class JoinedClient {
   }
 
   /**
-   * Translates a statement that begins or ends a transaction. Any other form reaches the database, where the seal stops a commit.
+   * Translates a statement that begins or ends a transaction. A form that is not recognized reaches the database, where the seal
+   * (see seal.js) makes a commit fail.
    * @param {string} text
    * @returns {Promise<object> | undefined}
    */
@@ -72,7 +73,8 @@ class JoinedClient {
     const end = END.exec(text)
     if (!end) return undefined
     if (!this.#forOrm) return this.#hasBegun ? this.#end(Boolean(end[1])) : this.#forfeit(Boolean(end[1]))
-    // claim.tx.commit() leaves the commit to the guard. claim.tx.rollback() undoes everything, so no success can follow it.
+    // claim.tx.commit() does nothing, because the guard commits later. claim.tx.rollback() undoes all writes, so the request can
+    // no longer succeed.
     return end[1] ? Promise.resolve().then(describeCommand('COMMIT')) : this.#forfeit(false)
   }
 
@@ -102,9 +104,9 @@ class JoinedClient {
     return describeCommand(commit ? 'COMMIT' : 'ROLLBACK')()
   }
 
-  /** A transaction that is given back without a commit is rolled back. */
+  /** Rolls back the transactions that are still open when the client is released without a commit. */
   abandon () {
-    while (this.#stack.length) this.#end(false).catch(() => {}) // a failure prevents the guard's commit
+    while (this.#stack.length) this.#end(false).catch(() => {}) // if this rollback fails, the guard will not commit
   }
 }
 
@@ -115,7 +117,7 @@ function createClient (transaction, forOrm = false) {
 }
 
 /**
- * Returns a client that stands for a connection from the application's pool.
+ * Returns a client that takes the place of a connection from the application's pool.
  * @type {(transaction: Transaction, forOrm?: boolean) => PoolClient}
  */
 function lendClient (transaction, forOrm = false) {
@@ -139,13 +141,14 @@ function lendClient (transaction, forOrm = false) {
 }
 
 /**
- * Lends a client once the transaction has its connection.
+ * Returns a client for the handler, after waiting until the transaction has its connection.
  * @type {(transaction: Transaction) => Promise<PoolClient>}
  */
 async function borrowClient (transaction) {
   const client = lendClient(transaction)
   const connecting = /** @type {PgSession} */ (transaction.session).connect()
-  // A handler that gets no connection has written nothing elsewhere, so its key is released.
+  // If connecting fails, the handler cannot have written anything. Marking the transaction as used releases its key instead of
+  // leaving it in doubt.
   transaction.connecting = connecting.catch(() => { transaction.used = true })
   await connecting
   return client

@@ -1,6 +1,6 @@
 'use strict'
-// Joins the open transaction that a test passes in place of the application's client, and rolls back afterwards.
-// The handler's statements reach that transaction by themselves, so the guard only adds a savepoint and its own calls.
+// Supports tests that pass an open transaction in place of the application's client, and roll it back afterwards. The handler's
+// statements already run in that transaction, so the guard only adds a savepoint and its own calls.
 /** @import { Source } from '../connection' */
 /** @import { Layer } from '../transaction' */
 
@@ -43,7 +43,7 @@ function findConnection (value) {
 const isSingleConnection = (value) => findConnection(value) !== undefined
 
 /**
- * Outside a test, requests must not share a connection.
+ * A single connection is accepted only in a test, because real requests must not share a connection.
  * @type {(value: unknown) => boolean}
  */
 const isFixture = (value) => isUnderTest() && isSingleConnection(value)

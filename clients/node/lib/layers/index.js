@@ -12,7 +12,7 @@ const { joinPrisma } = require('./prisma')
 const { findMaster, isDataSource, joinTypeOrm } = require('./typeorm')
 
 const SUPPORTED = "a pg.Pool, a client of Prisma 6 or 7, TypeORM's DataSource, or Knex or Drizzle (with $client) on a pool of pg"
-// pg ignores a URL's scheme, and would connect to these hosts.
+// Matches the URLs of other databases. They must be rejected here, because pg ignores a URL's scheme and would try to connect.
 const OTHER_URL = /^(mysql|mariadb|sqlite|libsql|mssql|sqlserver|oracle|mongodb)[\w+]*:|^file:/i
 
 /** @type {(value: any) => ((client: any) => Layer) | undefined} */
@@ -40,7 +40,8 @@ function findOtherDatabase (value) {
 }
 
 /**
- * Tells a function that picks a request's client from a class, and from clients that are functions, such as Knex.
+ * Whether the value is a function that chooses a request's client, and not a class or a client that is itself a function, such as
+ * Knex.
  * @param {unknown} value
  * @returns {value is (req: Request) => unknown}
  */

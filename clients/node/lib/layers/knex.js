@@ -15,13 +15,14 @@ const lent = new WeakSet()
 const pools = new WeakSet()
 
 /**
- * Knex's clones share its pool, and initialize replaces it.
+ * Identifies a Knex instance by its current pool, because its clones share that pool, and initialize() replaces it.
  * @type {(dialect: any) => object}
  */
 const identify = (dialect) => dialect.pool ?? dialect
 
 /**
- * Returns the running handler's transaction instead of another connection, if it belongs to this owner.
+ * If the running handler's transaction belongs to this pool or dialect, returns that transaction's client instead of a new
+ * connection.
  * @type {(owner: object, acquire: () => Promise<any>) => Promise<any> | undefined}
  */
 function lend (owner, acquire) {
@@ -33,7 +34,10 @@ function lend (owner, acquire) {
   })
 }
 
-/** @param {any} pool A clone that is older than the route reaches only this. */
+/**
+ * Also intercepts the pool itself, because a Knex clone made before the route was defined does not use the intercepted dialect.
+ * @param {any} pool
+ */
 function interceptPool (pool) {
   if (!pool || pools.has(pool)) return
   pools.add(pool)
@@ -72,7 +76,7 @@ function interceptDialect (dialect) {
 
 /** @type {(knex: any) => Layer} */
 function joinKnex (knex) {
-  markTransactions(knex.context ?? knex) // the instance's own methods are read-only, and call these
+  markTransactions(knex.context ?? knex) // patch the context: the instance's own methods are read-only, and delegate to it
   return createLayer(interceptDialect(knex.client), () => identify(knex.client), (transaction) => knex.transaction({ connection: lendClient(transaction, true) }))
 }
 

@@ -3,15 +3,18 @@
 
 const { describeValue } = require('./index')
 
-// PostgreSQL rejects this outside a transaction, where a key would commit without its work.
+// Checks that a transaction is open: PostgreSQL rejects a savepoint outside one. Without a transaction, a key would commit
+// without its work.
 const PROBE = 'SAVEPOINT payonce; RELEASE payonce'
 
 /** @type {(tx: any) => (text: string, values: unknown[]) => Promise<any>} */
 function findRunner (tx) {
   if (typeof tx?.$queryRawUnsafe === 'function') return (text, values) => text === PROBE ? tx.$executeRawUnsafe(text) : tx.$queryRawUnsafe(text, ...values)
   if (typeof tx?.raw === 'function') return (text, values) => tx.raw(text.replace(/\$\d+/g, '?'), values)
-  const client = typeof tx?.query === 'function' ? tx : tx?.session?.client // Drizzle's query is an object
-  // Sequelize's query takes options in place of the values, and ignores the caller's transaction.
+  // On a Drizzle transaction, `query` is an object and not a function.
+  const client = typeof tx?.query === 'function' ? tx : tx?.session?.client
+  // Reject Sequelize (it has getQueryInterface): its query takes options in place of the values, and ignores the caller's
+  // transaction.
   if (typeof client?.query === 'function' && !client.getQueryInterface) return (text, values) => client.query(text, values)
   throw new TypeError(`expected a transaction of pg, Knex, Prisma, Drizzle or TypeORM, but got ${describeValue(tx)}`)
 }

@@ -27,7 +27,7 @@ function interceptPool (pool) {
   pool.connect = /** @type {any} */ ((/** @type {Function | undefined} */ callback) => {
     const transaction = findContext(pool)?.transaction
     if (!transaction) return connect(callback)
-    // Until claim.tx exists, the caller is joinDrizzle.
+    // If claim.tx does not exist yet, this call comes from joinDrizzle, which is creating it.
     if (!transaction.tx) return Promise.resolve(lendClient(transaction, true))
     const client = transaction.isJoinable() ? borrowClient(transaction) : transaction.admitLateCall().then(acquire)
     if (!callback) return client
@@ -56,7 +56,7 @@ const joinPool = (pool) => createLayer(interceptPool(pool), () => pool)
 function joinDrizzle (db) {
   markTransactions(db)
   return createLayer(interceptPool(db.$client), () => db.$client, (transaction) => new Promise((resolve, reject) => {
-    // The guard ends the transaction, so Drizzle's callback never returns.
+    // The callback's promise never settles, so Drizzle never commits. The guard ends the transaction instead.
     transaction.enter(() => db.transaction((tx) => new Promise(() => resolve(tx)))).catch(reject)
   }))
 }

@@ -9,7 +9,7 @@ const { isDataSource } = require('./typeorm')
 
 const ROLLBACK = new Error('rollback')
 
-/** @type {WeakMap<object, Promise<unknown>>} The end of each client's last transaction. */
+/** @type {WeakMap<object, Promise<unknown>>} For each client, a promise that settles when its latest transaction has ended. */
 const turns = new WeakMap()
 /** @type {WeakSet<object>} */
 const dialects = new WeakSet()
@@ -56,7 +56,10 @@ function interceptKnex (dialect) {
   dialect.transaction = (/** @type {unknown[]} */ ...args) => findTx() ? findTx().transaction(args[0], args[1]) : transaction.apply(dialect, args)
 }
 
-/** Other databases take one statement at a time, and have no cursor with which to seal a transaction. */
+/**
+ * A Prisma session for databases other than PostgreSQL. They accept one statement at a time, and their transactions cannot be
+ * sealed.
+ */
 class PortablePrismaSession extends PrismaSession {
   /** @param {string | null} savepoint */
   async rollBackTo (savepoint) {
@@ -67,7 +70,7 @@ class PortablePrismaSession extends PrismaSession {
 }
 
 /**
- * Returns nothing for a client whose transaction cannot stay open while a handler runs.
+ * Returns the stand-in's layer for a client, or undefined if the client cannot keep a transaction open while a handler runs.
  * @type {(client: any) => Layer | undefined}
  */
 function joinPortably (client) {

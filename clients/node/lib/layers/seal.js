@@ -1,10 +1,11 @@
 'use strict'
-// Decides when a transaction is sealed against the handler's own COMMIT. The seal is a query, so it takes the snapshot.
-// It therefore waits for the first statement that needs it, which most handlers never send.
+// Decides when to seal a transaction. The seal is a statement that makes a COMMIT sent by the handler fail. It also takes the
+// transaction's snapshot, so it is sent only before the first statement that needs it, which most handlers never send.
 
-// A command begins the text, or follows a semicolon or a comment. A false match only costs round trips.
+// Matches a command that ends a transaction, at the start of the text or after a semicolon or a comment. A false match only costs
+// extra round trips.
 const ENDS = /(?:^|[;/\r\n])[^\S\r\n]*(?:commit|end|abort|prepare|rollback(?!\s+to\b))\b/i
-// A rollback to a savepoint would remove a later seal.
+// Seal before any savepoint, because a rollback to that savepoint would remove a seal that was set later.
 const SAVES = /(?:^|[;/\r\n])[^\S\r\n]*savepoint\b/i
 
 /** @type {(text: unknown) => boolean} */

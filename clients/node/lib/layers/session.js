@@ -1,6 +1,6 @@
 'use strict'
-// The guard's transaction on a pg connection, which all data layers share.
-// It begins in the claim's round trip. If the handler does not use it at once, it ends, and begins again with the first statement.
+// The guard's transaction on a pg connection, for all data layers. It begins in the same round trip as the claim. If the handler
+// does not use it right away, it is rolled back, and begins again with the handler's first statement.
 /** @import { PoolClient } from 'pg' */
 /** @import { Statement, Step } from '../batch' */
 /** @import { Connection, Source } from '../connection' */
@@ -22,12 +22,15 @@ const RELEASE = nameStatement('RELEASE payonce_handler')
 const UNDO = nameStatement('ROLLBACK TO payonce_handler')
 const SEAL = nameStatement(contract.statements.seal)
 const UNSEAL = nameStatement(contract.statements.unseal)
-const CHECK = nameStatement('SELECT WHERE false') // it fails in an aborted transaction, which COMMIT would roll back without an error
+// Fails in an aborted transaction. COMMIT alone would silently roll such a transaction back.
+const CHECK = nameStatement('SELECT WHERE false')
 const FIND_SEAL = 'MOVE 0 IN payonce_transaction'
 const LOWER_LEVEL = /^\s*set\s+transaction\b[^;]*\b(?:(repeatable)|(?:un)?committed)\b/i
-// Once the handler runs it may have called a provider, so a full pool should delay the request and not fail it.
+// How long a running handler waits for a free connection, in milliseconds. It is long, because the handler may already have
+// called a provider, so a delay is better than a failure.
 const HANDLER_PATIENCE = 60000
-// A handler that has sent nothing after these milliseconds may be calling a provider, which must not hold a connection.
+// If the handler has sent no statement after this many milliseconds, its connection is released, because it may be in a slow call
+// to a provider.
 const EARLY_BEGIN = 5
 
 const isUnderTest = () => process.env.NODE_ENV === 'test' || Boolean(process.env.NODE_TEST_CONTEXT)
@@ -36,26 +39,31 @@ const isUnderTest = () => process.env.NODE_ENV === 'test' || Boolean(process.env
 class PgSession {
   isDirect = true
   isNested = false
-  /** @type {PoolClient | undefined} The client of its latest connection. */
+  /** @type {PoolClient | undefined} The pg client of the session's latest connection. */
   client
-  /** @type {((kept: boolean) => void) | undefined} Learns whether the handler's rows were kept. */
+  /** @type {((kept: boolean) => void) | undefined} Called at the end, with whether the handler's rows were kept. */
   onEnd
-  /** @type {((error: Error) => void) | undefined} Learns of a lost connection. */
+  /** @type {((error: Error) => void) | undefined} Called when the connection is lost. */
   onError
   #source
   #beginning
   /** @type {Connection | undefined} */
   #connection
-  /** A pool may prepare its connections for the request's tenant. */
+  /** The request's async context. Connections are acquired in it, because a pool may set them up for the request's tenant. */
   #context = new AsyncResource('payonce')
   #claimDeadline = 0
   #patience
-  /** The guard does not see the handler's statements, so it cannot wait for the first. */
+  /**
+   * True if the transaction must begin at once, because the guard does not see the handler's statements and so cannot wait for
+   * the first one.
+   */
   #eager = false
   #begun = false
   /** The transaction began with the claim, and the handler has not used it. */
   #early = false
-  /** @type {NodeJS.Timeout | undefined} Ends that transaction. */
+  /**
+   * @type {NodeJS.Timeout | undefined} Rolls back the transaction that began with the claim, if the handler does not use it in time.
+   */
   #timer
   /** The handler has asked its pool for the connection. */
   #borrowed = false
@@ -81,7 +89,8 @@ class PgSession {
   }
 
   /**
-   * Runs work while no transaction of the session is open, on another connection if need be, and keeps the connection.
+   * Runs work outside any transaction of the session, retrying on another connection if necessary, and keeps the connection
+   * afterwards.
    * @template T
    * @param {(connection: Connection, deadline: number) => Promise<T>} work
    */
@@ -107,7 +116,8 @@ class PgSession {
     this.client = connection.client
     connection.onError = (error) => this.onError?.(error)
     if (!found || this.isNested) return
-    // Outside a test, nobody would commit that transaction, and its unfinished work must not commit with this request.
+    // The connection came from the pool with an open transaction. Roll it back, so that its unfinished work does not commit with
+    // this request.
     console.error('payonce: rolling back a transaction that was left open in the pool; if a test opened it, set NODE_ENV=test')
     await connection.run([ROLLBACK], deadline)
   }
@@ -117,7 +127,7 @@ class PgSession {
     return this.isNested ? [call] : [BEGIN_CALL, call, COMMIT]
   }
 
-  /** @param {Step} call @param {number} [timeout] @param {() => void} [onSend] Only a claim has it. */
+  /** @param {Step} call @param {number} [timeout] @param {() => void} [onSend] Passed only when the call is a claim. */
   async call (call, timeout, onSend) {
     const left = this.#claimDeadline - performance.now()
     const row = await this.#use((connection, deadline) => {
@@ -126,7 +136,7 @@ class PgSession {
     }, timeout ?? left, timeout ? this.#patience : left)
     if (onSend && !this.#eager) {
       this.#begun = this.#early = true
-      if (row.outcome !== 'claimed') this.#undoEarlyBegin() // a replay does not wait for it
+      if (row.outcome !== 'claimed') this.#undoEarlyBegin() // not awaited, so that a replay is not delayed
     } else if (!this.#eager || !this.#writable) {
       this.#release()
     }
@@ -137,11 +147,12 @@ class PgSession {
     this.#patience = Math.max(HANDLER_PATIENCE, this.#patience)
     if (this.#eager) await this.#begin(true)
     else if (!this.#early) this.#release()
-    // A busy event loop runs the timer before a statement that is ready, so that gets one more turn.
+    // On a busy event loop, the timer can fire before a statement that is ready to be sent, so setImmediate gives that statement
+    // one more turn.
     else this.#timer = setTimeout(setImmediate, EARLY_BEGIN, () => this.#early && this.#enqueue(() => this.#await(this.#undoEarlyBegin())).catch(() => {}))
   }
 
-  /** Returns whether the transaction was still unused. */
+  /** Cancels the timer of the early BEGIN, and returns whether the handler had not used the transaction yet. */
   #takeEarlyBegin () {
     const early = this.#early
     clearTimeout(this.#timer)
@@ -172,7 +183,10 @@ class PgSession {
     if (!this.#connection) await this.#enqueue(async () => this.#connection ?? this.#await(this.#use(async () => {})))
   }
 
-  /** @param {Promise<unknown>} connecting After its failure, the handler's later statements must not commit without the first. */
+  /**
+   * If connecting fails, the handler's statement is lost, so this rejects its later statements, which must not commit without it.
+   * @param {Promise<unknown>} connecting
+   */
   #await (connecting) {
     return (this.#connecting = connecting.catch((error) => {
       this.#writable = false
@@ -213,7 +227,7 @@ class PgSession {
       }
       const { client } = this.#getConnection()
       if (!mayEndTransaction(text)) return send(client)
-      // After the end of the transaction, each further write would commit by itself.
+      // This statement may end the transaction. If it does, reject further statements, because each would commit by itself.
       return send(client).finally(() => this.#writable && client.query(FIND_SEAL).catch((error) => { this.#writable &&= error.code === ABORTED }))
     })
   }
@@ -224,7 +238,8 @@ class PgSession {
   }
 
   /**
-   * A lower level would also apply to the rest of the request. After the seal, PostgreSQL refuses it.
+   * Whether the statement would lower the isolation level. The lower level would also apply to the rest of the request, so the
+   * caller seals the transaction first, and PostgreSQL then refuses the change.
    * @param {string} text
    */
   async #lowersLevel (text) {
@@ -237,7 +252,11 @@ class PgSession {
     return this.send(text, (client) => client.query(text))
   }
 
-  /** @param {string | null} savepoint Without one, the next statement begins again, because a retry needs a new snapshot. */
+  /**
+   * Rolls back to a savepoint. Without a savepoint, the whole transaction restarts with the next statement, because a retry needs
+   * a new snapshot.
+   * @param {string | null} savepoint
+   */
   rollBackTo (savepoint) {
     return savepoint ? this.execute(`ROLLBACK TO ${savepoint}; RELEASE ${savepoint}`) : this.#enqueue(() => this.#await(this.#restart()))
   }
@@ -249,7 +268,10 @@ class PgSession {
     if (this.#eager) await this.#begin(true)
   }
 
-  /** Stands in for the application's own end of the transaction: its rows are undone, and nothing can follow. */
+  /**
+   * Handles an application that ends the guard's transaction itself: its writes are rolled back, and later statements are
+   * rejected.
+   */
   forfeit () {
     return this.#enqueue(async () => {
       this.#writable = false
@@ -288,7 +310,10 @@ class PgSession {
     }
   }
 
-  /** @param {Connection} connection One that cannot roll back is closed, which has the same effect. */
+  /**
+   * Rolls back. If that fails, the connection is marked as broken, and closing it rolls back too.
+   * @param {Connection} connection
+   */
   async #abort (connection) {
     if (!connection.broken) await connection.run(this.#undoing).catch(() => { connection.broken = true })
   }

@@ -20,7 +20,8 @@ const runners = new WeakMap()
 const isDataSource = (value) => value?.['@instanceof'] === Symbol.for('DataSource')
 
 /**
- * The pool exists only while the DataSource is initialized, which may begin after the routes are defined.
+ * Looks the pool up on each use, because it exists only after the DataSource is initialized, which may be after the routes are
+ * defined.
  * @type {(dataSource: any) => Pool}
  */
 function findMaster ({ driver }) {
@@ -30,7 +31,7 @@ function findMaster ({ driver }) {
 }
 
 /**
- * A replica would not have the rows that the request has written.
+ * Sends a guarded handler's reads to the primary, because a replica would not have the rows that the request has written.
  * @param {any} driver
  */
 function interceptReplicas (driver) {
@@ -44,7 +45,8 @@ function interceptReplicas (driver) {
 const belongsToTest = (dataSource, runner) => runner.isTransactionActive || runner === dataSource.manager.queryRunner
 
 /**
- * Borrows through a query runner, because that is where a test puts its transaction, and an application its tenant's search path.
+ * Gets connections through a TypeORM query runner, because a test keeps its transaction there, and an application its tenant's
+ * search path.
  * @type {(dataSource: any) => Source}
  */
 const describeDataSource = (dataSource) => ({
@@ -90,7 +92,8 @@ function joinTypeOrm (dataSource) {
     open: (timeout) => PgSession.open(source, timeout, begin),
     async join (session) {
       const transaction = new Transaction(session, findMaster(dataSource))
-      // A test's query runner sends its statements past the pool, where the guard would see them.
+      // Assume that the transaction is used if a test's query runner has it, because that runner's statements bypass the pool, so
+      // the guard does not see them.
       transaction.used = runners.get(/** @type {any} */ (session).client).isTransactionActive
       transaction.tx = createManager(dataSource, transaction)
       return transaction

@@ -1,1 +1,1 @@
-"""What every framework shares. attempt follows one request, and key makes its calls to PostgreSQL."""
+"""The code that all frameworks share. The module attempt handles one request, and the module key makes its calls to PostgreSQL."""

@@ -71,14 +71,14 @@ class Attempt:
         self.claim = Claim(recovered=False)
         self.transaction = transaction
         self.key: Key | None = None
-        """It is set once the key is claimed."""
+        """None until the key is claimed."""
         self.raised = self.is_open = False
         self.omits_body = False
-        """The key is completed as if the response were over the limit."""
+        """If true, the key is completed without storing the body, as for a response over the size limit."""
         self._options, self._handler_name, self._accept_encoding = options, handler_name, ""
 
     async def run(self, step: Work[T]) -> T:
-        """Runs one of the steps below. With a blocking data layer, an event loop changes threads once for the whole step."""
+        """Runs one of the steps below. If the data layer is blocking, the whole step runs in one worker thread."""
         if self.transaction and is_in_loop() and self.transaction.is_blocking():
             return await run_in_thread(drive, step)
         return await step
@@ -87,7 +87,7 @@ class Attempt:
         return self.transaction.count_places() if self.transaction else None
 
     async def begin(self, parts: Sequence[str], name: str, request: Request) -> Response | None:
-        """Claims the key in the scope with these parts, or returns what to send instead of running the handler. It may be repeated."""
+        """Claims the key, or returns what to send instead of running the handler. parts form the scope. It may be called again."""
         claim, transaction, self._accept_encoding = self.claim, self.transaction, request.accept_encoding
         key = Key(self._options, scope := join_scope(parts), name, request, bool(transaction))
         try:
@@ -109,7 +109,7 @@ class Attempt:
         return await self._start_transaction()
 
     async def begin_stand_in(self, key: object) -> Response | None:
-        """Runs like a request without a key. The claim has a key wherever a real one would."""
+        """Begins under the stand-in, like a request without a key. claim.key is still set wherever the real guard would have a key."""
         refusal = await self.begin_unguarded()
         self.claim.key = str(key or ("" if self._options.optional else uuid.uuid4()))
         return refusal
@@ -130,7 +130,7 @@ class Attempt:
         return None
 
     async def resume(self, options: Options) -> None:
-        """A decorator calls the handler again after an exception, such as a deadlock. The request keeps its claim."""
+        """Continues under the same claim when a decorator retries the handler after an exception, such as a deadlock."""
         if options is not self._options or not self.raised:
             raise RuntimeError("this request is guarded twice")
         if self.transaction:
@@ -159,7 +159,7 @@ class Attempt:
                 log.warning("could not roll back the handler's transaction: %s", error)
 
     async def finish(self, response: Response | None) -> Response | None:
-        """Records the response that the framework made, if any. Returns another if that must be sent instead."""
+        """Records the framework's response, if there is one. Returns a different response if that must be sent instead."""
         result = self._classify(response)
         response = response or _ERROR
         if self.raised and self._looks_successful(response, result):
@@ -196,7 +196,11 @@ class Attempt:
         return result or "by_status"
 
     def _looks_successful(self, response: Response, result: str) -> bool:
-        """Raising a redirect is a usual way to end a handler, but it rolls a transaction back."""
+        """Reports whether the response to an exception looks like a success.
+
+        Raising a redirect is a normal way to end a handler. It counts here only if the route has a transaction, which it rolls
+        back.
+        """
         return result == "success" or (result == "by_status" and response.status < (400 if self.transaction else 300))
 
     async def _commit(self, transaction: Transaction, response: Response, result: str) -> Response | None:
@@ -207,7 +211,7 @@ class Attempt:
         try:
             ending = await transaction.commit(self._build_close(key, response, result, transaction.closing_state) if key else None)
         except Exception as error:
-            # SQLAlchemy's errors quote the parameters, and so the response.
+            # Log the driver's error, because SQLAlchemy's wrapper quotes the parameters, which include the response.
             log.error("could not commit the handler's transaction: %r", getattr(error, "orig", None) or error)
             ending = Ending.FAILED
         except BaseException:
@@ -221,7 +225,8 @@ class Attempt:
             return None
         if ending is Ending.NEEDLESS:
             return await self._record(key, response, result, "none")
-        # Both calls return completed if the commit went through. Only a used transaction frees the key if it did not.
+        # If the commit succeeded after all, either call below returns "completed". If it did not, the key is released only when
+        # the handler's work was in the transaction, and is otherwise left in doubt.
         if transaction.was_used() and not transaction.was_bypassed:
             return await self._record(key, response, result, "ended")
         return await self._record(key, _ERROR, "unknown", "none", ("completed",))
@@ -233,7 +238,7 @@ class Attempt:
         try:
             row = await key.close(self._build_close(key, response, result, state), commit_here)
         except Exception as error:
-            # Not with a traceback: error trackers record its variables, and so the response.
+            # Log no traceback, because error trackers record its local variables, which include the response.
             log.error("could not record a response; its idempotency key may be in doubt: %r", getattr(error, "orig", None) or error)
             return build_problem("unconfirmed")
         finally:

@@ -15,7 +15,10 @@ def name_handler(handler: Handler) -> str:
 
 
 def read_signature(handler: Handler) -> inspect.Signature:
-    """Evaluates annotations that are text. One whose names exist only for a type checker means Any, which FastAPI accepts too."""
+    """Returns the handler's signature with its string annotations evaluated.
+
+    An annotation whose names exist only for a type checker becomes Any, which FastAPI accepts too.
+    """
     signature, inner = inspect.signature(handler), inspect.unwrap(handler)
     names = getattr(inspect.unwrap(getattr(inner, "func", inner)), "__globals__", None) or getattr(inner.__call__, "__globals__", {})
 
@@ -34,7 +37,7 @@ def check_handler(handler: Handler) -> None:
         raise TypeError("a guarded handler cannot be a generator: its whole response is stored")
     layer: Any = handler
     while layer:
-        # functools.wraps hides a wrapper's module, but not its globals.
+        # Find the decorator's module through __globals__, because functools.wraps overwrites __module__.
         if getattr(layer, "__globals__", {}).get("__name__") in _AUTHORIZERS:
             raise TypeError(f"a replay would skip the authorization of {handler.__name__}: put @guard.route below that decorator")
         layer = getattr(layer, "__wrapped__", None)

@@ -1,4 +1,4 @@
-"""Tells failures apart, whichever driver reports them."""
+"""Classifies database errors, whichever driver reports them."""
 
 import logging
 import re
@@ -18,7 +18,7 @@ class BusyError(Exception):
 
 
 class SetupError(Exception):
-    """The database is not PostgreSQL, its guard's SQL is missing or too old, or a job's claim fails in a way that no retry mends."""
+    """The database is not PostgreSQL, its guard's SQL is missing or too old, or a job's claim fails permanently."""
 
 
 def require_postgresql(vendor: str) -> None:
@@ -32,7 +32,7 @@ def is_named(error: BaseException, *names: str) -> bool:
 
 
 def get_sqlstate(error: BaseException) -> str | None:
-    """SQLAlchemy and Django wrap the driver's error."""
+    """Returns the error's SQLSTATE, also if SQLAlchemy or Django has wrapped the driver's error."""
     own = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
     return own or (get_sqlstate(error.__cause__) if error.__cause__ and is_named(error, "DBAPIError", "Error") else None)
 
@@ -43,7 +43,7 @@ def is_sql_missing(error: BaseException) -> bool:
 
 
 def report_full_pool(error: BaseException) -> None:
-    """Takes an error from getting a connection of the application's pool."""
+    """Raises BusyError if the error means that the application's pool had no free connection."""
     if is_named(error, "TimeoutError", "PoolTimeout"):
         raise BusyError("no connection for the handler's transaction became free in time") from error
 
@@ -57,7 +57,10 @@ def is_transient(error: BaseException) -> bool:
 
 
 def is_key_locked(error: Any) -> bool:
-    """Tells a lock timeout on a row, whose context has a tuple ID, from one on the table."""
+    """Reports whether this is a lock timeout on the key's row, not on the table.
+
+    Only the error for a row has a tuple ID in its context.
+    """
     if get_sqlstate(error) != "55P03":
         return False
     if not (hasattr(error, "diag") or hasattr(error, "context")):

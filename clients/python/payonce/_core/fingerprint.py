@@ -1,4 +1,4 @@
-"""What a retry must repeat of a request's body."""
+"""Fingerprints a request's body, so that a retry can be compared with the first request."""
 
 import hashlib
 import json
@@ -17,13 +17,16 @@ from .http import RefusedError
 
 _TEXT_TYPES = (Decimal, UUID, date, time)
 _MAX_DEPTH = 200
-_MAX_DIGITS = 15  # every IEEE double keeps this many
+_MAX_DIGITS = 15  # every IEEE double preserves this many significant digits
 _DAMAGED_TEXT = re.compile("[\ud800-\udfff\ufffd]")
 _BOUNDARY = re.compile(r'multipart/.*;\s*boundary=(?:"([^"]+)"|([^;\s]+))', re.IGNORECASE)
 
 
 def hash_body(body: bytes, content_type: str, form: bytes | None) -> tuple[bytes, bytes]:
-    """Returns the hash to store, and one that an earlier comparison may have stored. form replaces the body if it is given."""
+    """Returns the hash to store, and a second hash that matches keys stored under an earlier fingerprint.
+
+    If form is given, it is hashed instead of the body.
+    """
     found = _BOUNDARY.match(content_type)  # the boundary changes on a retry
     raw = hashlib.sha256(body.replace(b"--" + (found[1] or found[2]).encode("latin-1"), b"--") if found else body).digest()
     if form:
@@ -32,7 +35,10 @@ def hash_body(body: bytes, content_type: str, form: bytes | None) -> tuple[bytes
 
 
 def canonicalize_json(body: bytes) -> bytes | None:
-    """Returns the form of RFC 8785, or None unless every parser reads the same value. Two amounts must never share a form."""
+    """Returns the canonical form of RFC 8785, or None if parsers may read the body differently.
+
+    Two different amounts must never get the same form.
+    """
     try:
         value = json.loads(
             body.decode(), parse_int=_read_number, parse_float=_read_number, parse_constant=_refuse, object_pairs_hook=_read_object,
@@ -96,18 +102,18 @@ def serialize_fingerprint(value: object) -> bytes | None:
 
 
 def hash_arguments(arguments: object) -> bytes:
-    """Hashes a job's arguments as the fingerprint "json" hashes a body. It refuses what JSON would change."""
+    """Hashes a job's arguments as the fingerprint "json" hashes a body. It rejects values that JSON cannot hold exactly."""
     try:
         text = _write_exact_json(_to_json(arguments, _normalize)).encode()
     except (TypeError, ValueError, RecursionError) as error:
         raise (TypeError if isinstance(error, TypeError) else ValueError)(f"arguments must be a JSON value: {error}") from None
-    with suppress(ValueError):  # long integers stay exact, and the rest is spelled as the other languages spell it
+    with suppress(ValueError):  # long integers stay exact; all else is written as the packages for other languages write it
         text = _write_value(json.loads(text), 0).encode()
     return hashlib.sha256(text).digest()
 
 
 def _normalize(value: object) -> str:
-    """An amount or an instant is the same whether it comes from a message or from a column."""
+    """Writes a Decimal without trailing zeros and a datetime in UTC, so that equal values hash alike wherever they come from."""
     if isinstance(value, Decimal):
         whole, _, fraction = format(value if value.is_finite() else _refuse(), "f").partition(".")
         return f"{whole}.{fraction.rstrip('0')}".removesuffix(".")
@@ -124,7 +130,8 @@ def _to_json(value: Any, write: Callable[[object], str] = str) -> object:
     if isinstance(value, Mapping):
         if not all(isinstance(name, str) for name in value):
             raise TypeError("the names of an object must be text")
-        # The forms and query strings of Django and Starlette show only the last value of a repeated name.
+        # Read with getlist if it exists, because indexing a Django or Starlette form returns only the last value of a repeated
+        # name.
         read = getattr(value, "getlist", value.__getitem__)
         return {name: _to_json(read(name), write) for name in value}
     if isinstance(value, list | tuple):

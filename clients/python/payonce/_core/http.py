@@ -1,4 +1,4 @@
-"""Keys, fingerprints, replays and problem responses, in no framework's types."""
+"""Keys, fingerprints, replays and problem responses, independent of any web framework."""
 
 import json
 import re
@@ -16,7 +16,7 @@ from .errors import log
 SAFE_METHODS = ("GET", "HEAD", "OPTIONS", "TRACE")
 # What a key or fingerprint function raises when the body lacks the expected shape. Other exceptions are the framework's to handle.
 _BODY_ERRORS = (ValueError, LookupError, TypeError, AttributeError)
-# A date in Expires also has a comma, but no cookie's name follows that one.
+# Matches the comma between two cookies, but not the comma in an Expires date, which is not followed by a cookie's name.
 _COOKIE_SEPARATOR = re.compile(r", (?=[^\s;,=]+=)")
 _KEY = re.compile(r"[ -~]{1,255}")
 _PROBLEMS = CONTRACT["problems"] | {
@@ -48,11 +48,11 @@ class Response:
 
 @dataclass
 class Problem(Response):
-    """A response of the guard's own."""
+    """An error response that the guard itself sends."""
 
     name: str
     cause: Exception | None = None
-    """What kept the handler from running."""
+    """The exception that kept the handler from running, if any."""
 
 
 @dataclass
@@ -61,7 +61,7 @@ class Request:
 
     target: str
     hashes: tuple[bytes, bytes | None]
-    """The hash of its body, and one that an earlier comparison may have stored."""
+    """The hash of the body, and a second hash that matches keys stored under an earlier fingerprint."""
     accept_encoding: str
 
 
@@ -135,7 +135,10 @@ def check_key(key: object) -> str:
 
 @contextmanager
 def refuse_body_errors(option: str) -> Iterator[None]:
-    """Goes around the function of that option. An error's message is not logged, because it may quote the body."""
+    """Wraps a call of the key or fingerprint function, and refuses the request if the body has the wrong shape.
+
+    The error's message is not logged, because it may quote the body.
+    """
     try:
         yield
     except _BODY_ERRORS as error:

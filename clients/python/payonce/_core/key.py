@@ -28,16 +28,17 @@ _cancellations = threading.Semaphore(100)  # bounds the threads during an outage
 
 
 class Key:
-    """The claim is a row that commits before the handler runs: see claim_here and claim_apart.
+    """Claims one key and ends that claim.
 
-    Only where the handler's transaction must not or cannot see such a row is it a lock: see lock_inside and lock_apart.
-    Each of the four is one try, and returns the outcome, status, headers and body.
+    Normally the claim is a row that commits before the handler runs (claim_here, claim_apart). It is a lock instead if the
+    handler's transaction must not or cannot see such a row (lock_inside, lock_apart). Each of these four methods tries once, and
+    returns the outcome, status, headers and body.
     """
 
     def __init__(self, options: "Options", scope: str, name: str, request: Request, is_transactional: bool) -> None:
         self.given_database: Database = options.database
         self.database = options.database
-        """It gets the calls that no connection of the application's takes. A transaction may choose a sibling."""
+        """Runs the calls that do not use the application's connection. A transaction may replace it with one for its own database."""
         self.deadline = Deadline(options.database.claim_timeout)
         self.may_lock = not (options.recovers or options.durable_claim)
         self.recovered, self.downstream_key = False, ""
@@ -60,7 +61,8 @@ class Key:
             except Exception as error:
                 if get_sqlstate(error) != _NO_PRIVILEGE or not self._is_transactional:
                     raise
-                # The handler may take a role that its login lacks, so this turns to the connections that the guard was given.
+                # The application's connection may get the privileges only when the handler sets a role, so claim on the guard's
+                # own connections.
                 self.database, self.deadline, self._role = self.given_database, Deadline(self.deadline.seconds), None
                 row = await self.deadline.repeat(self.claim_apart)
             answered = 1 if row[0] == "conflict" else self.deadline.sent
@@ -74,7 +76,7 @@ class Key:
 
     async def _cancel(self) -> None:
         try:
-            await sleep(0.5)  # until a blocked claim has reached its lock timeout
+            await sleep(0.5)  # wait until a blocked claim has hit its lock timeout
             await self._try_call("cancel", (*self._name, self._token), _CANCEL_TIMEOUT)
         finally:
             _cancellations.release()
@@ -86,17 +88,20 @@ class Key:
 
     def _accept_row(self, row: Row) -> Row:
         self._fence, self._took_over, self.downstream_key, self.recovered = row[4:8]
-        # Above READ COMMITTED, an extension would make the handler's transaction fail.
+        # Extend the lease only without a transaction: above READ COMMITTED, an extension would make the handler's transaction
+        # fail.
         if row[0] == "claimed" and not self._is_transactional:
             self._extend_later(_MAX_EXTENSIONS)
         return row
 
     async def claim_here(self, commit: Commit, suffix: str = "") -> Row:
-        """Claims on a connection like the handler's, and so under its schema. suffix is what else chooses the handler's tables."""
+        """Claims the key on one of the application's connections, under the handler's schema. suffix is appended to the schema's
+        name, and identifies anything else that selects the handler's tables.
+        """
         try:
             row = await commit((self._statements["open_under"], (suffix, *self._list_open_args())), self.deadline)
         except Exception as error:
-            if get_sqlstate(error) == _NO_PRIVILEGE:  # see claim
+            if get_sqlstate(error) == _NO_PRIVILEGE:  # claim() will retry on the guard's own connections
                 with suppress(Exception):
                     self._schema = (await commit((self._statements["current_schema"], ()), self.deadline))[0] + suffix
             raise
@@ -107,7 +112,7 @@ class Key:
         self._schema, self._role = schema, None if role == "none" else role
 
     async def claim_apart(self) -> Row:
-        """Claims on a connection of the guard's."""
+        """Claims the key on one of the guard's own connections."""
         call = (self._statements["open_request"], (*self._list_open_args(), self._schema))
         return self._accept_row(await self._commit(call, self.deadline))
 
@@ -128,31 +133,35 @@ class Key:
         return self._accept_lock(await fetch(self._build_enter()))
 
     async def lock_apart(self) -> Row:
-        """Serves a transaction whose snapshot is older than any row could be. A connection of the guard's holds the lock until release."""
+        """Claims the key with a lock, for a transaction that already has its snapshot and so would not see a new row.
+
+        One of the guard's connections holds the lock until release is called.
+        """
         pool = self.database.get_pool(serves_handlers=True)
         link = await pool.take(self.deadline, serves_handlers=True)
         self._holder, role = (pool, link), self._role or link.role
 
         async def enter() -> Row:
-            # At this level, enter_request waits for an attempt that is committing, even if that has lost its lock.
+            # Under REPEATABLE READ, enter_request waits for an attempt that is committing, even if that attempt has lost its
+            # lock.
             script = "BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL idle_in_transaction_session_timeout = "
             script += str(int(self._options.lease * 2000) + 10_000)
             await link.execute(script + (f"; SET LOCAL ROLE {quote_name(role)}" if role else ""))
             row = await link.fetch(self._build_enter())
             if row[0] != "claimed":
-                await link.execute("COMMIT")  # confirms a replay
+                await link.execute("COMMIT")  # the commit waits until the standby has the response to replay
             return row
 
         try:
             row = self._accept_lock(await link.confirm(enter(), self.deadline))
         finally:
-            self.deadline.sent = 0  # a lock leaves nothing to cancel
+            self.deadline.sent = 0  # a lock ends with its transaction, so there is no claim to cancel
             if not self._ticket:
                 await self.release()
         return row
 
     async def release(self) -> None:
-        """Gives back the connection of lock_apart."""
+        """Returns the connection that lock_apart took, which releases its lock."""
         if self._holder:
             (pool, link), self._holder = self._holder, None
             try:
@@ -185,14 +194,14 @@ class Key:
             log.warning("the statement %r failed for an idempotency key: %s", name, error)
 
     def build_record(self, has_effects: bool) -> Call:
-        """Returns the call that fences a commit of the handler's own."""
+        """Returns the call to run before the handler's own commit, so that the commit cannot succeed after a takeover of the key."""
         if not self._ticket:
             return self._statements["record_commit" if has_effects else "hold_request"], (*self._name, self._fence)
         settings = (self._previous_hash, self._options.lease, self._options.ttl)
         return self._statements["record_claim"], (*self._name, self._ticket, *self._request, has_effects, *settings)
 
     def build_close(self, result: Row) -> Call:
-        """result has the arguments from p_status to p_transaction."""
+        """Builds the call that records the response. result holds its SQL arguments from p_status to p_transaction."""
         options = self._options
         if self._ticket:
             settings = (options.store_408, self._previous_hash, options.lease, options.ttl)
@@ -202,10 +211,10 @@ class Key:
         return statement, (*claim, *result, options.recovers, options.store_408, options.ttl, self._schema)
 
     async def close(self, call: Call, commit_here: Commit | None) -> Row:
-        """Commits a call of build_close outside the handler's transaction. After a failure, the guard's pool repeats it."""
+        """Commits a call from build_close outside the handler's transaction. If that fails, it is retried on the guard's pool."""
         self._is_closing = True
         self._stop_timer()
-        while self._is_extending:  # or it could renew the lease of an abandoned key
+        while self._is_extending:  # wait, or a running extension could renew the lease of an abandoned key
             await sleep(0.005)
         if self._inside:
             return await self._inside(call)

@@ -25,7 +25,7 @@ def build_problem_schema() -> dict[str, Any]:
 
 
 def describe_operation(operation: dict[str, Any], options: Options) -> None:
-    """Adds the key, the guard's errors and its response headers to what the operation has. Repeating it changes nothing."""
+    """Adds the key header and the guard's errors and response headers to an operation. Calling it again changes nothing."""
     if not options.key:
         parameters = operation.setdefault("parameters", [])
         declared = [given for given in parameters if given.get("in") == "header" and given.get("name", "").lower() == HEADER.lower()]

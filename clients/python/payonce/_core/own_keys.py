@@ -1,4 +1,7 @@
-"""The keys that this process has claimed since payonce.testing was imported. Outside a test's database, reset deletes only these."""
+"""Tracks the keys that this process has claimed since payonce.testing was imported.
+
+In a database that is not a test database, reset deletes only these keys.
+"""
 
 import asyncio
 import atexit
@@ -15,8 +18,9 @@ from .errors import log
 from .threads import drive
 
 _started_at, _numbers = monotonic(), itertools.count(1)
-_claims: deque[tuple[int, object, object]] = deque(maxlen=100_000)  # an application that scans its package may import the tests
-_deleted_until: dict[tuple[Database, str], int] = {}  # by database and its name
+# Bounded, because a production application that scans its package may import its tests, and with them payonce.testing.
+_claims: deque[tuple[int, object, object]] = deque(maxlen=100_000)
+_deleted_until: dict[tuple[Database, str], int] = {}  # keyed by the Database and the database's name
 
 
 def note_claim(scope: object, key: object) -> None:
@@ -32,7 +36,8 @@ async def delete_own_keys(database: Database, name: str) -> None:
     last = _deleted_until.setdefault((database, name), 0)
     claims = [claim for claim in _claims.copy() if claim[0] > last]
     names = json.dumps([claim[1:] for claim in claims]).encode().hex()
-    # A session may have claimed a key in another database. An older key of the same name in this one is not the test's.
+    # Delete only keys created since this process started. A remembered key may have been claimed in another database, and an
+    # older key with the same name here does not belong to the test.
     await database.delete_keys(
         f"created_at >= pg_catalog.clock_timestamp() - interval '{abs(monotonic() - _started_at):f} s' AND (scope, key) IN (SELECT"
         f" own ->> 0, own ->> 1 FROM pg_catalog.jsonb_array_elements(pg_catalog.convert_from('\\x{names}', 'UTF8')::jsonb) AS own)"
@@ -41,7 +46,10 @@ async def delete_own_keys(database: Database, name: str) -> None:
 
 
 class _InlineExecutor(ThreadPoolExecutor):
-    """An event loop resolves host names in an executor, and Python's own takes no work at exit."""
+    """Runs work at once, in the calling thread.
+
+    An event loop resolves host names in an executor, and the default executor accepts no work while Python exits.
+    """
 
     def submit(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         result: Future[Any] = Future()
@@ -56,7 +64,7 @@ async def _delete_if_unchanged(database: Database, name: str) -> None:
 
 @atexit.register
 def _delete_at_exit() -> None:
-    """The next run could not tell the last test's keys from real ones."""
+    """Deletes the last test's keys at exit, because the next run could not distinguish them from real keys."""
     for (database, name), last in list(_deleted_until.items()):
         if not _claims or _claims[-1][0] == last:
             continue

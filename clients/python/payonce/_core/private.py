@@ -7,12 +7,13 @@ from typing import Any
 
 
 def create_engine_connection(engine: Any) -> Any:
-    """Pool._invoke_creator: only a new connection shows what a creator or do_connect chooses, and it must take no place in the pool."""
+    """Uses Pool._invoke_creator to open a connection as the engine would (with its creator and do_connect hooks), but outside its pool.
+    """
     return engine.pool._invoke_creator(SimpleNamespace(info={}, record_info={}))
 
 
 def get_session_connections(session: Any) -> dict[Any, Any]:
-    """SessionTransaction._connections: Session.connection() would connect, and no event reports a test's transaction.
+    """Uses SessionTransaction._connections, because Session.connection() would connect, and no event reports a test's transaction.
 
     The keys are connections and their engines. A value has the connection, its transaction, and whether the session commits and closes it.
     """
@@ -21,29 +22,36 @@ def get_session_connections(session: Any) -> dict[Any, Any]:
 
 
 def mark_asyncpg_transaction(connection: Any, is_open: bool) -> None:
-    """Connection._top_xact: makes the handler's transaction() a savepoint, although BEGIN was sent together with the seal."""
+    """Sets Connection._top_xact, so that the handler's transaction() becomes a savepoint. asyncpg does not know of the guard's BEGIN."""
     connection._top_xact = connection.transaction() if is_open else None
 
 
 @cache
 def get_asyncpg_proxy_class() -> Any:
-    """_ConnectionProxy: isinstance(x, asyncpg.Connection) ignores __class__, and accepts only this base."""
+    """Returns asyncpg's _ConnectionProxy.
+
+    A proxy must inherit from it to pass isinstance(x, asyncpg.Connection), which ignores __class__.
+    """
     return import_module("asyncpg.connection")._ConnectionProxy
 
 
 def bind_asyncpg_pool(pool: Any, loop: object) -> None:
-    """Pool._loop: a pool that was made at import time is bound to a loop that never runs."""
+    """Sets Pool._loop, because a pool that was created at import time is bound to a loop that never runs."""
     pool._loop = loop
 
 
 def list_django_blocks(connection: object) -> list[bool]:
-    """atomic_blocks and Atomic._from_testcase: nothing else tells the block of a TestCase from that of a middleware, which commits.
+    """Returns, for each open atomic block, whether a TestCase opened it.
 
-    Each entry reports whether an open block is a TestCase's.
+    It uses atomic_blocks and Atomic._from_testcase, because nothing public distinguishes a TestCase's block, which rolls back, from
+    a middleware's, which commits.
     """
     return [getattr(block, "_from_testcase", False) for block in getattr(connection, "atomic_blocks", ())]
 
 
 def unwrap_rest_request(request: Any) -> Any:
-    """Request._request: middleware sees only Django's request, which REST framework keeps there. Other objects pass through."""
+    """Returns the Django request inside a REST framework request (Request._request), or any other object unchanged.
+
+    Middleware sees only the Django request.
+    """
     return getattr(request, "_request", request)

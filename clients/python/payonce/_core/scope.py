@@ -15,19 +15,22 @@ def list_parts(scope: object) -> list[object]:
 
 
 def require_scope(scope: object) -> None:
-    """Checks a route's option, whose parts may still be functions or dependencies."""
+    """Validates a route's scope option, whose parts may still be functions or dependencies."""
     if not scope or any(part is None or part == "" for part in list_parts(scope)):
         raise TypeError("scope is required, and none of its parts may be empty: it keeps one caller's responses from another")
 
 
 def check_scope(values: Sequence[object]) -> list[str]:
-    """Returns the parts of one request's scope. Each value is what one part of the option gave, which may be several parts."""
+    """Validates and returns the parts of one request's scope.
+
+    Each value comes from one part of the option, and may hold several parts.
+    """
     parts = [part for value in values for part in list_parts(value) or [None]]
     for part in parts:
         is_empty = part is None or part == ""
         if is_empty or not is_identifier(part):
             found = part if is_empty else type(part)
-            level = logging.WARNING if is_empty else logging.ERROR  # a guest is an ordinary event
+            level = logging.WARNING if is_empty else logging.ERROR  # an empty scope usually means an anonymous caller, which is normal
             log.log(level, "scope must be a str, int or UUID that identifies the caller, or a tuple of them; got %r", found)
             raise RefusedError("scope_missing" if is_empty else "failed")
     return [str(part) for part in parts]
@@ -35,7 +38,7 @@ def check_scope(values: Sequence[object]) -> list[str]:
 
 @contextmanager
 def report_option_errors(option: str) -> Iterator[None]:
-    """Goes around an option's function under the stand-in, which needs no value but must not hide a fault."""
+    """Wraps a call of an option's function under the stand-in. Its value is not needed, so an error is logged instead of raised."""
     try:
         yield
     except RefusedError:

@@ -1,4 +1,7 @@
-"""Lets one set of coroutines serve event loops and threads. In a thread, drive runs them, and they block instead of suspending."""
+"""Lets the same coroutines run in an event loop or in a plain thread.
+
+In a thread, drive() runs them, and they block instead of suspending.
+"""
 
 import asyncio
 import math
@@ -22,7 +25,7 @@ _tasks: set[asyncio.Task[Any]] = set()
 
 class _Driving(threading.local):
     blocked_loop: asyncio.AbstractEventLoop | None = None
-    """An asynchronous test may call synchronous code, which must then ignore the test's loop."""
+    """The event loop that this thread is blocking, as when an async test calls synchronous code. That code must not use the loop."""
 
 
 _driving = _Driving()
@@ -36,7 +39,7 @@ def find_loop() -> asyncio.AbstractEventLoop | None:
 
 
 def is_in_loop() -> bool:
-    """It is false while drive runs the caller."""
+    """Reports whether the caller runs in an event loop. It is false for a coroutine that drive() is running."""
     try:
         return asyncio.get_running_loop() is not _driving.blocked_loop
     except RuntimeError:
@@ -69,7 +72,7 @@ async def sleep(seconds: float) -> None:
 
 
 async def run_in_loop(work: Awaitable[T]) -> T:
-    """Awaits work. In a worker thread, it blocks while the event loop does that."""
+    """Awaits work. If called from a worker thread, it runs work in the event loop and blocks until that is done."""
     if is_in_loop():
         return await work
 
@@ -89,12 +92,12 @@ async def run_in_thread(function: Callable[..., T], *args: object) -> T:
 
 @lru_cache(maxsize=8)
 def _get_limiter(loop: object) -> anyio.CapacityLimiter:
-    """It is not the shared limiter: threads that wait for a connection must not block the one that returns it."""
+    """Returns a separate thread limiter, so that threads waiting for a connection cannot block the thread that would free one."""
     return anyio.CapacityLimiter(math.inf)
 
 
 def run_apart(work: Work[T]) -> T:
-    """Runs work in a thread and an event loop that end with it, so a server may fork afterwards."""
+    """Runs work in a temporary thread and event loop. Both end with the call, so a server may safely fork afterwards."""
     with ThreadPoolExecutor(1) as executor:
         return executor.submit(asyncio.run, work).result()
 
@@ -104,7 +107,7 @@ def start_thread(function: Callable[..., object], *args: object) -> None:
 
 
 def spawn(work: Work[None]) -> None:
-    """Starts work that may outlive its caller, in a task or a thread. It must not raise."""
+    """Starts work that may outlive its caller, in a task or a thread. The work must not raise."""
     if is_in_loop():
         _tasks.add(task := asyncio.create_task(work))
         task.add_done_callback(_tasks.discard)
@@ -114,7 +117,10 @@ def spawn(work: Work[None]) -> None:
 
 @cache
 def get_background_loop(process_id: int) -> asyncio.AbstractEventLoop:
-    """Serves threads that have only an asynchronous driver. Threads do not survive a fork, so each process has its own."""
+    """Returns an event loop in a background thread, for synchronous code that has only an async driver.
+
+    Threads do not survive a fork, so each process has its own loop.
+    """
     loop = asyncio.new_event_loop()
     start_thread(loop.run_forever)
     return loop
@@ -158,12 +164,12 @@ def _get_alarms(process_id: int) -> _Alarms:
 
 
 def set_alarm(seconds: float, function: Callable[[], object]) -> Callable[[], bool]:
-    """Calls function later, in a thread of its own. The result cancels that, and reports whether it was in time."""
+    """Calls function after a delay, in its own thread. Returns a function that cancels the call and reports whether it was in time."""
     return _get_alarms(os.getpid()).set(time.monotonic() + seconds, function)
 
 
 def spawn_later(seconds: float, function: Callable[[], Work[None]]) -> Callable[[], object]:
-    """Like spawn, after a delay. The result cancels it."""
+    """Like spawn, but after a delay. Returns a function that cancels it."""
     if is_in_loop():
         return asyncio.get_running_loop().call_later(seconds, lambda: spawn(function())).cancel
     return set_alarm(seconds, lambda: drive(function()))

@@ -12,12 +12,12 @@ _FIRST_PAUSE, _LONGEST_PAUSE = 0.02, 0.5
 
 
 def count_share(size: float | None) -> int:
-    """Returns how many threads or connections of a pool with this size, if it is known, waiters may hold."""
+    """Returns how many of a pool's threads or connections waiting duplicates may hold. size is None if it is unknown."""
     return max(1, int(min(size / 4, _MAX_WAITERS))) if size else 2
 
 
 def count_pool_share(engine: object) -> int:
-    """Takes a SQLAlchemy engine, or None."""
+    """Returns how many of a SQLAlchemy engine's connections waiting duplicates may hold. engine may be None."""
     size = getattr(getattr(engine, "pool", None), "size", None)
     return count_share(size() if callable(size) else None)
 
@@ -32,7 +32,7 @@ async def _sleep(seconds: float) -> bool:
 
 
 class Waiters:
-    """The duplicates that wait in one guard."""
+    """Tracks the duplicate requests of one guard that are waiting for the first attempt to finish."""
 
     def __init__(self, limit: int | None = None) -> None:
         if not (limit is None or (isinstance(limit, int) and limit >= 0)):
@@ -44,10 +44,10 @@ class Waiters:
         self, begin: Callable[[], Awaitable[Response | None]], seconds: float, count_places: Callable[[], int | None],
         pause: Callable[[float], Awaitable[bool]] = _sleep,
     ) -> Response | None:
-        """Calls begin until it gives no conflict or the time is over. If too many wait already, it calls begin once.
+        """Retries begin until there is no conflict or the time is up. If too many duplicates are waiting, it calls begin only once.
 
-        count_places returns None if this waiter holds nothing of the application's, and otherwise how many such waiters there may be.
-        pause reports whether the caller is still there.
+        count_places returns how many duplicates may wait if each holds a thread or connection of the application, and otherwise None.
+        pause sleeps, and returns whether the client is still connected.
         """
         answer = await begin()
         if not (seconds and _is_conflict(answer)):

@@ -1,1 +1,1 @@
-"""Runs a plain function once per key, with the attempt of a route and without a web framework."""
+"""Runs a plain function once per key. It reuses the Attempt class of routes, but needs no web framework."""

@@ -1,4 +1,4 @@
-"""The guard without its routes. It is payonce.Guard where Starlette is not installed."""
+"""The guard for jobs only. It is exported as payonce.Guard if Starlette is not installed."""
 
 from datetime import timedelta
 from importlib.util import find_spec
@@ -23,7 +23,7 @@ class Guard(Runner):
         """database is a PostgreSQL URL, a SQLAlchemy engine, or an async psycopg or asyncpg pool reserved for the guard.
 
         pool_size limits each pool of connections that the guard opens itself.
-        claim_timeout limits each claim. Raise it for a database that sleeps.
+        claim_timeout limits each claim. Raise it for a database that is suspended when idle.
         max_waiters limits the duplicates that wait at once. By default it is 256, or less where a waiter holds a thread or a connection.
         """
         settings = (schema, pool_size, to_seconds(claim_timeout))
@@ -39,7 +39,10 @@ class Guard(Runner):
         super().__init__(own, max_waiters)
 
     async def check(self) -> None:
-        """Raises SetupError unless the database is PostgreSQL and has the SQL that this package needs. An attached app logs that."""
+        """Raises SetupError unless the database is PostgreSQL and has the SQL that this package needs.
+
+        An attached app runs this check at startup, and logs the error.
+        """
         await self._database.check()
 
     async def close(self) -> None:

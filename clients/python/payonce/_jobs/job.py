@@ -1,4 +1,4 @@
-"""Translates between a call of run and an attempt, which takes a request and a response."""
+"""Presents a call of Guard.run as a request and a response, which is what an Attempt works with."""
 
 import inspect
 import json
@@ -24,7 +24,10 @@ _write_result = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators
 
 
 def check_function(function: Callable[..., Any], is_async: bool) -> str:
-    """Returns a name for the log. A mistake that showed only in the call would leave the key in doubt."""
+    """Validates a job's function and returns its name for the log.
+
+    It runs before the claim, because a later error would leave the key in doubt.
+    """
     if not callable(function):
         raise TypeError(f"expected a function of the claim, not {type(function).__name__}")
     forms = (function, type(function).__call__)
@@ -78,7 +81,7 @@ class Job:
 
     @contextmanager
     def enclose(self) -> Iterator[None]:
-        """Goes around the function."""
+        """Wraps the call of the job's function, and records that it runs in this job's transaction, if there is one."""
         token = enclosing.set(self._attempt if self.transaction else None)
         try:
             yield
@@ -86,7 +89,7 @@ class Job:
             enclosing.reset(token)
 
     async def fail(self, error: BaseException) -> None:
-        """A cancelled function may have left its work running, as behind a route's 504."""
+        """Records that the function raised. A cancellation is treated like a route's 504, because the work may still be running."""
         with shield():
             await self._attempt.abort(error)
             await self._attempt.finish(Response(500 if isinstance(error, Exception) else 504, {}, b""))

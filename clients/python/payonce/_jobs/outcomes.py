@@ -7,9 +7,9 @@ from typing import Any
 @dataclass(frozen=True)
 class RunResult:
     value: Any
-    """The function's result, decoded from the stored JSON, so the first caller and a replay get the same."""
+    """The function's result, decoded from the stored JSON, so the first call and a replay get the same value."""
     replayed: bool
-    """An earlier call ran the function."""
+    """True if an earlier call ran the function, and this is its stored result."""
 
 
 class RunError(Exception):
@@ -32,7 +32,7 @@ class UnavailableError(_RetryError):
 
 
 class InDoubtError(RunError):
-    """An attempt may have done the work, and did not finish. Park the job and alert someone."""
+    """An attempt did not finish, and may have done the work. Stop retrying the job, and alert an operator."""
 
 
 class MismatchError(RunError):

@@ -16,7 +16,7 @@ from .._transactions.base import Transaction
 from .job import Job, check_function
 from .outcomes import RunResult
 
-_TTL = timedelta(days=30)  # queues deliver a message again much later than clients retry
+_TTL = timedelta(days=30)  # a queue may redeliver a message much later than an HTTP client retries
 
 
 class Runner(ABC):

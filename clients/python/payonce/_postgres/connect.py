@@ -1,4 +1,4 @@
-"""Opens the guard's own connections, in autocommit mode. They prepare statements unless a pooler is in the way."""
+"""Opens the guard's own connections, in autocommit mode. They prepare statements unless they go through a pooler."""
 
 import re
 from collections.abc import Sequence
@@ -25,17 +25,17 @@ class Connector:
 
     connect: Connect
     can_block: bool
-    """Outside an event loop, connect gives a blocking connection."""
+    """True if connect returns a blocking connection when it is called outside an event loop."""
 
 
 def build_connector(url: str) -> Connector:
-    """The URL may be in SQLAlchemy's form."""
+    """Returns a Connector for a URL, which may be in SQLAlchemy's format."""
     driver, url = _choose_driver(url)
     return Connector(lambda: _connect(driver, url), driver == "psycopg")
 
 
 async def connect_with(parameters: dict[str, Any], prepares: bool = True) -> Link:
-    """Takes libpq's parameters. It prefers psycopg, which knows all of them."""
+    """Connects with libpq's parameters. It prefers psycopg, which supports all of them."""
     url = "postgresql://?" + urlencode({name: value for name, value in parameters.items() if value not in (None, "")}, quote_via=quote)
     if find_spec("psycopg"):
         return await _connect("psycopg", url, prepares)
@@ -47,7 +47,7 @@ async def _connect(driver: str, url: str, prepares: bool = True) -> Link:
     if driver == "asyncpg":
         if await check_direct(link := Asyncpg(await module.connect(url))):
             return link
-        link.close()  # the cache, which a handler would use, cannot be turned off on an open connection
+        link.close()  # behind a pooler, reconnect: the statement cache cannot be turned off on an open connection
         return Asyncpg(await module.connect(url, statement_cache_size=0), prepares=False)
     if driver == "psycopg2":
         raw = module.connect(url)
@@ -60,7 +60,7 @@ async def _connect(driver: str, url: str, prepares: bool = True) -> Link:
 
 
 async def check_direct(link: Link) -> bool:
-    """Like is_direct, for a new connection that nobody else would close."""
+    """Calls is_direct on a new connection, and closes the connection if that fails."""
     try:
         return await link.is_direct()
     except BaseException:
@@ -69,8 +69,8 @@ async def check_direct(link: Link) -> bool:
 
 
 def _choose_driver(url: str) -> tuple[str, str]:
-    """Returns the driver, and the URL in its form."""
-    # The type of claim.tx follows from this order, so it must not change.
+    """Returns the name of the driver to use, and the URL in that driver's format."""
+    # The order in which drivers are tried determines the type of claim.tx, so it must not change.
     if find_spec("psycopg_pool") and not re.match(r"\w+\+asyncpg:", url):
         return "psycopg", _translate_url(url, _CLIENT_OPTIONS)
     if find_spec("asyncpg"):

@@ -19,7 +19,10 @@ from .statements import Call, Row, fetch
 
 
 class Database:
-    """Connections open on first use. Each event loop has a pool, and all threads share one, so no call changes its thread."""
+    """Connections open on first use.
+
+    Each event loop has its own pool, and synchronous threads share one, so no call has to switch threads.
+    """
 
     def __init__(self, source: Any, schema: str, size: int = 10, claim_timeout: float = CLAIM_TIMEOUT) -> None:
         if size < 1:
@@ -30,7 +33,8 @@ class Database:
         self.supplied: SuppliedPool | None = None
         self._schema, self._size, self._vendor = schema, size, "postgresql"
         self._connector: Connector | None = None
-        self._pools: dict[tuple[asyncio.AbstractEventLoop | int, bool], Pool] = {}  # by loop or process ID, and kind
+        # Keyed by the event loop (or the process ID, for threads), and by whether the pool serves handlers.
+        self._pools: dict[tuple[asyncio.AbstractEventLoop | int, bool], Pool] = {}
         self._server_loop: asyncio.AbstractEventLoop | None = None
         self._siblings: WeakSet[Database] = WeakSet()
         self._diagnosis: tuple[float, SetupError | None] = (float("-inf"), None)
@@ -48,7 +52,7 @@ class Database:
             self.supplied = SuppliedPool(source)
 
     def add_sibling(self, connector: Connector) -> "Database":
-        """Returns a database with the same options, whose connections close with these."""
+        """Returns a Database for another connector, with the same options. Closing this Database also closes that one."""
         self._siblings.add(sibling := Database(connector, self._schema, self._size, self.claim_timeout))
         return sibling
 
@@ -68,7 +72,10 @@ class Database:
         return not self.supplied and (is_in_loop() or not self._connector or self._connector.can_block)
 
     def get_pool(self, serves_handlers: bool = False) -> Pool:
-        """Connections that stay in use while a handler runs have their own pool, so that they cannot starve short calls."""
+        """Returns a pool.
+
+        Connections that handlers hold come from a separate pool, so that they cannot starve the guard's short calls.
+        """
         name = (asyncio.get_running_loop() if is_in_loop() else os.getpid(), serves_handlers)
         if name not in self._pools:
             for other in list(self._pools):  # test clients start a loop for each request
@@ -79,13 +86,13 @@ class Database:
         return self._pools[name]
 
     def note_server_loop(self) -> None:
-        """The connections of worker threads then close when this loop ends."""
+        """Remembers the server's event loop, so that the connections of worker threads close when that loop ends."""
         if self._server_loop is not (loop := asyncio.get_running_loop()):
             self._server_loop = loop
             self.get_pool()
 
     async def commit(self, call: Call, deadline: Deadline, role: str | None = None) -> Row:
-        """Runs and commits one call, once."""
+        """Runs and commits one call, without retries."""
         if self.can_lend():
             return await self.get_pool().commit(call, deadline, role)
         if self.supplied and is_in_loop():
@@ -97,12 +104,12 @@ class Database:
         return asyncio.run_coroutine_threadsafe(work, self._find_serving_loop() or get_background_loop(os.getpid())).result()
 
     def _find_serving_loop(self) -> asyncio.AbstractEventLoop | None:
-        """A supplied pool must stay in its loop. Otherwise any other thread's loop will do."""
+        """Returns a running loop for a thread's work: the supplied pool's own loop, or else the server's loop in another thread."""
         loop = self.supplied.loop if self.supplied and self.supplied.loop else self._server_loop
         return loop if loop and loop.is_running() and (self.supplied or loop is not find_loop()) else None
 
     def require_progress(self) -> None:
-        """Raises if the calling thread blocks the event loop that its calls would wait for."""
+        """Raises if a synchronous call would deadlock, because its thread is blocking the event loop that the call needs."""
         if self.supplied and not is_in_loop() and find_loop():
             raise TypeError("run_sync would block the event loop of the guard's pool: await run")
 
@@ -148,7 +155,7 @@ class Database:
         return str((await self._fetch_alone("SELECT pg_catalog.current_database()"))[0])
 
     def is_runners(self, name: str) -> bool:
-        """Reports whether a test runner has made the database with this name."""
+        """Reports whether a test runner created the database with this name."""
         return False
 
     async def install(self) -> None:
@@ -186,7 +193,7 @@ class Database:
         return problem
 
     async def delete_keys(self, condition: str) -> None:
-        # An open transaction of the test may have locked a key, and would never let the DELETE finish.
+        # Set a lock timeout, because a test's open transaction may have locked a key, and the DELETE would then wait forever.
         statement = f"SET LOCAL lock_timeout = '{FINISH_TIMEOUT:g}s'; {self.statements['reset']} WHERE {condition}"
         try:
             await self._fetch_alone(f"DO $$ BEGIN {statement}; END $$")

@@ -24,12 +24,12 @@ class Deadline:
         return self._end - monotonic()
 
     def set_remaining(self, seconds: float) -> None:
-        """The wait for a busy pool has a limit of its own, so callers restore the time that they had before it."""
+        """Resets the remaining time. Callers use it to exclude the wait for a busy pool, which has its own timeout."""
         self._end = monotonic() + seconds
 
     @contextmanager
     def forbid_repeat(self) -> Iterator[None]:
-        """Goes around work on a connection that cannot be replaced."""
+        """Disables retries for work on a connection that cannot be replaced with another."""
         try:
             yield
         except BaseException:
@@ -59,7 +59,8 @@ class Deadline:
 
         def expire(is_first: bool) -> None:
             nonlocal timer, cancellations
-            # A loop that was stalled first gets a moment to read a result that has arrived.
+            # On the first expiry, wait 10 ms more before cancelling, so that a stalled event loop can read a result that has
+            # already arrived.
             timer = loop.call_later(0.01 if is_first else GRACE, expire, False)
             cancellations += not is_first and task.cancel()
 
@@ -73,4 +74,4 @@ class Deadline:
         finally:
             timer.cancel()
             for _ in range(cancellations):
-                getattr(task, "uncancel", int)()  # Python 3.11
+                getattr(task, "uncancel", int)()  # Task.uncancel exists only since Python 3.11

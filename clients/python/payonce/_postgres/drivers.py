@@ -28,10 +28,10 @@ class Link(ABC):
         self.is_broken = False
         """A call was interrupted, so the owner must discard the connection."""
         self.role: str | None = None
-        """The role of each commit, where a pooler would lose SET ROLE."""
+        """The role to set in each transaction, because a pooler would lose a session-level SET ROLE."""
         self.idle_since = 0.0
         self.commits: list[int] = []
-        """The counter of a CommitWatch."""
+        """Counts the commits on this connection, for CommitWatch."""
 
     @abstractmethod
     def is_idle(self) -> bool:
@@ -46,7 +46,7 @@ class Link(ABC):
         """Runs statements without parameters, in one round trip."""
 
     async def _set_autocommit(self, is_on: bool) -> bool:
-        """Returns the earlier setting. asyncpg has none."""
+        """Sets autocommit and returns its previous value. asyncpg has no such setting."""
         was_on: bool = getattr(self.raw, "autocommit", True)
         if was_on != is_on and self.is_blocking:
             self.raw.autocommit = is_on
@@ -56,13 +56,13 @@ class Link(ABC):
 
     @abstractmethod
     def _listen(self, note: Callable[[str], object]) -> Callable[[], object]:
-        """Passes on the routine that sent each notice, until the result is called."""
+        """Calls note with the server routine that sent each notice. Returns a function that stops listening."""
 
     @abstractmethod
     def close(self) -> None: ...
 
     async def is_direct(self) -> bool:
-        """A pooler makes up the process ID that it announces."""
+        """Reports whether the connection goes straight to PostgreSQL. A pooler is detected by the fake process ID that it announces."""
         return bool((await self.fetch((_PID, ())))[0] == self.raw.info.backend_pid)
 
     def close_if_broken(self) -> None:
@@ -84,7 +84,7 @@ class Link(ABC):
                 raise deadline.build_error()
 
     def _interrupt(self) -> None:
-        """Runs in another thread. Cutting the socket wakes the caller even if the network hangs."""
+        """Interrupts a blocked call from another thread. Shutting down the socket wakes the caller even if the network hangs."""
 
         def cancel() -> None:
             with suppress(Exception):
@@ -96,11 +96,11 @@ class Link(ABC):
             twin.shutdown(socket.SHUT_RDWR)
 
     def watch_standby(self) -> "_StandbyWatch":
-        """Goes around a commit. Afterwards the list is empty unless the wait for a synchronous standby was cancelled."""
+        """Wraps a commit. The list that it yields stays empty unless the wait for a synchronous standby was cancelled."""
         return _StandbyWatch(self._listen)
 
     async def commit(self, call: Call, deadline: Deadline, role: str | None = None) -> Row:
-        """Runs and commits one call. If the owner has begun a transaction, that commits too, and an empty one takes its place."""
+        """Runs and commits one call. If the connection is in a transaction, that is committed too, and a new one begins."""
         return await self.confirm(self._commit(call, role or self.role), deadline)
 
     async def commit_with(self, call: Call, script: str) -> None:
@@ -109,7 +109,7 @@ class Link(ABC):
         await self.execute(script)
 
     async def confirm(self, work: Work[Row], deadline: Deadline) -> Row:
-        """Runs work that commits on this connection."""
+        """Runs work that commits on this connection, and raises UnconfirmedError if the wait for the standby was cancelled."""
         deadline.sent += 1
         try:
             with self.watch_standby() as warnings:
@@ -185,7 +185,10 @@ class Psycopg(Link):
         self._cursors: dict[str, Any] = {}
 
     async def _send(self, statement: str, args: Row | None = None, prepares: bool = False) -> Any:
-        """A cursor that repeats its query keeps its adapters. The connection's own class of cursors may bind on the client."""
+        """Keeps one cursor per statement, because a cursor that repeats its query reuses its adapters.
+
+        It uses psycopg's standard cursor class, because the connection's own class may bind parameters on the client.
+        """
         if not (cursor := self._cursors.get(name := statement if args else "")):
             kind = self._module.Cursor if self.is_blocking else self._module.AsyncCursor
             cursor = self._cursors[name] = kind(self.raw, row_factory=self._module.rows.tuple_row)
@@ -206,7 +209,7 @@ class Psycopg(Link):
         await self._send(script)
 
     async def commit_with(self, call: Call, script: str) -> None:
-        """In a pipeline, they all share one round trip."""
+        """Sends the call and the script in one round trip, if psycopg supports pipelines."""
         if not _has_pipelines():
             return await super().commit_with(call, script)
         if not self.is_blocking:
@@ -253,7 +256,10 @@ class Psycopg2(Link):
         await run_in_thread(self._run, script)
 
     def _listen(self, note: Callable[[str], object]) -> Callable[[], object]:
-        """psycopg2 keeps only the text of a notice, which may be translated. So any new one counts, unless it is clearly no warning."""
+        """psycopg2 keeps only the text of a notice, which may be translated.
+
+        So every new notice is treated as the standby warning, unless it is clearly not a warning.
+        """
         earlier = list(self.raw.notices)
 
         def compare() -> None:
@@ -279,13 +285,16 @@ class Psycopg2(Link):
 
 @cache
 def _can_reparse() -> bool:
-    """Since asyncpg 0.30, an unnamed statement sends its text with every execution, so any server connection can run it."""
+    """Reports whether asyncpg is 0.30 or later, which resends an unnamed statement's text on every execution, as a pooler requires."""
     return tuple(map(int, import_module("asyncpg").__version__.split(".")[:2])) >= (0, 30)
 
 
 class Asyncpg(Link):
     def __init__(self, raw: Any, prepares: bool | None = None, is_borrowed: bool = False) -> None:
-        """Statements go through the connection's cache if prepares is true. None means: unless a pooler is in the way."""
+        """If prepares is true, statements use the connection's cache.
+
+        If it is None, they do so unless the connection goes through a pooler.
+        """
         super().__init__(raw, is_blocking=False)
         self.prepares = prepares
         self.is_borrowed, self._is_listening = is_borrowed, False
@@ -313,7 +322,7 @@ class Asyncpg(Link):
         await self.raw.execute(script)
 
     async def limit(self, work: Work[T], deadline: Deadline) -> T:
-        """asyncpg cancels in the background, which closing the connection would stop. Its next statement waits for that."""
+        """After a timeout, waits for asyncpg's background cancellation, which closing the connection would stop."""
         try:
             return await deadline.limit(work)
         except TimeoutError:
@@ -322,13 +331,13 @@ class Asyncpg(Link):
             raise
 
     def _listen(self, note: Callable[[str], object]) -> Callable[[], object]:
-        """Adding a listener is slow, so it stays. Only a borrowed connection goes back without it."""
+        """Adding a listener is slow, so it stays installed. It is removed only from a connection borrowed from the application."""
 
         def stop() -> None:
             self._notes.remove(note)
             if self.is_borrowed:
                 self._is_listening = False
-                with suppress(Exception):  # the pool takes a lost connection away from its borrower
+                with suppress(Exception):  # this fails if the connection was lost, because the pool has then taken it back
                     self.raw.remove_log_listener(self._pass_on)
 
         if not self._is_listening:
@@ -342,7 +351,7 @@ class Asyncpg(Link):
             note(message.server_source_function)
 
     def close_if_broken(self) -> None:
-        """asyncpg's pool waits for a cancellation and resets the connection itself."""
+        """Does nothing, because asyncpg's pool waits for a cancellation and resets the connection itself."""
 
     def close(self) -> None:
         self.raw.terminate()

@@ -1,4 +1,4 @@
-"""Reaches the driver below a SQLAlchemy engine or connection."""
+"""Gives access to the driver's connection behind a SQLAlchemy engine or connection."""
 
 import functools
 from collections.abc import Callable
@@ -27,7 +27,7 @@ def wait(is_async: bool, work: Work[T]) -> T:
 
 
 def find_link(connection: Any) -> Link | None:
-    """Returns None for a driver that the guard does not know, or that SQLAlchemy before 1.4.24 does not show."""
+    """Returns the driver's connection as a Link, or None if the driver is unknown or SQLAlchemy (before 1.4.24) does not expose it."""
     pooled = connection.connection
     if "payonce" not in pooled.info:  # SQLAlchemy clears this when it reconnects
         pooled.info["payonce"] = open_link(getattr(pooled, "driver_connection", None))
@@ -36,7 +36,7 @@ def find_link(connection: Any) -> Link | None:
 
 
 async def commit_on(connection: Any, link: Link, call: Call, deadline: Deadline) -> Row:
-    """SQLAlchemy does not see an error on the driver, so this tells its pool."""
+    """Commits a call directly on the driver. SQLAlchemy would not see an error there, so this invalidates a broken connection."""
     try:
         return await link.commit(call, deadline)
     finally:
@@ -45,13 +45,16 @@ async def commit_on(connection: Any, link: Link, call: Call, deadline: Deadline)
 
 
 def get_siblings(engine: Any) -> dict[Database, Database]:
-    """Maps each guard's database to its connections with this engine's settings. The copies of an engine share its dialect."""
+    """Maps each guard's Database to a sibling Database that connects with this engine's settings.
+
+    Copies of an engine share the map, because they share its dialect.
+    """
     siblings: dict[Database, Database] = vars(engine.dialect).setdefault("_payonce", {})
     return siblings
 
 
 def find_sibling(engine: Any, given: Database) -> Database:
-    """A session's engine may name another database than the guard's, such as a tenant's or a test's."""
+    """Returns the Database that connects where the engine does, which may be a tenant's or a test's database instead of the guard's."""
     if engine.dialect.driver not in DRIVERS:
         return given
     siblings = get_siblings(engine)
@@ -64,7 +67,7 @@ def close_siblings(engine: Any) -> None:
 
 
 def build_engine_connector(engine: Any) -> Connector:
-    """The connections have the engine's current settings, such as a rotated password. For other drivers, they have its URL."""
+    """Returns a Connector that uses the engine's current settings, such as a rotated password. For an unknown driver, it uses the URL."""
     if engine.dialect.driver in DRIVERS:
         return Connector(functools.partial(_connect_like, engine), not engine.dialect.is_async)
     return build_connector(engine.url.render_as_string(hide_password=False))

@@ -1,6 +1,7 @@
 """The guard's connection pools.
 
-The drivers' pools cost a round trip or several task switches for each use, hand out stale connections one by one
+The drivers' own pools are not used, because they cost a round trip or several task switches for each use, hand out stale
+connections one by one
 after a restart, and report a full pool and a dead server with the same error.
 """
 
@@ -40,7 +41,7 @@ class Pool(ABC):
 
     @abstractmethod
     async def _reserve(self, patience: float) -> None:
-        """Waits for a slot, and calls _check_wait whenever patience has passed."""
+        """Waits for a free slot, and calls _check_wait every patience seconds."""
 
     @abstractmethod
     async def _open(self, deadline: Deadline) -> Link: ...
@@ -52,12 +53,15 @@ class Pool(ABC):
             raise BusyError(f"all {self._size} connections stayed in use for {POOL_TIMEOUT:g} s; consider a larger pool_size")
 
     async def take(self, deadline: Deadline, serves_handlers: bool = False) -> Link:
-        """Call put when done. Unless handlers keep the connections, it means a hanging database if none comes back in time."""
+        """Takes a connection, which the caller returns with put.
+
+        If no connection is returned in time, the database is assumed to hang, unless handlers are holding the connections.
+        """
         remaining = deadline.get_remaining()
         await self._reserve(POOL_TIMEOUT if serves_handlers else min(deadline.seconds, POOL_TIMEOUT))
         deadline.set_remaining(remaining)
         try:
-            with suppress(IndexError):  # other threads may empty it at any time
+            with suppress(IndexError):  # other threads may empty the deque at any time
                 while self._idle[0].idle_since < monotonic() - MAX_IDLE:
                     self._idle.popleft().close()
                 return self._idle.pop()
@@ -72,7 +76,7 @@ class Pool(ABC):
             self._idle.append(link)
         else:
             link.close()
-            self.close_idle()  # they have probably lost their server too
+            self.close_idle()  # the idle connections are probably broken too
         self._slots.release()
 
     async def commit(self, call: Call, deadline: Deadline, role: str | None) -> Row:
@@ -105,7 +109,10 @@ class LoopPool(Pool):
             self._closer.asend(None).send(None)
 
     async def _close_with_loop(self, on_end: Callable[[], None]) -> AsyncGenerator[None, None]:
-        """A loop that shuts down closes its generators. Nothing else tells a test client's pool, or a mounted app's, that it has ended."""
+        """Closes the pool when its event loop shuts down.
+
+        A loop closes its async generators at shutdown, which is the only signal that the pool of a test client or a mounted app gets.
+        """
         try:
             yield
         finally:
@@ -161,7 +168,7 @@ class ThreadPool(Pool):
 
 
 class SuppliedPool:
-    """A psycopg or asyncpg pool that the application made. The guard prepares no call of its own on it."""
+    """A psycopg or asyncpg pool that the application made. The guard does not prepare its statements on it."""
 
     def __init__(self, pool: Any) -> None:
         self._is_asyncpg = hasattr(pool, "acquire")

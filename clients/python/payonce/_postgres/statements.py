@@ -17,14 +17,18 @@ Call = tuple[str, Row]
 Name = str | int | UUID
 SEAL: str = CONTRACT["statements"]["seal"]
 UNSEAL: str = CONTRACT["statements"]["unseal"]
-# PostgreSQL rejects these outside a transaction, where a key would commit without its work.
+# Checks that a transaction is open: PostgreSQL rejects a savepoint outside one. Without a transaction, a key would commit
+# without its work.
 _REQUIRE_TRANSACTION = ("SAVEPOINT payonce", "RELEASE payonce")
 _TRANSACTION_END = re.compile(r"\s*(COMMIT|END|ABORT|ROLLBACK(?!(\s+\w+)?\s+TO\b))\b", re.IGNORECASE)
 _NO_SNAPSHOT = re.compile(r"\s*(?:/\*[^*]*\*/\s*)?(?:SET|SHOW|LOCK|SAVEPOINT|RELEASE)\b[^;]*;?\s*", re.IGNORECASE)
 
 
 class _PendingCheck:
-    """A coroutine would be true if its await were forgotten, and every duplicate would pass."""
+    """The awaitable that once returns.
+
+    It is not a plain coroutine, because that is truthy, so a forgotten await would let every duplicate through.
+    """
 
     def __init__(self, tx: Any, call: Call) -> None:
         self._tx, self._call = tx, call
@@ -58,7 +62,7 @@ def _note_once(call: Call, is_first: bool) -> bool:
 
 
 def _build_once(scope: object, key: object, ttl: float | timedelta, schema: str) -> Call:
-    """asyncpg, unlike psycopg, would refuse an integer or a UUID for a text parameter."""
+    """Builds the call of once. Scope and key become strings, because asyncpg rejects an integer or a UUID for a text parameter."""
     names = (str(name) if type(name) is int or isinstance(name, UUID) else name for name in (scope, key))
     return get_statements(schema)["once"], (*names, to_seconds(ttl))
 
@@ -80,13 +84,13 @@ def _to_clause(statement: str) -> Any:
 
 
 def refuse_transaction_end(statement: object) -> None:
-    """The data layer would not notice such a statement, so the guard could not fence it."""
+    """Rejects raw SQL that ends the transaction. The data layer would not notice it, so the guard could not check the claim first."""
     if isinstance(statement, str) and _TRANSACTION_END.match(statement):
         raise RuntimeError("a guarded handler must end its transaction through its data layer, not with an SQL statement")
 
 
 def takes_snapshot(statement: object) -> bool:
-    """Above READ COMMITTED, the first statement for which this is true fixes what its transaction can see."""
+    """Reports whether a statement takes a snapshot. Above READ COMMITTED, the first such statement fixes what its transaction can see."""
     return not (isinstance(statement, str) and _NO_SNAPSHOT.fullmatch(statement))
 
 

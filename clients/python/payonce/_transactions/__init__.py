@@ -1,1 +1,1 @@
-"""The handler's transaction. base says what it must do, and each kind of data layer has a subclass."""
+"""The handler's transaction. The module base defines the interface, and each kind of data layer has a subclass."""

@@ -13,7 +13,7 @@ class Ending(Enum):
     REPORTED = auto()
     """The data layer reported a commit, but it may hide a rollback or a cancelled wait for a standby."""
     NEEDLESS = auto()
-    """No work was open. The handler has committed it, or did none."""
+    """There was nothing to commit: the handler has committed its work itself, or did none."""
     FAILED = auto()
 
 
@@ -22,25 +22,25 @@ class RollbackError(Exception):
 
 
 class Transaction(ABC):
-    """The transaction that the handler writes in. It runs from start to commit or rollback, and claim comes first if there is a key."""
+    """The transaction that the handler writes in. The order of calls is claim (if there is a key), start, and then commit or rollback."""
 
     tenant_evidence = ""
-    """What shows that the application has tenants, once claim has run."""
+    """After claim, describes the evidence that the application has tenants. It is empty if there is none."""
     closing_state = "open"
-    """With committing, the closing call raises unless it completes, so COMMIT need not wait for its result."""
+    """The state passed to the closing SQL call. With "committing", that call raises on failure, so COMMIT can be sent along with it."""
     was_bypassed = False
-    """The handler ended it directly on the driver, and may have committed."""
+    """True if the handler ended the transaction directly on the driver, and so may have committed it."""
     commit_here: Commit | None = None
-    """Commits a call after this transaction has ended, without a connection of the guard's."""
+    """If set, commits a call on the application's connection after this transaction has ended, so the guard's pool is not needed."""
     advice = ""
-    """What usually keeps this kind of transaction from committing."""
+    """A hint for the log about the usual reason why this kind of transaction fails to commit."""
 
     def is_blocking(self) -> bool:
-        """If so, an event loop hands each step of the attempt to one thread."""
+        """Reports whether the data layer blocks. If it does, an event loop runs each step of the attempt in a worker thread."""
         return False
 
     def reserve_for_job(self, is_async: bool) -> None:  # noqa: B027
-        """Raises TypeError unless run, or run_sync, can use this transaction. Otherwise call end_job afterwards."""
+        """Raises TypeError if run (or run_sync) cannot use this transaction. If it does not raise, call end_job after the job."""
 
     def end_job(self) -> None: ...  # noqa: B027
 
@@ -49,19 +49,22 @@ class Transaction(ABC):
             raise TypeError("run needs an asynchronous transaction, and run_sync a synchronous one")
 
     def count_places(self) -> int | None:
-        """If a request holds a connection of the application's while it waits for its key, returns how many may do so."""
+        """Returns how many duplicates may wait at once if each holds one of the application's connections, and otherwise None."""
         return None
 
     @abstractmethod
     def was_used(self) -> bool:
-        """Reports whether the handler worked in it. Otherwise its work went elsewhere, and a rollback proves nothing."""
+        """Reports whether the handler used this transaction.
+
+        If not, it may have written elsewhere, so a rollback may not undo its work.
+        """
 
     def note_translation(self, translation: str) -> str:
         self.tenant_evidence = translation and "schema_translate_map"
         return translation
 
     async def claim(self, key: Key) -> Row:
-        """Tries once to claim the key, in the way that suits this data layer. It keeps a connection only for start."""
+        """Tries once to claim the key, in the way that suits this data layer. It keeps a connection only if start will use it."""
         return await key.claim_apart()
 
     @abstractmethod
@@ -69,7 +72,7 @@ class Transaction(ABC):
         """Begins or joins the transaction, and sets claim.tx."""
 
     async def resume(self, claim: Claim, is_open: bool) -> None:
-        """Serves a handler that has raised, and that a decorator now calls again."""
+        """Prepares the transaction again when a decorator retries a handler that has raised."""
         if is_open:
             await self.rollback()
         await self.start(claim)

@@ -13,7 +13,7 @@ from .._core.private import get_session_connections
 
 
 def has_plain_bind(session: Any) -> bool:
-    """Otherwise the guard cannot know which connection a statement gets, and leaves that to the session."""
+    """Reports whether the session always uses one known bind. If not, the guard cannot predict which connection a statement gets."""
     return type(session).get_bind is Session.get_bind and session.bind is not None and not session.twophase
 
 
@@ -33,27 +33,32 @@ def is_nested(session: Any) -> bool:
 
 
 def protect_outer_transaction(session: Any, connection: Any) -> None:
-    """Gives a nested session a savepoint. In SQLAlchemy's default mode, its rollback would end the test's transaction."""
+    """Makes a session inside a test's transaction use a savepoint.
+
+    In SQLAlchemy's default mode, the session's rollback would end the test's transaction.
+    """
     entries = get_session_connections(session)
     if not entries[connection][2]:
-        # Python's SQLite driver begins only before a write. Releasing a savepoint that came first would commit.
+        # Python's SQLite driver sends BEGIN only before a write. Send it now, because releasing a savepoint outside a
+        # transaction would commit.
         if connection.dialect.name == "sqlite" and not connection.connection.driver_connection.in_transaction:
             connection.exec_driver_sql("BEGIN")
         entries[connection] = entries[connection.engine] = (connection, connection.begin_nested(), True, False)
 
 
 def borrow_connection(session: Any, bind: Any, has_listeners: bool) -> tuple[Any, Callable[[], object]]:
-    """Returns a connection like the handler's, for a session that has none, and a function that rolls it back and returns it.
+    """Returns a connection like the handler's, for a session that has none, and a function to roll it back and release it.
 
-    Applications set a tenant's search path or role in listeners, so those see a transaction begin. A copy of the session has it,
-    because the handler may want to begin its own, and a rollback would expire the session's objects.
+    Applications set a tenant's search path or role in listeners, so a transaction is begun to trigger them. That happens on a
+    copy of the session, because the handler may want to begin its own transaction, and a rollback would expire the session's
+    objects.
     """
     try:
         if not (has_listeners or isinstance(bind, Connection)):
             connection = bind.connect()
             return connection, connection.close
         with ExitStack() as stack:
-            if isinstance(bind, Connection) and bind.in_transaction():  # it is a test's
+            if isinstance(bind, Connection) and bind.in_transaction():  # the transaction belongs to a test
                 savepoint = bind.begin_nested()
                 stack.callback(lambda: savepoint.rollback() if savepoint.is_active else None)
             trial = copy.copy(session)

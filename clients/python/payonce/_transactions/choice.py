@@ -1,4 +1,6 @@
-"""Chooses the transaction for the option transaction=. The stand-in's use the application's data layer but none of the guard's SQL."""
+"""Chooses the Transaction class for the option transaction=. The stand-in's transactions use the application's data layer, but none of
+the guard's SQL.
+"""
 
 import functools
 import inspect
@@ -47,7 +49,8 @@ class _NoConnection:
 async def _manage_fake(session: Any) -> AsyncIterator[Any]:
     async def end(name: str) -> None:
         method = getattr(session, name, None)
-        if method and getattr(method, "called", False) is not True:  # a test may assert that its mock was called once
+        # Skip it if the handler has called the mock, since a test may assert a single call.
+        if method and getattr(method, "called", False) is not True:
             result = method()
             if inspect.isawaitable(result):
                 await result
@@ -61,13 +64,13 @@ async def _manage_fake(session: Any) -> AsyncIterator[Any]:
 
 
 def is_real(session: object) -> bool:
-    """A mock with a spec passes isinstance."""
+    """Reports whether this is a real SQLAlchemy object. isinstance is not enough, because a mock with a spec passes it."""
     return any(kind.__module__.startswith("sqlalchemy.") for kind in type(session).__mro__)
 
 
 @functools.cache
 def load_session_transaction() -> Callable[[Any, bool], Transaction]:
-    """SQLAlchemy is optional, and that module adds listeners to it."""
+    """Imports the session module only when needed, because SQLAlchemy is optional, and the import adds listeners to it."""
     from .session import SessionTransaction
 
     return SessionTransaction

@@ -1,4 +1,6 @@
-"""Notices a commit that bypasses the data layer, as a call or as SQL. The driver's status shows one only until the next transaction."""
+"""Detects a commit that bypasses the data layer, through the driver's method or raw SQL. The driver's status is not enough, because it
+changes again when the next transaction begins.
+"""
 
 import re
 from importlib import import_module
@@ -14,7 +16,7 @@ _COMMIT = re.compile(
 
 
 def _count_statements(base: Any, counter: list[int]) -> Any:
-    """Returns a subclass of a cursor or of asyncpg's connection."""
+    """Returns a subclass of a cursor class, or of asyncpg's connection class, that counts COMMIT statements."""
 
     def execute(self: Any, query: Any, *args: Any, **kwargs: Any) -> Any:
         text = query
@@ -28,7 +30,11 @@ def _count_statements(base: Any, counter: list[int]) -> Any:
 
 
 def _count_calls(connection: Any, counter: list[int]) -> list[int]:
-    """psycopg2's connection takes no attributes, so only a pool's proxy around it counts. A tracer's proxy would call itself."""
+    """Wraps connection.commit to count its calls.
+
+    It skips psycopg2's connection, which accepts no attributes (a pool's proxy around it does), and a tracer's proxy, where the
+    wrapper would recurse.
+    """
     if not (type(connection).__module__.partition(".")[0] in ("psycopg", "sqlalchemy") and hasattr(connection, "__dict__")):
         return counter
     commit = connection.commit
@@ -64,8 +70,8 @@ class CommitWatch:
         self._link, self._counter = link, _count_calls(pooled, link.commits if link else [0])
         self._before = self._counter[0]
         self.has_statement = False
-        """A statement has succeeded in it, so the driver must be in a transaction."""
+        """True once a statement has succeeded, after which the driver must be in a transaction."""
 
     def was_bypassed(self) -> bool:
-        """Reports whether it was committed or rolled back directly on the driver."""
+        """Reports whether the transaction was committed or rolled back directly on the driver."""
         return self._counter[0] != self._before or bool(self.has_statement and self._link and self._link.is_idle())

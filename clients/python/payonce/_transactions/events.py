@@ -1,4 +1,4 @@
-"""Listens once to all SQLAlchemy connections. Adding and removing listeners for each request costs more than the guard's SQL."""
+"""Adds one set of listeners for all SQLAlchemy connections. Adding and removing them per request would cost more than the guard's SQL."""
 
 from typing import Any
 
@@ -27,7 +27,7 @@ def watch(connection: Any, watcher: Watcher | None) -> None:
 
 
 def has_snapshot(connection: Any) -> bool | None:
-    """Returns None if SQLAlchemy has sent no statement in the current transaction."""
+    """Reports whether the current transaction has taken its snapshot, or None if SQLAlchemy has sent no statement in it."""
     seen: bool | None = vars(connection).get("_payonce_has_snapshot")
     return seen
 

@@ -1,4 +1,4 @@
-"""What the handler gets of a transaction that the guard has opened and sealed."""
+"""The connection that the handler gets for a transaction that the guard has opened and sealed (so that the handler cannot commit it)."""
 
 import functools
 import inspect
@@ -17,9 +17,9 @@ _IS_UNWRITTEN: Call = ("SELECT pg_catalog.pg_current_xact_id_if_assigned() IS NU
 
 
 class Opening:
-    """The seal takes the transaction's snapshot, but a handler's first statements may have to come before that.
+    """Handles statements that must run before the transaction takes its snapshot, such as LOCK or SET TRANSACTION.
 
-    For LOCK or an isolation level, the transaction begins again with those statements, and is sealed after them.
+    The guard's seal has already taken the snapshot, so the transaction is restarted with those statements, and then sealed again.
     """
 
     def __init__(self, link: Link) -> None:
@@ -27,7 +27,10 @@ class Opening:
         self._statements: list[str] = []
 
     async def admit(self, statement: str) -> None:
-        """Call it before each statement that takes no snapshot, until the first one that does."""
+        """Notes a statement that takes no snapshot, and restarts the transaction if it must precede the snapshot.
+
+        Call this until the handler's first statement that takes one.
+        """
         self._statements.append(statement.rstrip().removesuffix(";"))
         if _PRECEDES_SNAPSHOT.search(statement) and (await self.link.fetch(_IS_UNWRITTEN))[0]:
             await self.link.execute("\n;".join(("ROLLBACK AND CHAIN", *self._statements, SEAL)))
@@ -47,7 +50,7 @@ class Loan:
         connection = self._payonce_connection
         if connection is None:
             raise RuntimeError("claim.tx has ended with its request; a background task needs its own connection")
-        # Outside the transaction, each statement would commit by itself, and a retry would repeat it.
+        # Reject statements after the transaction has ended, because each would commit by itself, and a retry would repeat it.
         if not (connection.pgconn.transaction_status if hasattr(connection, "pgconn") else connection.is_in_transaction()):
             raise RuntimeError("claim.tx has ended: only the guard may commit it or roll it back")
         return connection
@@ -58,18 +61,19 @@ class Loan:
         if name == "rollback":
             return self._roll_back
         if inspect.ismethod(value) and value.__self__ is connection:
-            value = MethodType(value.__func__, self)  # a saved method, or a cursor that it made, then ends with the loan too
+            # Bind it to the loan, so that a saved method or its cursor also stops working with the loan.
+            value = MethodType(value.__func__, self)
         if opening and name == "execute":
             execute = functools.partial(self._execute_first, opening.link.is_blocking, value)
             return (lambda *args, **kwargs: drive(execute(*args, **kwargs))) if opening.link.is_blocking else execute
-        vars(self)["_payonce_opening"] = None  # the guard cannot see what other members send
+        vars(self)["_payonce_opening"] = None  # stop tracking: the guard cannot see the statements that other members send
         return value
 
     def __setattr__(self, name: str, value: Any) -> None:
         setattr(self._get_connection(), name, value)
 
     def _roll_back(self) -> Any:
-        """Ends the loan with the transaction. The driver's method could not finish on a loan that has ended."""
+        """Ends the loan and rolls back. The rollback runs on the real connection, because it could not finish on an ended loan."""
         connection = self._get_connection()
         recall(self)
         return connection.rollback()

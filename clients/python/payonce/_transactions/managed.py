@@ -1,4 +1,4 @@
-"""transaction=function: a sealed transaction from the application's context manager, which also provides the claim's connection."""
+"""Implements transaction=function. The application's context manager provides the transaction and the connection for the claim."""
 
 import inspect
 from collections.abc import Callable
@@ -19,16 +19,16 @@ from .schema import read_surroundings
 
 
 class Provided:
-    """What the context manager yields: a driver's connection. SQLAlchemy's objects have a subclass."""
+    """Wraps the driver connection that the application's context manager yields. A subclass handles SQLAlchemy's objects."""
 
     def __init__(self, tx: Any) -> None:
         self.tx, self.link, self.suffix = tx, open_link(tx), ""
         self.is_in_test = False
         self.is_from_asyncpg_pool = any(kind.__name__ == "PoolConnectionProxy" for kind in type(tx).__mro__)
         self.is_own_transaction = self.is_from_asyncpg_pool
-        """It is known to be no test's, so the guard may commit it directly."""
+        """True if the transaction is known not to belong to a test, so that the guard may commit it directly."""
         if isinstance(self.link, Asyncpg):
-            self.link.prepares = self.link.is_borrowed = True  # it prepares as the application's own statements do
+            self.link.prepares = self.link.is_borrowed = True  # prepare statements in the same way as the application does
 
     def choose_database(self, key: Key) -> None: ...
 
@@ -42,7 +42,8 @@ class Provided:
             link.close_if_broken()
 
     def lend(self, opening: Opening | None) -> Any:
-        return lend(self.tx, opening) if hasattr(self.tx, "pgconn") else self.tx  # asyncpg's pool lends in this way itself
+        # A connection from asyncpg's pool already stops working when it is released.
+        return lend(self.tx, opening) if hasattr(self.tx, "pgconn") else self.tx
 
     def recall(self) -> None: ...
 
@@ -53,17 +54,17 @@ class ManagedTransaction(Transaction):
 
     def __init__(self, function: Callable[[], Any], claim_timeout: float) -> None:
         self._function, self._timeout, self._exit = function, claim_timeout, AsyncExitStack()
-        self._manager: Any = None  # made, and not entered yet
+        self._manager: Any = None  # the context manager, once created and until it is entered
         self._provided: Provided | None = None
         self._is_blocking: bool | None = None
         self._is_trusted = inspect.ismethod(function) and function.__name__ in ("begin", "connection") and (
             isinstance(function.__self__, SuppliedPool) or function.__module__.startswith(("psycopg_pool.", "sqlalchemy."))
         )
-        """Another function could hide a rollback, or not commit at all."""
+        """True for the known methods of psycopg_pool and SQLAlchemy. Any other function could hide a rollback, or not commit at all."""
 
     def is_blocking(self) -> bool:
         if self._is_blocking is None:
-            with suppress(Exception):  # _open calls it again, and the attempt reports that error
+            with suppress(Exception):  # _open calls the function again, and the attempt reports the error then
                 self._manager = self._function()
             self._is_blocking = not hasattr(self._manager, "__aenter__")
         return self._is_blocking
@@ -133,7 +134,11 @@ class ManagedTransaction(Transaction):
         return link.is_idle() or self._is_trusted or provided.is_own_transaction
 
     async def _commit_call(self, call: Call, deadline: Deadline) -> Row:
-        """Keeps the connection only if the function has not begun a transaction. A commit would end what it has set in one."""
+        """Commits a call on a connection from the application's function.
+
+        The connection is kept only if the function has not begun a transaction, because the commit would discard the settings
+        that it made there.
+        """
         provided = await self._open(deadline)
         link = provided.link
         assert link
@@ -188,7 +193,7 @@ class ManagedTransaction(Transaction):
             if isinstance(error, RollbackError):
                 return Ending.FAILED
             raise
-        # asyncpg's pool takes the connection away before the guard could stop listening.
+        # Do not watch a connection from asyncpg's pool, which takes it back before the guard could remove its listener.
         is_watched = self._is_trusted and not provided.is_from_asyncpg_pool
         with link.watch_standby() if link and is_watched else nullcontext(["unknown"]) as warnings:
             await self._leave(None)

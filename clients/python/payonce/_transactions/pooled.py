@@ -1,4 +1,4 @@
-"""transaction=True: a sealed transaction on a connection of the guard's, which also makes the claim."""
+"""Implements transaction=True: the claim and the handler's transaction both use one connection from the guard's pool."""
 
 from contextlib import suppress
 
@@ -12,7 +12,8 @@ from .._postgres.statements import SEAL, UNSEAL, Call, Row
 from .base import Ending, Transaction
 from .loan import Opening, lend, recall
 
-_ASYNCPG_RESET = "; SELECT pg_catalog.pg_advisory_unlock_all(); CLOSE ALL; UNLISTEN *; RESET ALL"  # as asyncpg's own pool does
+# The same reset that asyncpg's own pool runs.
+_ASYNCPG_RESET = "; SELECT pg_catalog.pg_advisory_unlock_all(); CLOSE ALL; UNLISTEN *; RESET ALL"
 
 
 class PooledTransaction(Transaction):
@@ -66,7 +67,8 @@ class PooledTransaction(Transaction):
         link = self._link
         assert link
         try:
-            # Outside a transaction, close would commit by itself. In a later one, unseal fails.
+            # If the handler has ended the transaction, fail now, because the closing call would commit by itself. If the handler
+            # has also begun a new one, the unseal statement fails below.
             if link.is_idle():
                 await self._end(link, "ROLLBACK")
                 return Ending.FAILED
@@ -92,6 +94,6 @@ class PooledTransaction(Transaction):
         if isinstance(link, Asyncpg):
             mark_asyncpg_transaction(link.raw, False)
             script += _ASYNCPG_RESET
-        link.is_broken = True  # until the script has ended
+        link.is_broken = True  # stays set if the script is interrupted
         await (link.commit_with(close, script) if close else link.execute(script))
         link.is_broken = False

@@ -35,7 +35,7 @@ class _ProvidedLayer(Provided, Watcher):
             key.database = find_sibling(self._connection.engine, key.given_database)
 
     async def fetch(self, call: Call) -> Row:
-        """In a test, this still works after the session has closed."""
+        """Runs a call on the connection and not on the session, so that it still works in a test after the session has closed."""
         return await run_sync(self._is_async, lambda: fetch_sync(self._connection, *call))
 
     async def commit(self, link: Link, call: Call, deadline: Deadline) -> Row:
@@ -50,7 +50,8 @@ class _ProvidedLayer(Provided, Watcher):
         watch(self._connection, None)
 
     def note_statement(self, connection: Any, statement: str) -> None:
-        if not self._opening or takes_snapshot(statement) or "%" in statement:  # only the driver could fill in a parameter
+        # A statement with parameters cannot be resent without the driver.
+        if not self._opening or takes_snapshot(statement) or "%" in statement:
             self.recall()
         else:
             wait(self._is_async, self._opening.admit(statement))

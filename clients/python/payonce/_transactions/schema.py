@@ -1,4 +1,7 @@
-"""Claims beside a transaction that is already open, under its schema and role. A response is never replayed under another schema."""
+"""Claims a key on another connection when the handler's transaction is already open, using that transaction's schema and role.
+
+A response is never replayed under another schema.
+"""
 
 import json
 import re
@@ -11,7 +14,7 @@ _PATH_ENTRY = re.compile(r'"((?:[^"]|"")*)"|([^\s,]+)')
 
 
 async def read_surroundings(key: Key, fetch: Fetch, suffix: str, may_query: bool) -> bool:
-    """Tells the key a transaction's schema and role, and reports whether its isolation level is above READ COMMITTED.
+    """Copies a transaction's schema and role to key, and reports whether its isolation level is above READ COMMITTED.
 
     Unless may_query is true, it uses only SHOW. A query would take the handler's snapshot, and fix its isolation level.
     """
@@ -19,7 +22,7 @@ async def read_surroundings(key: Key, fetch: Fetch, suffix: str, may_query: bool
     async def show(setting: str) -> str:
         return str((await fetch(("SHOW " + setting, ())))[0])
 
-    with key.deadline.forbid_repeat():  # an error has ended the transaction
+    with key.deadline.forbid_repeat():  # an error aborts the transaction, so a retry cannot work
         if may_query:
             schema, role, level = await fetch((key.database.statements["surroundings"], ()))
         else:
@@ -29,13 +32,15 @@ async def read_surroundings(key: Key, fetch: Fetch, suffix: str, may_query: bool
                 names[names.index("$user")] = await show("session_authorization") if role == "none" else role
     if not may_query:
         schema = (await key.database.commit((key.database.statements["first_schema"], (names,)), key.deadline))[0]
-        key.deadline.sent -= 1  # it was no claim
+        key.deadline.sent -= 1  # this statement was not a claim, so it needs no cancelling
     key.set_surroundings(schema + suffix, role)
     return level in ("repeatable read", "serializable")
 
 
 async def claim_beside(key: Key, fetch: Fetch, suffix: str, has_snapshot: bool | None) -> Row:
-    """has_snapshot is None if the data layer has seen none of the transaction's statements."""
+    """Claims the key on one of the guard's connections, with a lock if the open transaction could not see a new row. has_snapshot
+    is None if the data layer has seen none of the transaction's statements.
+    """
     is_isolated = await read_surroundings(key, fetch, suffix, bool(has_snapshot))
     if is_isolated and has_snapshot is not False and key.may_lock and key.database.can_lend():
         return await key.lock_apart()
@@ -43,7 +48,10 @@ async def claim_beside(key: Key, fetch: Fetch, suffix: str, has_snapshot: bool |
 
 
 def describe_translation(*sources: Any) -> str:
-    """Names SQLAlchemy's schema_translate_map, which chooses a schema without the search path. Later sources override earlier ones."""
+    """Returns SQLAlchemy's schema_translate_map as text, because it selects a schema independently of the search path.
+
+    Later sources override earlier ones.
+    """
     translation: Any = None
     for source in sources:
         options = source.get_execution_options() if hasattr(source, "get_execution_options") else getattr(source, "execution_options", {})

@@ -26,7 +26,11 @@ from .schema import claim_beside, describe_translation, read_surroundings
 
 
 class SessionTransaction(Transaction, Watcher):
-    """A commit by the handler is real: it is fenced, and marks the key as having effects. The guard commits the rest."""
+    """The handler may commit the session itself.
+
+    The guard then checks the claim and marks the key as having effects. Whatever is still uncommitted at the end, the guard
+    commits.
+    """
 
     _claim: Claim
 
@@ -36,7 +40,7 @@ class SessionTransaction(Transaction, Watcher):
         self._is_async = self._given is not self._session
         self._postponed: list[tuple[Any, str]] = []
         self._watched: list[Any] = []
-        self._open: dict[Any, CommitWatch] = {}  # by connection, for its current transaction
+        self._open: dict[Any, CommitWatch] = {}  # the watch of each connection's current transaction
         self._pending_before: set[int] = set()
         self._final: Any = None  # the transaction that was open when the handler returned
         self._is_connected = self._may_commit = self._must_close = self._has_left = False
@@ -109,7 +113,7 @@ class SessionTransaction(Transaction, Watcher):
         return lambda call: self._run(lambda: fetch_sync(connection, *call))
 
     def _has_begin_listeners(self, bind: Any) -> bool:
-        return len(self._session.dispatch.after_begin) > 1 or bool(bind.dispatch.begin)  # one of them is the guard's
+        return len(self._session.dispatch.after_begin) > 1 or bool(bind.dispatch.begin)  # the guard adds one after_begin listener itself
 
     async def start(self, claim: Claim) -> None:
         self._require_session()
@@ -127,7 +131,7 @@ class SessionTransaction(Transaction, Watcher):
         session._payonce = self
 
     async def resume(self, claim: Claim, is_open: bool) -> None:
-        """Whether to roll back is the decorator's decision, as it is without the guard."""
+        """Does not roll back. The retrying decorator decides that, as it would without the guard."""
         self._stop_postponing()
         self._has_left = self._must_close = False
 
@@ -140,15 +144,15 @@ class SessionTransaction(Transaction, Watcher):
 
     def _note_connection(self, transaction: Any, connection: Any) -> None:
         pooled = connection.connection
-        if getattr(pooled, "autocommit", False) is True:  # SQLite's default is -1
+        if getattr(pooled, "autocommit", False) is True:  # compare with True, because SQLite's default is -1
             raise TypeError("transaction= needs a session with transactions, but its isolation level is AUTOCOMMIT")
         if self._is_nested:
             protect_outer_transaction(self._session, connection)
-        if connection not in self._open:  # a savepoint also begins
+        if connection not in self._open:  # this event also fires for a savepoint
             self._open[connection] = CommitWatch(find_link(connection), pooled)
         watch(connection, self)
         self._watched.append(connection)
-        if self._may_commit and not self._is_connected:  # a later before_commit listener has begun to work
+        if self._may_commit and not self._is_connected:  # a before_commit listener that runs after the guard's has used the session
             self._record_claim(connection)
         self._is_connected = True
 
@@ -159,12 +163,13 @@ class SessionTransaction(Transaction, Watcher):
         refuse_transaction_end(statement)
 
     def note_result(self, connection: Any) -> None:
-        if commits := self._open.get(connection):  # and not a copy, as SQLAlchemy 1.4 makes them
+        if commits := self._open.get(connection):  # SQLAlchemy 1.4 may pass a copy of the connection, which is ignored
             commits.has_statement = True
 
     def note_end(self, connection: Any, is_commit: bool) -> None:
         self._check_driver(connection)
-        # PostgreSQL then refuses a commit that bypasses the session. An exception here would skip the rollback.
+        # Seal the transaction, so that PostgreSQL refuses a commit that bypasses the session. Raising here instead would skip
+        # the rollback.
         if is_commit and not self._may_commit and connection.dialect.name == "postgresql":
             connection.exec_driver_sql(SEAL)
         self._open.pop(connection, None)
@@ -176,7 +181,7 @@ class SessionTransaction(Transaction, Watcher):
     def _record_commit(self) -> None:
         if self._session.in_nested_transaction() or self._may_commit:
             return
-        self._session.flush()  # first, so that the key's row stays locked only for the commit
+        self._session.flush()  # flush first, so that the key's row is locked only during the commit
         if self._is_connected:
             self._record_claim(self._session)
         self._may_commit = True
@@ -190,7 +195,8 @@ class SessionTransaction(Transaction, Watcher):
             self._is_connected = self._may_commit = self._is_committed = False
 
     def leave(self, error: BaseException | bool) -> None:
-        # The dependency is about to close the session. Unlike a rollback, that leaves its objects readable for error handlers.
+        # After an error, close a dependency's session as the dependency would. Unlike a rollback, closing leaves its objects
+        # readable for error handlers.
         self._must_close |= bool(error) and self._is_dependency
         if self._has_left:
             return
@@ -198,7 +204,8 @@ class SessionTransaction(Transaction, Watcher):
         if not self._is_used:
             self._is_used = bool(self._list_pending() - self._pending_before) or (self._has_begun and _is_failed_checkout(error))
         self._final = self._session.get_transaction()
-        # FastAPI 0.106 to 0.117, and a dependency with scope="function", commit and close before the response exists.
+        # Postpone the dependency's commit and close. In FastAPI 0.106 to 0.117, or with scope="function", they run before the
+        # response exists.
         if self._final:
             self._postpone(self._final, "commit", lambda *_, **__: None)
             if not error:
@@ -235,26 +242,28 @@ class SessionTransaction(Transaction, Watcher):
             self._may_commit, self._has_late_statement, self._is_committed = True, False, False
             if not link:
                 session.commit()
-                # Confirming would wait for the key's row, which a test's transaction keeps locked.
+                # Inside a test's transaction, skip the confirmation, which would block on the key's row that the test keeps
+                # locked.
                 return Ending.CONFIRMED if self._is_nested else Ending.REPORTED
             with link.watch_standby() as warnings:
                 if close and is_together:
                     self._open.clear()
                     self._wait(link.commit_with(close, "COMMIT"))  # the session then finds nothing left to commit, and runs its hooks
                 session.commit()
-            # If a listener's statement has failed, PostgreSQL took the commit for a rollback.
+            # A listener's statement may have failed, which turns COMMIT into a silent rollback, so the commit then needs
+            # confirming.
             return Ending.REPORTED if warnings or self._has_late_statement else Ending.CONFIRMED
         except Exception:
             if not (self._is_committed and self._may_commit):
                 raise
             log.exception("the handler's transaction has committed, but an after_commit listener raised")
-            self._must_close = True  # SQLAlchemy allows nothing else now
+            self._must_close = True  # after a failed commit, the session can only be closed
             return Ending.REPORTED
         finally:
             self._end()
 
     def _has_plain_commit(self) -> bool:
-        """Reports whether the session's commit would send COMMIT on one connection, and nothing before it."""
+        """Reports whether the session's commit would only send COMMIT on one connection, with no other statement before it."""
         session, connections = self._session, list(self._open)
         if len(connections) != 1 or session.in_nested_transaction() or self._list_pending():
             return False
@@ -291,7 +300,10 @@ class SessionTransaction(Transaction, Watcher):
 
 
 def _is_failed_checkout(error: object) -> bool:
-    """The handler then did try to work in its session, although no statement shows that."""
+    """Reports whether the error came from getting a connection.
+
+    If so, the handler did try to use its session, although no statement ran.
+    """
     while isinstance(error, BaseException):
         if isinstance(error, exc.TimeoutError) or (isinstance(error, exc.DBAPIError) and error.statement is None):
             return True
@@ -300,7 +312,7 @@ def _is_failed_checkout(error: object) -> bool:
 
 
 def _forward_event(name: str, method: Callable[..., None]) -> None:
-    """Listens once for all sessions, as the module events does for connections."""
+    """Adds one listener for all sessions, as the module events does for connections."""
 
     def forward(session: Session, *args: Any) -> None:
         if transaction := vars(session).get("_payonce"):

@@ -43,7 +43,7 @@ __all__ = ["Guard", "Middleware", "get_claim"]
 View = TypeVar("View", bound=Handler)
 _MIDDLEWARE = "payonce.django.Middleware"
 _MISSING_MIDDLEWARE = f'add "{_MIDDLEWARE}" at the end of MIDDLEWARE'
-_body_limits = {"with header": 0, "without header": 0}  # the largest of all routes
+_body_limits = {"with header": 0, "without header": 0}  # the largest body limit among all routes
 _guards: "WeakSet[Guard]" = WeakSet()
 
 
@@ -52,18 +52,18 @@ class _Exchange:
     """What the middleware and the guarded view share about one request."""
 
     outer_transactions: set[str]
-    """The databases that were in a transaction before the middleware."""
+    """The aliases of the databases that were already in a transaction when the middleware started."""
     claim: Claim | None = None
     started: Attempt | None = None
     attempt: Attempt | None = None
-    """The started one, while the middleware has yet to finish it."""
+    """The same as started until the middleware finishes the attempt, and None afterwards."""
     guard: "Guard | None" = None
     is_direct: bool = False
     """A test has called the view without the middleware."""
     request: Any = None
     """The request that the view gets, which may be REST framework's."""
     answer: Response | None = None
-    """A replay or a refusal. The middleware sends it, whatever the application's code makes of it."""
+    """A replay or a refusal. The middleware sends it even if the application's code changes or replaces it."""
     session_key: str | None = None
 
 
@@ -79,7 +79,7 @@ def _open_exchange(request: Any, is_direct: bool = False) -> _Exchange:
 
 
 def _is_under_test() -> bool:
-    """Django's runner and pytest-django both make this list, whichever client a test uses."""
+    """Detects a test by mail.outbox, which both Django's test runner and pytest-django create."""
     return hasattr(mail, "outbox")
 
 
@@ -96,7 +96,8 @@ class Middleware:
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponseBase]) -> None:
         self._get_response = get_response
-        _ = get_resolver().url_patterns  # imports the views, so that their limits are known and a wrong order fails now
+        # Import the views now, so that their body limits are known and a wrong decorator order fails at startup.
+        _ = get_resolver().url_patterns
         for guard in list(_guards):
             guard._check_at_startup()
         aliases = {guard._using for guard in list(_guards) if guard._has_transactions and guard._using in connections}
@@ -108,8 +109,8 @@ class Middleware:
         exchange, is_test = _open_exchange(request), _is_under_test() or request.META.get("SERVER_NAME") == "testserver"
         limit = _body_limits["with header" if "HTTP_IDEMPOTENCY_KEY" in request.META else "without header"]
         if limit and read_length(request) <= limit:
-            with suppress(Exception):  # a guarded view reports it, and others may not need the body
-                _ = request.body  # before a parser consumes the stream
+            with suppress(Exception):  # a guarded view reports the error later, and other views may not need the body
+                _ = request.body  # read the body now, before a parser consumes the stream
         try:
             with ExitStack() as watches:
                 for alias in self._atomic_aliases:
@@ -118,7 +119,7 @@ class Middleware:
             if exchange.answer:
                 return restore_answer(exchange.answer, exchange.request, response)
             if exchange.attempt:
-                exchange.attempt.leave_handler(raised=getattr(response, "exception", False))  # REST framework's mark
+                exchange.attempt.leave_handler(raised=getattr(response, "exception", False))  # REST framework sets this attribute
                 recorded = buffer_response(response)
                 attempt, exchange.attempt = exchange.attempt, None
                 if other := drive(attempt.finish(recorded)):
@@ -131,7 +132,7 @@ class Middleware:
                 exchange.attempt.leave_handler(raised=True)
                 drive(exchange.attempt.finish(None))
             if exchange.guard and is_test:
-                exchange.guard.close()  # or the test runner could not drop its database
+                exchange.guard.close()  # otherwise the test runner could not drop its database
 
     def process_exception(self, request: HttpRequest, exception: Exception) -> HttpResponseBase | None:
         """Sees what fails after the view: rendering, outer decorators, and the commit of ATOMIC_REQUESTS."""
@@ -145,7 +146,7 @@ class Middleware:
 
 @receiver(got_request_exception)
 def _abort(request: Any = None, **_: Any) -> None:
-    """The signal also reports what process_exception does not see, such as a view that returned no response."""
+    """Rolls back on got_request_exception, which also reports errors that process_exception misses, such as a missing response."""
     exchange: _Exchange | None = getattr(request, "_payonce", None)
     if exchange and exchange.attempt:
         drive(exchange.attempt.abort())
@@ -156,7 +157,10 @@ def _get_session_key(request: Any) -> str | None:
 
 
 def _restore_session(request: Any, earlier_key: str | None) -> None:
-    """A rollback may have removed the row of a session that the view created, and SessionMiddleware would then respond 400."""
+    """Repairs the session after a rollback has removed the row that the view created for it.
+
+    SessionMiddleware would otherwise respond 400.
+    """
     if (key := _get_session_key(request)) and key != earlier_key and not request.session.exists(key):
         request.session.save(must_create=True)
 
@@ -180,7 +184,7 @@ class Guard(Runner):
         _guards.add(self)
 
     def check(self) -> None:
-        """Raises SetupError unless the database is PostgreSQL and has the SQL that this package needs. The middleware logs that."""
+        """Raises SetupError unless the database is PostgreSQL and has the SQL that this package needs. The middleware logs that error."""
         self._check_vendor()
         run_apart(self._database.check())
 
@@ -200,11 +204,11 @@ class Guard(Runner):
         return str(problem) if problem else None
 
     def _check_at_startup(self) -> None:
-        """An application may start before its database or its migration, so this never stops it."""
+        """Only logs a setup problem, because an application may start before its database is up or migrated."""
         if self._is_checked:
             return
         self._is_checked = True
-        if problem := self._find_problem(may_connect=not _is_under_test()):  # a test may have no database of its own
+        if problem := self._find_problem(may_connect=not _is_under_test()):  # under test, do not connect: there may be no test database
             log.error("%s", problem)
         if self._has_constant_scope:
             self._warn_about_tenants()
@@ -233,10 +237,10 @@ class Guard(Runner):
 
     def _end_job(self, job: Job) -> None:
         if _is_under_test():
-            self.close()  # or the test runner could not drop its database
+            self.close()  # otherwise the test runner could not drop its database
 
     def _count_places(self) -> int:
-        """Nothing tells how many threads the server has."""
+        """Returns how many duplicates may wait. The server's thread count is unknown, so it is the default, or less for a small pool."""
         pool = getattr(connections[self._using], "pool", None) if self._using in connections else None
         return min(count_share(None), count_share(getattr(pool, "max_size", None)))
 
@@ -250,10 +254,11 @@ class Guard(Runner):
 
         scope identifies the caller: a function of the request or a constant. Either may give a tuple, such as (tenant, user).
         transaction commits the view's writes together with the response.
-        durable_claim commits the claim even inside a TestCase, or beside an open transaction above READ COMMITTED, as recovers does.
+        durable_claim commits the claim even inside a TestCase, or when a transaction above READ COMMITTED is already open. recovers
+        implies it.
         key replaces the Idempotency-Key header: a function of the request that returns the key or None.
         optional lets a request without a key run unguarded.
-        classify tells what a response means where its status does not.
+        classify decides what a response means if its status does not show that.
         fingerprint is what a retry must repeat of the body: "raw" bytes, the meaning of its "json", or the result of a function.
         wait is how long a duplicate waits for the response of the first request before it gets 409.
         """
@@ -369,7 +374,7 @@ def _find_exchange(request: Any) -> _Exchange:
 
 
 def _has_database(using: str) -> bool:
-    """A test may have none, as under SimpleTestCase."""
+    """Reports whether the database can be used. A test may have no database, as under SimpleTestCase."""
     try:
         connections[using].cursor().close()
     except Exception:

@@ -40,8 +40,8 @@ class SnapshotWatch:
 class AtomicTransaction(Transaction):
     """An atomic block from the claim until the middleware has the response. The view's own blocks nest in it.
 
-    With ATOMIC_REQUESTS it starts inside Django's block and ends after it. Django keeps the nesting on the connection,
-    not in the blocks, so that block ends the inner level, and this one commits.
+    With ATOMIC_REQUESTS it starts inside Django's block and ends after it. That works because Django tracks nesting on the
+    connection, not in the block objects: the exit of Django's block ends the inner level, and the exit of this block commits.
     """
 
     advice = "; a view must not catch a database error outside an atomic block, or call set_rollback, and then succeed"
@@ -49,7 +49,7 @@ class AtomicTransaction(Transaction):
     closing_state = "committing"
 
     def __init__(self, using: str, is_nested: bool, request: Any) -> None:
-        """is_nested: the middleware itself runs in a transaction, as under TestCase, so the final commit is not the guard's."""
+        """is_nested means that the middleware itself runs in a transaction, as under TestCase, so the guard's commit is not final."""
         self._using, self._is_nested, self._connection = using, is_nested, connections[using]
         self._key: Key | None = None
         self._request, self._block = request, ExitStack()
@@ -83,7 +83,7 @@ class AtomicTransaction(Transaction):
         if link and link.is_idle():
             self.commit_here = self._commit_call
             return await key.claim_here(self._commit_call)
-        key.may_lock &= not self._is_nested  # the lock would end before the outer commit
+        key.may_lock &= not self._is_nested  # a lock would be released before the outer transaction commits
         has_snapshot = next((watch.has_snapshot for watch in connection.execute_wrappers if isinstance(watch, SnapshotWatch)), None)
         return await claim_beside(key, link.fetch if link and has_snapshot else self._fetch, "", has_snapshot)
 
@@ -95,17 +95,18 @@ class AtomicTransaction(Transaction):
             return await link.commit(call, deadline)
         finally:
             if link.is_broken:
-                deadline.set_remaining(0)  # a new connection would lack what the request has set on this one
-                link.close()  # or Django's pool would lend it again
+                deadline.set_remaining(0)  # do not retry: a new connection would lack the request's settings
+                link.close()  # otherwise Django's pool would reuse the broken connection
                 self._connection.close()
 
     async def start(self, claim: Claim) -> None:
         self._block.enter_context(transaction.atomic(self._using, savepoint=self._is_nested))
-        self._connection.execute_wrappers.insert(0, self._note_statement)  # Django removes its wrappers from the end
+        # Insert at the front, because Django pops its wrappers from the end.
+        self._connection.execute_wrappers.insert(0, self._note_statement)
         self._block.callback(self._connection.execute_wrappers.remove, self._note_statement)
         self._claim, claim.tx, self._has_left = claim, self._connection, False
         self._watch = CommitWatch(self._find_link())
-        if not self._is_nested:  # a test may count the hooks
+        if not self._is_nested:  # add no hook inside a test, which may count the on_commit hooks
             transaction.on_commit(lambda: setattr(self, "_is_committed", True), self._using)
         if self._key and len(connections.settings) > 1:
             self._block.callback(watch_own_waits(self._key.database, self._connection))
@@ -141,14 +142,16 @@ class AtomicTransaction(Transaction):
         with link.watch_standby() if link else nullcontext(["unknown"]) as warnings, self._block:
             is_failed = transaction.get_rollback(self._using)
             if any(list_django_blocks(self._connection)) and not (is_failed or self._is_key_inside or self._claim._was_held):
-                return Ending.NEEDLESS  # a retry looks on the guard's connection, which would not see a response in the test's transaction
+                # Do not store the response in the test's transaction, because a retry reads it on the guard's connection and
+                # would not see it.
+                return Ending.NEEDLESS
             if is_failed:
                 return Ending.FAILED
             if link and close:
                 await link.commit_with(close, "COMMIT")  # Django then finds nothing left to commit, and runs the on_commit hooks
             elif close:
                 await self._fetch(close)
-        # Confirming would wait for the key's row, which an outer block keeps locked.
+        # Inside an outer block, skip the confirmation, which would wait for the key's row that the block keeps locked.
         return Ending.REPORTED if warnings and not self._is_nested else Ending.CONFIRMED
 
     async def rollback(self) -> None:
@@ -162,7 +165,7 @@ class AtomicTransaction(Transaction):
             tenants.set_tenant(tenants.tenant, tenants.include_public_schema)
 
     def _restart_outer_blocks(self) -> None:
-        """Blocks around the view, such as that of ATOMIC_REQUESTS, roll back now, so that error handlers inside them can write."""
+        """Rolls back and restarts the atomic blocks around the view, such as ATOMIC_REQUESTS, so that error handlers can write."""
         depth = 0
         try:
             while self._connection.in_atomic_block:

@@ -27,12 +27,15 @@ class DjangoDatabase(Database):
         require_postgresql(connections[self._using].vendor)
 
     def require_access(self) -> None:
-        """Test runners forbid this where no test database exists, and the settings would still name the real one."""
+        """Opens a Django cursor, which test runners forbid if there is no test database.
+
+        The settings would then still name the real one.
+        """
         self.check_vendor()
         connections[self._using].cursor().close()
 
     def is_runners(self, name: str) -> bool:
-        """Parallel runners add a suffix."""
+        """Reports whether name is the configured test database, with or without the suffix that parallel runners add."""
         chosen = connections.settings[self._using].get("TEST", {}).get("NAME")
         return bool(chosen and re.fullmatch(re.escape(chosen) + r"(_\d+|_gw\d+)?", name))
 

@@ -38,7 +38,7 @@ def describe_request(options: Options, request: Any) -> Request:
 
 
 def _read_key_header(request: HttpRequest) -> str | None:
-    """WSGI joins repeated headers with commas, so only a quoted key can have one."""
+    """Reads the Idempotency-Key header. WSGI joins repeated headers with commas, so a comma is allowed only inside a quoted key."""
     value: str | None = request.META.get("HTTP_IDEMPOTENCY_KEY")
     return None if value is None else parse_key_header([value] if value.startswith('"') else value.split(","))
 

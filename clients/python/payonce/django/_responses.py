@@ -12,7 +12,7 @@ from .._core.http import Response, join_headers
 
 
 class _StoredCookie(Morsel):  # type: ignore[type-arg]
-    """Is sent exactly as it was stored, also with attributes that Python does not know."""
+    """A cookie that is sent exactly as it was stored, even with attributes that Python does not know."""
 
     def __init__(self, text: str) -> None:
         super().__init__()
@@ -37,7 +37,7 @@ def buffer_response(response: HttpResponseBase) -> Response:
 
 
 def describe_response(response: Any) -> Response:
-    """Approximates a response that a direct call returned, and leaves it unrendered."""
+    """Approximates the response that a directly called view returned, without rendering it."""
     if not isinstance(response, HttpResponseBase):  # a mock
         return Response(200, {}, b"")
     if getattr(response, "is_rendered", True):
@@ -46,7 +46,10 @@ def describe_response(response: Any) -> Response:
 
 
 def _build_like_view(response: Response, request: Any) -> HttpResponse:
-    """Under REST framework, the application's code and tests expect its kind of response, with data that can be rendered again."""
+    """Builds the kind of response that the view would return.
+
+    Under REST framework, the application's code and tests expect a response with data that can be rendered again.
+    """
     if hasattr(request, "accepted_renderer"):
         with suppress(ValueError):
             built: Any = import_module("rest_framework.response").Response(json.loads(response.body or "null"), response.status)
@@ -65,13 +68,13 @@ def convert_response(response: Response, request: Any) -> HttpResponse:
             converted[name] = value
             continue
         cookie = _StoredCookie(value)
-        is_named = cookie.key and cookie.key not in converted.cookies  # two paths may have a cookie of one name
+        is_named = cookie.key and cookie.key not in converted.cookies  # two cookies may have the same name but different paths
         converted.cookies[cookie.key if is_named else f"payonce-{number}"] = cookie
     return converted
 
 
 def restore_answer(answer: Response, request: Any, sent: HttpResponseBase) -> HttpResponseBase:
-    """Undoes what the code between the view and the middleware has made of a replay or a refusal, except for headers that it added."""
+    """Restores a replay or a refusal that code between the view and the middleware has changed. Headers that it added are kept."""
     restored = convert_response(answer, request)
     for name, value in sent.items():
         if name not in restored and (sent.status_code, getattr(sent, "content", None)) == (answer.status, answer.body):

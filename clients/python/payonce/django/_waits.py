@@ -1,4 +1,4 @@
-"""Ends a request that waits for itself: another entry of DATABASES needs a lock that the view's transaction keeps."""
+"""Detects a request that blocks itself: a query on another entry of DATABASES waits for a lock that the view's transaction holds."""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -19,7 +19,10 @@ _CANCEL_BLOCKED = (
 
 
 def watch_own_waits(database: Database, own: Any) -> Callable[[], None]:
-    """Call it in the view's thread, and call the result when the transaction ends. PostgreSQL sees no deadlock in such a wait."""
+    """Watches for a query that is blocked by the view's own transaction, which PostgreSQL does not see as a deadlock.
+
+    Call this in the view's thread, and call the returned function when the transaction ends.
+    """
     others = [other for other in connections.all() if other is not own and other.vendor == "postgresql"]
     is_over = False
     cancel_alarm: Callable[[], bool]

@@ -20,7 +20,7 @@ class PayonceConfig(AppConfig):
 
 
 def check_guards(databases: Sequence[str] | None = None, **_: Any) -> list[checks.CheckMessage]:
-    """These are warnings, because an error would stop the migration that installs the SQL."""
+    """Reports setup problems as warnings, because an error would block the migration that installs the SQL."""
     if getattr(settings, "ROOT_URLCONF", None):
         get_resolver().url_patterns  # noqa: B018 (it imports the views, and so makes the guards)
     problems = {guard._find_problem(may_connect=guard._using in (databases or ())) for guard in list(_guards)}

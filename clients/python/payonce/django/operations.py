@@ -11,7 +11,7 @@ __all__ = ["InstallGuard", "UpgradeGuard"]
 
 
 class UpgradeGuard(Operation):
-    """Installs this package's SQL. Its reverse keeps that SQL, which older packages can use."""
+    """Installs this package's SQL. Reversing the migration keeps the SQL, which older packages can use."""
 
     def __init__(self, schema: str = "guard") -> None:
         self.schema = schema
@@ -30,7 +30,7 @@ class UpgradeGuard(Operation):
 
 
 class InstallGuard(UpgradeGuard):
-    """The first installation. Its reverse drops the schema, with every key."""
+    """Installs the SQL for the first time. Reversing the migration drops the schema, with every key."""
 
     def database_backwards(self, app_label: str, schema_editor: Any, from_state: Any, to_state: Any) -> None:
         _execute(app_label, schema_editor, build_uninstall(self.schema))

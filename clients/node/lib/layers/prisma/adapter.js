@@ -1,6 +1,7 @@
 'use strict'
-// Prisma with @prisma/adapter-pg. The guard begins its transaction on the adapter's pool and lends the connection to Prisma.
-// Its own statements thus bypass Prisma's query compiler, travel with BEGIN and COMMIT, and see the server's warnings.
+// Prisma with @prisma/adapter-pg. The guard begins its transaction on the adapter's pool and lends the connection to Prisma. The
+// guard's statements thus bypass Prisma's query compiler and share round trips with BEGIN and COMMIT, and the guard sees the
+// server's warnings.
 /** @import { Pool } from 'pg' */
 /** @import { Source } from '../../connection' */
 /** @import { Layer } from '../../transaction' */
@@ -19,7 +20,7 @@ const NO_ROWS = { rowCount: 0, rows: [], fields: [] }
 const sources = new WeakMap()
 /** @type {WeakSet<Transaction>} The transactions for which Prisma has yet to ask for a connection. */
 const opening = new WeakSet()
-/** @type {Promise<unknown>} Searches run one at a time, because each replaces a shared method. */
+/** @type {Promise<unknown>} Calls of findPool run one at a time, because each temporarily replaces a shared method. */
 let searching = Promise.resolve()
 
 /**
@@ -33,7 +34,8 @@ function usesPg (base) {
 }
 
 /**
- * Prisma keeps its adapter private. This starts a transaction, notes which adapter gets the call, and stops before it connects.
+ * Finds the pg pool of Prisma's adapter, which Prisma keeps private. It starts a transaction, notes which adapter gets the call,
+ * and aborts before connecting.
  * @type {(base: any) => Promise<Pool>}
  */
 async function findPool (base) {
@@ -62,7 +64,8 @@ async function findPool (base) {
 }
 
 /**
- * Returns the connection of Prisma's interactive transaction. Only the guard begins and ends the real one.
+ * Returns the connection that Prisma uses for its interactive transaction. Prisma's BEGIN and COMMIT are not sent, because the
+ * guard begins and ends the real transaction.
  * @param {Transaction} transaction
  */
 function lendConnection (transaction) {
@@ -123,9 +126,10 @@ function joinAdapter (prisma) {
       const transaction = new Transaction(session, base)
       opening.add(transaction)
       const held = await transaction.enter(() => holdTransaction(prisma, lifetime))
-      // Prisma only updates its own state, so the response does not wait for it.
+      // The guard has already ended the real transaction. Finishing Prisma's only updates Prisma's state, so the response does
+      // not wait for it.
       session.onEnd = (/** @type {boolean} */ kept) => setImmediate(() => held.finish(kept).catch(() => {}))
-      if (opening.delete(transaction)) throw new TypeError(UNSUPPORTED) // Prisma has taken another connection
+      if (opening.delete(transaction)) throw new TypeError(UNSUPPORTED) // Prisma did not ask the intercepted pool for its connection
       return attach(transaction, held)
     }
   }

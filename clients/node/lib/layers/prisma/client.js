@@ -1,6 +1,6 @@
 'use strict'
-// Moves a Prisma client's calls into an interactive transaction. Prisma batches the calls of different requests
-// before they reach its pool, so they are redirected earlier, in _request, which every call passes.
+// Moves a Prisma client's calls into an interactive transaction. Prisma batches the calls of different requests before they reach
+// its pool, so they are redirected earlier, in _request, which every call goes through.
 /** @import { Nested, Transaction } from '../../transaction' */
 /** @typedef {{ prisma: object, tx: unknown, descriptor: object, finish: (commit: boolean) => Promise<void> }} Held An open interactive transaction. */
 
@@ -17,11 +17,13 @@ const ISOLATION_LEVELS = { ReadUncommitted: 'READ UNCOMMITTED', ReadCommitted: '
 
 /** @type {WeakMap<object, { request: Function, transact: Function }>} A client's methods before they were intercepted. */
 const originals = new WeakMap()
-/** @type {WeakMap<object, Transaction>} By the descriptor that Prisma passes with each call on claim.tx. */
+/** @type {WeakMap<object, Transaction>} Keyed by the descriptor that Prisma passes with each call on claim.tx. */
 const transactions = new WeakMap()
 /** @type {WeakMap<Transaction, Held>} */
 const holds = new WeakMap()
-/** @type {WeakSet<object>} The transactions whose callback got claim.tx. A call on the client itself is no part of them. */
+/**
+ * @type {WeakSet<object>} Nested transactions whose callback got claim.tx. Only calls on claim.tx belong to them, not calls on the client.
+ */
 const exclusive = new WeakSet()
 
 /** @type {(nested: Nested | null, isOnTx: boolean) => Nested | null} */
@@ -65,7 +67,8 @@ function intercept (base) {
       return outsideTransaction(() => transact.call(this, work, options))
     }
     const [nested, begun] = markCall(() => transaction.beginNested(findOwner(context.nested, this === transaction.tx), describeIsolation(options)))
-    // claim.tx has only the extensions of the route's client.
+    // Pass claim.tx to the callback only if this is the route's own client, because claim.tx lacks the extensions of any other
+    // client.
     const tx = this === holds.get(transaction)?.prisma ? transaction.tx : this
     if (typeof work === 'function' && tx === transaction.tx) exclusive.add(nested)
     await begun
@@ -76,7 +79,7 @@ function intercept (base) {
       if (typeof work === 'function' && performance.now() > deadline) transaction.warn(TIMEOUT)
       return result
     } catch (error) {
-      await transaction.rollBackNested(nested).catch(() => {}) // a failure prevents the guard's commit
+      await transaction.rollBackNested(nested).catch(() => {}) // if this rollback fails, the guard will not commit
       throw error
     }
   }
@@ -84,7 +87,10 @@ function intercept (base) {
   return { request, transact }
 }
 
-/** @param {PromiseLike<unknown>[]} calls Prisma starts a call when it is awaited. */
+/**
+ * Awaits the calls one by one. Prisma starts a call only when it is awaited, so they run in order.
+ * @param {PromiseLike<unknown>[]} calls
+ */
 async function runInOrder (calls) {
   const results = []
   for (const call of calls) results.push(await call)

@@ -1,5 +1,6 @@
 'use strict'
-// Prisma on a driver whose connections the guard cannot reach. Its statements go through Prisma, and its claims use the guard's pool.
+// Joins Prisma when the guard cannot reach the driver's connections. The guard's statements then go through Prisma, and claims use
+// the guard's own pool.
 /** @import { Step } from '../../batch' */
 /** @import { Layer, Session } from '../../transaction' */
 /** @import { Held } from './client' */
@@ -35,10 +36,13 @@ class PrismaSession {
     return (this.#held = await holdTransaction(this.#prisma, lifetime))
   }
 
-  /** Prisma has no transaction object without a connection, so join begins it. */
+  /** Does nothing: join() begins the transaction, because Prisma cannot create a transaction object without a connection. */
   async start () {}
 
-  /** @param {Step} call Only a transaction limits the wait for Prisma's pool. */
+  /**
+   * Runs the call in a short transaction, because Prisma can limit the wait for its pool only for a transaction.
+   * @param {Step} call
+   */
   async call (call, timeout = 0) {
     await this.hold(timeout + FINISH_TIMEOUT)
     return this.#query(call).finally(() => this.end(false))
@@ -57,22 +61,30 @@ class PrismaSession {
   /** @param {string | null} savepoint */
   async rollBackTo (savepoint) {
     await this.execute(savepoint ? `ROLLBACK TO ${savepoint}; RELEASE ${savepoint}` : `ROLLBACK; BEGIN ${describeIsolation(this.#client._engineConfig.transactionOptions)}`)
-    // A seal that was made after the savepoint is gone.
+    // The rollback removes a seal that was set after the savepoint, so check whether the seal still exists.
     if (this.#sealed && !await this.#client.$executeRawUnsafe(FIND_SEAL)) this.#sealed = undefined
   }
 
-  /** @param {any} text After the seal, PostgreSQL also refuses to lower the isolation level. */
+  /**
+   * Seals the transaction if this SQL needs it. That includes SET TRANSACTION, because the seal keeps it from lowering the
+   * isolation level.
+   * @param {any} text
+   */
   seal (text) {
     if (needsSeal(text) || /^\s*set\s+transaction\b/i.test(text)) this.#sealed ??= this.execute(contract.statements.seal)
     return this.#sealed
   }
 
-  /** @param {boolean} keep @param {Step} [call] Prisma hides a cancelled wait for the standby, so its row is not returned. */
+  /**
+   * Commits or rolls back. It never returns the call's row, because Prisma hides the warning that the standby did not confirm the
+   * commit.
+   * @param {boolean} keep @param {Step} [call]
+   */
   async end (keep, call) {
     let commit = false
     try {
       if (keep && this.#sealed) await this.execute(contract.statements.unseal)
-      if (keep) await this.#query(call ?? { name: '', text: 'SELECT 1' }) // it fails in an aborted transaction
+      if (keep) await this.#query(call ?? { name: '', text: 'SELECT 1' }) // this throws if the transaction is aborted
       commit = keep
       return null
     } finally {

@@ -96,9 +96,7 @@ public class GuardTemplate implements DisposableBean {
         pools.close();
     }
 
-    /**
-     * Deletes all keys for a test. It must not touch the real database, to which payonce.url may still point when a test has replaced the DataSource.
-     */
+    /** Deletes all keys for a test. It refuses if the test has replaced the DataSource but payonce.url still points to the real database. */
     void resetKeys() throws SQLException {
         DataSource keys = pools.find(false);
         if (pools.hasOwnAddress() && dataSource != null) {

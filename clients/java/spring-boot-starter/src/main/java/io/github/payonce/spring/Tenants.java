@@ -22,7 +22,7 @@ final class Tenants {
         "org.hibernate.engine.jdbc.connections.spi.MultiTenantConnectionProvider", "org.hibernate.context.spi.CurrentTenantIdentifierResolver");
     private static final String IDENTIFY_DATABASE = "SELECT system_identifier || ' ' || pg_catalog.current_database() FROM pg_catalog.pg_control_system()";
 
-    /** Names the setting or bean which shows that the application has tenants, or is null. */
+    /** Names the feature which shows that the application has tenants, such as a routing DataSource, or is null. */
     private final String sign;
     private final Set<List<String>> matched = ConcurrentHashMap.newKeySet();
 
