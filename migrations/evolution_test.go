@@ -20,8 +20,8 @@ func listTexts(t *testing.T, conn *pgx.Conn, sql string) []string {
 	return texts
 }
 
-// Such a default is a stored value of the row type, and PostgreSQL 15.20 then refuses to alter the table.
-// The catalog shows it on every version.
+// A default for a row-type parameter is a stored value of that row type, and PostgreSQL 15.20 then refuses
+// to alter the table. The catalog shows such defaults on every version.
 func TestNoRowParameterHasADefault(t *testing.T) {
 	t.Parallel()
 	const listDefaults = `

@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
-// TestLargeTableGetsItsIndexes: an upgrade makes the indexes of a large table when
-// it has committed, so that claims need not wait for them.
+// An upgrade builds the indexes of a large table after it has committed, so that
+// claims do not wait for them.
 func TestLargeTableGetsItsIndexes(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)

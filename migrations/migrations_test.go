@@ -40,13 +40,15 @@ func TestApplyTwiceAndAtOnce(t *testing.T) {
 	require.Equal(t, migrations.Newest, version(t, db.Conn(t)))
 }
 
-// The server works as a member of payonce_app and has to see which schema it has.
+// The server connects as a member of payonce_app, and must be able to read the schema
+// version.
 func TestTheServersRoleReadsTheVersion(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, migrations.Newest, version(t, pgtest.New(t).AppConn(t)))
 }
 
-// next is a later version with a migration and other functions; "" is for one that is gone.
+// next returns the files of a later version, with one more migration and changed functions.
+// An empty text in changed removes that function.
 func next(t *testing.T, migration string, changed map[string]string) (tables, functions fstest.MapFS) {
 	t.Helper()
 	tables, functions = upgrade.Copy(migrations.Files), upgrade.Copy(sql.Files)
@@ -80,8 +82,8 @@ func TestAnUpgradeThatFailsChangesNothing(t *testing.T) {
 	require.ErrorContains(t, migrations.Apply(t.Context(), db.Conn(t)), "a newer payonce has migrated the database")
 }
 
-// A server of the version before calls what it knows: it has to reach the
-// successor, or be told to try again, until the version after.
+// A server of the previous version still calls its own functions. Each call must reach the
+// function's successor or get a retryable error, until the version after this one.
 func TestFunctionsOfTheVersionBefore(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -127,8 +129,8 @@ func TestFunctionsOfTheVersionBefore(t *testing.T) {
 	require.Contains(t, dump(t, db), "of_the_operator()", "it is not ours")
 }
 
-// Whoever comes after a migration that waits for a table waits too, so that it
-// makes way and comes again.
+// Requests queue behind a migration that waits for a table's lock, so the migration must
+// give up the wait and retry later.
 func TestAnUpgradeMakesWay(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

@@ -123,7 +123,7 @@ func namesDroppedFunction(err error) bool {
 	return guard.SQLState(err) == "XX000" && strings.Contains(err.Error(), "cache lookup failed for function")
 }
 
-// knows is what a released server's connection knows of a call when the tables change.
+// knows is how far a released server's connection has prepared a call when the tables change.
 type knows int
 
 const (
@@ -132,8 +132,8 @@ const (
 	used
 )
 
-// TestCallsUnderWay: what a released server asks while the tables change has to
-// succeed or to say "try again"; any other error is a 500 for a client.
+// A call that a released server makes while the tables change must succeed or get a retryable error. Any other error
+// would be a 500 for a client.
 func TestCallsUnderWay(t *testing.T) {
 	t.Parallel()
 	for _, server := range []releasedServer{

@@ -16,7 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// A key is made, found by its hash, and refused everywhere once it is revoked.
+// An API key is created, found by its hash, and refused everywhere once it is
+// revoked.
 func TestAPIKeyIsMadeAndRevoked(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -32,7 +33,8 @@ func TestAPIKeyIsMadeAndRevoked(t *testing.T) {
 	require.Zero(t, code, other)
 	require.NotEqual(t, text, other)
 
-	// Nothing that is stored could be sent as a key.
+	// The database stores only the key's hash, which cannot be used to
+	// authenticate.
 	hash := sha256.Sum256([]byte(apiKey))
 	stored := one(t, db.Conn(t), `SELECT pg_catalog.string_agg(a::text, ' ') FROM payments.api_keys AS a`)
 	require.Contains(t, stored, hex.EncodeToString(hash[:]))
@@ -78,7 +80,8 @@ func TestAPIKeyIsMadeAndRevoked(t *testing.T) {
 	require.Equal(t, id, first.ID)
 	require.NotNil(t, first.RevokedAt)
 
-	// A terminal that does not speak UTF-8.
+	// A label from a terminal that does not use UTF-8 is stored with a
+	// replacement character.
 	text, code = command(t, "", "apikey", "create", "--merchant", "cafe", "--label", "caf\xe9", "--database-url", db.URL)
 	require.Zero(t, code, text)
 	require.Equal(t, "caf\ufffd", one(t, db.Conn(t), `SELECT label FROM payments.api_keys WHERE merchant = 'cafe'`))
@@ -95,7 +98,8 @@ func TestAPIKeysThatAreRefused(t *testing.T) {
 		require.Equal(t, exitFailed, code)
 		require.Contains(t, text, "p_key_id must be 16 hexadecimal digits")
 	}
-	// The scope of notifications is no merchant's.
+	// The name "webhook" is reserved for the scope of provider webhooks. Empty
+	// and overlong names are refused too.
 	for _, merchant := range []string{"webhook", "", strings.Repeat("m", 256)} {
 		text, code = command(t, "", "apikey", "create", "--merchant", merchant, "--database-url", db.URL)
 		require.Equal(t, exitFailed, code)
@@ -104,7 +108,7 @@ func TestAPIKeysThatAreRefused(t *testing.T) {
 	text, code = command(t, "", "apikey", "create", "--merchant", "shop", "--may", "pay", "--database-url", db.URL)
 	require.Equal(t, exitFailed, code)
 	require.Contains(t, text, "payonce: --may must be read, charge or refund")
-	// The server's role makes no keys, and sees none.
+	// The server's role can neither create, list nor revoke API keys.
 	for _, args := range [][]string{{"create", "--merchant", "shop"}, {"list"}, {"revoke", "0123456789abcdef"}} {
 		text, code = command(t, "", append(append([]string{"apikey"}, args...), "--database-url", db.AppURL)...)
 		require.Equal(t, exitFailed, code)

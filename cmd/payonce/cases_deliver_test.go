@@ -16,7 +16,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
-// A refund that the buyer's card does not take is sent on by a person.
+// An operator redirects a refund that the buyer's card cannot receive.
 func TestCasesDeliver(t *testing.T) {
 	keys := psptest.Keys(t)
 	simulator, provider := psptest.Simulate(t, pspsim.Options{Keys: keys, Quiet: true})

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// twoCases opens case 1, a payment for an order that nobody made, and case 2, which
-// is three days old.
+// twoCases opens case 1, about a payment for an unknown order, and case 2, which is
+// three days old.
 func twoCases(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
 	run(t, conn, `
@@ -70,7 +70,7 @@ func TestCasesList(t *testing.T) {
 	require.Contains(t, text, "connect as the owner")
 }
 
-// Each kind that a case can have may be asked for.
+// The list can be filtered by every kind of case.
 func TestCasesListTakesEveryKind(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

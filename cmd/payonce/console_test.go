@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// Nobody comes into a console that nobody configured: there is none.
+// The console is not served unless it is configured.
 func TestTheConsoleIsOff(t *testing.T) {
 	t.Parallel()
 	api := http.NotFoundHandler()
@@ -22,7 +22,8 @@ func TestTheConsoleIsOff(t *testing.T) {
 	require.True(t, same, "the API's own handler, without a database for the console")
 }
 
-// A console that the wrong people could come into stops the server at start.
+// A console configuration that would let the wrong people in stops the server
+// at startup.
 func TestTheConsoleIsMisconfigured(t *testing.T) {
 	for name, test := range map[string]struct {
 		args []string
@@ -58,7 +59,8 @@ func TestTheConsolesPassword(t *testing.T) {
 	require.True(t, access.Enabled())
 }
 
-// One password for all would let everybody refund.
+// If the read-only password were the same as the full one, every reader could
+// refund.
 func TestTheConsolesPasswordsDiffer(t *testing.T) {
 	t.Setenv("PAYONCE_CONSOLE_PASSWORD", "a password of tests")
 	t.Setenv("PAYONCE_CONSOLE_READ_PASSWORD", "a password of tests")

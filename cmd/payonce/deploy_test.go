@@ -30,16 +30,18 @@ import (
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
-// container is one of the image payonce in compose.yaml or deploy/.
+// container is a container that runs the payonce image in compose.yaml or
+// deploy/.
 type container struct {
 	file, name string
 	line       []string
-	// environment is by name; a value that comes from a secret is empty.
+	// environment maps each variable to its value. A value that comes from a
+	// secret is empty.
 	environment map[string]string
 }
 
-// Every command line of payonce in compose.yaml and deploy/ is one that payonce
-// takes, and every variable one that the command reads.
+// payonce accepts every command line in compose.yaml and deploy/, and the
+// command reads every variable that is set for it.
 func TestDeployedCommandLines(t *testing.T) {
 	t.Parallel()
 	all := deployed(t)
@@ -79,7 +81,8 @@ func variablesOf(command *cobra.Command) map[string]bool {
 }
 
 // providerVariables configures the providers as the container does, with the
-// simulator's secrets in the place of real ones, and tells what was read.
+// simulator's secrets in place of real ones, and returns the variables that
+// were read.
 func providerVariables(t *testing.T, c container) []string {
 	t.Helper()
 	keys, err := pspsim.SharedKeys()
@@ -225,8 +228,8 @@ func TestDeployedManifests(t *testing.T) {
 	require.Equal(t, map[string]int{"Deployment": 2, "Job": 1, "Service": 2, "PodDisruptionBudget": 1}, found)
 }
 
-// requireSound looks for probes, and for a grace period in which a server that
-// is told to stop can do so.
+// requireSound checks that a deployment has probes, and a grace period that is
+// long enough for a graceful shutdown.
 func requireSound(t *testing.T, file string, deployment *appsv1.Deployment) {
 	t.Helper()
 	pod := deployment.Spec.Template

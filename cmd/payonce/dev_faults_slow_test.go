@@ -24,7 +24,7 @@ import (
 )
 
 // devMethods has the methods of each provider, with the fields that they need. Alipay's page, wap and app are
-// missing because payonce signs their links without a call, so no fault can meet them.
+// missing because payonce signs their links without a call, so no provider fault can affect them.
 var devMethods = map[string]map[string]string{
 	"alipay": {"precreate": "", "create": `,"buyer_id":"2088102146225135"`, "pay": `,"auth_code":"28763443825664394"`},
 	"wechat": {
@@ -67,7 +67,7 @@ func startDev(t *testing.T) devServer {
 	return devServer{t, "http://" + api, "http://" + simulator, database}
 }
 
-// signalWriter calls itself with what is written.
+// signalWriter is an io.Writer that passes everything written to its function.
 type signalWriter func(text string)
 
 func (signal signalWriter) Write(text []byte) (int, error) {
@@ -130,11 +130,13 @@ func (d devServer) charge(c *faultedCharge) {
 	c.status, c.response = d.send(http.MethodPost, d.api+"/v1/charges", c.orderID, c.body)
 }
 
-// chargeUnderFaults lets each fault meet each method of a provider, and retries at once.
+// chargeUnderFaults charges once for each combination of a fault and a method of the provider, and retries at
+// once.
 func (d devServer) chargeUnderFaults(provider string) (charges []*faultedCharge) {
 	for method, fields := range devMethods[provider] {
 		for _, kind := range pspsim.FaultKinds() {
-			// Late work happens after the retry, and a delay ends after payonce has hung up.
+			// A fault that applies the request late does so after the retry, and a delay lasts until payonce has
+			// timed out.
 			fault := pspsim.Fault{Provider: provider, Op: "charge", Fault: kind, DelayMS: 300, RetryAfter: 1}
 			if kind == "delay" {
 				fault.DelayMS += int(devDeadline.Milliseconds())
@@ -159,7 +161,8 @@ func (d devServer) chargeUnderFaults(provider string) (charges []*faultedCharge)
 	return charges
 }
 
-// awaitBuyers returns once a new code has been paid, by when every earlier timer of the simulator has fired too.
+// awaitBuyers waits until a new QR code has been paid. By then, every earlier timer of the simulator has fired
+// too.
 func (d devServer) awaitBuyers(orderID string) {
 	c := &faultedCharge{orderID: orderID, body: qrCharge(orderID)}
 	require.Eventually(d.t, func() bool { d.charge(c); return len(d.listPayments(orderID)) > 0 }, time.Minute, 50*time.Millisecond)
@@ -178,7 +181,8 @@ func TestDevChargesOnceAfterEveryFault(t *testing.T) {
 	for i, charges := range byProvider {
 		require.NotEmpty(t, charges, providers.Names()[i])
 		for _, c := range charges {
-			// Only a debit with an unknown result may stay open, for longer than this test lasts.
+			// Every charge must reach a result, except a direct debit with an unknown result, which may stay
+			// open for longer than this test runs.
 			require.Eventually(t, func() bool {
 				d.charge(c)
 				isDebit := strings.Contains(c.body, "auth_code") || strings.Contains(c.body, "payment_method")

@@ -16,8 +16,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// The roles and the database that docs/deploy.md makes can be made by the master
-// user of a managed PostgreSQL, who is no superuser, and migrated by their owner.
+// The master user of a managed PostgreSQL, which is not a superuser, can create
+// the roles and the database of docs/deploy.md. Their owner can then migrate the
+// database.
 func TestDocumentedRoles(t *testing.T) {
 	t.Parallel()
 	manual, err := os.ReadFile("../../docs/deploy.md")

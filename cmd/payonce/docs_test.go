@@ -13,12 +13,13 @@ import (
 
 var (
 	shellBlocks = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
-	// answering are the commands of docs/support.md that answer a question.
+	// answering matches the table rows of docs/support.md that answer a
+	// question with a command.
 	answering = regexp.MustCompile("(?m)^\\| .*\\?.* \\| `(payonce .*)` \\|$")
 )
 
-// Every command line of payonce that a page shows is one that payonce takes.
-// What the commands do has tests of its own.
+// payonce accepts every command line that the docs show. Other tests check what
+// the commands do.
 func TestCommandLinesOfThePages(t *testing.T) {
 	t.Parallel()
 	pages, err := filepath.Glob("../../docs/*.md")

@@ -20,7 +20,8 @@ func startSimulator(t *testing.T) map[string]string {
 	return buildDevEnvironment(keys, server.URL, nowhere)
 }
 
-// On the first day there are a merchant's settings and perhaps no database yet.
+// The command must work during first setup, when the provider settings exist
+// but the database may not.
 func TestDoctorAsksTheProviders(t *testing.T) {
 	_, code := command(t, "", "doctor", "--ask-providers", "--data-dir", t.TempDir())
 	require.Equal(t, exitFailed, code, "no provider is configured")

@@ -58,8 +58,8 @@ func TestDoctor(t *testing.T) {
 	require.Contains(t, text, "connect to the database")
 }
 
-// The URL of one server may size its pool, as docs/operations.md says; the
-// commands that open one connection take it too.
+// A server's database URL may set its pool size, as docs/operations.md says.
+// The commands that open a single connection accept that URL too.
 func TestSettingsOfThePoolInTheURL(t *testing.T) {
 	t.Parallel()
 	url := pgtest.Empty(t).URL + "&pool_max_conns=12"

@@ -21,7 +21,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
-// guidePrelude defines start, which stands for a second terminal, and await, for a reader's patience.
+// guidePrelude defines two shell functions: start runs a command as if in a second terminal, and
+// await polls as a reader would wait.
 const guidePrelude = `set -euo pipefail
 trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
 curl() { command curl --fail-with-body "$@"; }

@@ -13,9 +13,10 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg"
 )
 
-// Beside a running `payonce dev` the commands need no --database-url.
+// While `payonce dev` is running, the other commands need no --database-url.
 func TestCommandsFindTheRunningDatabase(t *testing.T) {
-	// PostgreSQL's account can pass through this one, as it cannot through t.TempDir.
+	// PostgreSQL's OS user must be able to traverse this folder, which t.TempDir does
+	// not allow.
 	dir, err := os.MkdirTemp("", "payonce-running-")
 	require.NoError(t, err)
 	require.NoError(t, os.Chmod(dir, 0o755))

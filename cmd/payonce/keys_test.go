@@ -27,7 +27,7 @@ func inDoubt(t *testing.T, conn *pgx.Conn) {
 		  FROM guard.idempotency_keys AS k`)
 }
 
-// claimed claims a key that is of no charge.
+// claimed claims a key that has no charge.
 func claimed(t *testing.T, conn *pgx.Conn, key, lease string) {
 	t.Helper()
 	_, err := conn.Exec(t.Context(), `
@@ -101,8 +101,8 @@ func TestWrongArgumentsShowTheUsage(t *testing.T) {
 	require.Equal(t, "payonce: accepts 2 arg(s), received 1 (usage: payonce keys show SCOPE KEY [flags])\n", text)
 }
 
-// An operator finds a payment in doubt, learns at the provider that it was
-// paid, and says so.
+// An operator finds a payment in doubt, sees at the provider that it was paid, and
+// records that result.
 func TestKeysResolveACharge(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -174,7 +174,8 @@ func TestKeysRelease(t *testing.T) {
 	require.Regexp(t, `operator +operator_release +pay-1 +.*reason=no such .trade`, text)
 }
 
-// Somebody else takes the key at the same moment: nobody is told that it was done.
+// If somebody else takes the key over at the same moment, the command must not
+// report success.
 func TestKeysThatWereTakenMeanwhile(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -198,7 +199,8 @@ func TestKeysThatWereTakenMeanwhile(t *testing.T) {
 	require.Equal(t, "2", one(t, conn, `SELECT count(*)::text FROM guard.idempotency_keys WHERE completed_at IS NULL`))
 }
 
-// A key of other work, on a database with the guard alone.
+// The commands also handle keys that are not payments, in a database that has only
+// the guard.
 func TestKeysOfTheGuardAlone(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -231,7 +233,7 @@ func TestKeysOfTheGuardAlone(t *testing.T) {
 	require.Contains(t, text, "schema payments is not installed")
 }
 
-// The story of an order, from the claim to the mail.
+// The command shows an order's timeline, from the claim to the merchant webhook.
 func TestOrdersShow(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -315,8 +317,9 @@ func TestAge(t *testing.T) {
 	}
 }
 
-// A person copies the order's number out of the provider's console instead of the
-// payment's. The notification that comes later is not taken for a second payment.
+// An operator copies the merchant reference from the provider's dashboard instead
+// of the transaction ID. The webhook that arrives later must not count as a second
+// payment.
 func TestKeysResolveWithTheMerchantReference(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

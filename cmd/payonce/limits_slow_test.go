@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Whoever sends a header, or a body, a byte at a time is cut off, and so is who
-// keeps a connection for nothing.
+// The server disconnects a client that sends a header or a body one byte at a
+// time, and a client that leaves its connection idle.
 func TestSlowClientsAreCutOff(t *testing.T) {
 	t.Parallel()
 	bodies := make(chan error, 1)

@@ -21,7 +21,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/tlstest"
 )
 
-// limited serves with the limits of the API, its times set to one.
+// limited starts a server with the API's limits, and with all of its timeouts
+// set to within.
 func limited(t *testing.T, within time.Duration, handler http.HandlerFunc) (address string) {
 	t.Helper()
 	var s settings
@@ -85,8 +86,8 @@ func TestHugeHeadersAreRefused(t *testing.T) {
 	}
 }
 
-// The whole server over TLS, asked by a client that verifies it, and by the
-// health check of its own machine.
+// The whole server runs over TLS. It serves a client that verifies its
+// certificate, and the local health check.
 func TestServeOverTLS(t *testing.T) {
 	t.Parallel()
 	ca := tlstest.NewAuthority(t)

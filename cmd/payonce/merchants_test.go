@@ -69,7 +69,8 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	require.Contains(t, reload("tea", "Cafe"), "still has an API key")
 	require.Empty(t, applied)
 
-	// After a restart, only its orders show that a merchant was listed.
+	// After a restart there is no previous set, so only a merchant's orders
+	// show that it was listed.
 	require.NoError(t, merchants.Set{}.CheckComplete(t.Context(), owner, nil))
 	run(t, owner, `INSERT INTO payments.orders (merchant, order_id, listed, amount, currency, status, created_at, updated_at)
 		VALUES ('cafe', '1001', true, 100, 'CNY', 'pending', now(), now())`)

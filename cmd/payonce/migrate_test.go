@@ -30,8 +30,8 @@ func TestMigrateGrantsWhatARestoreHasLost(t *testing.T) {
 	require.NotRegexp(t, "grants_|schema_hidden", text)
 }
 
-// Where pg_cron cannot purge, the schema is there all the same, and the error
-// says what to do. compose-check.sh looks at where it can.
+// If pg_cron cannot run the purge, the schema is still migrated, and the error
+// says what to do. compose-check.sh tests the case in which pg_cron works.
 func TestMigrateSchedulesThePurge(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Empty(t)

@@ -27,8 +27,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// The server sends its traces where the environment says, and the last of them
-// when it stops.
+// The server sends its traces to the collector that the environment names, and
+// flushes the last ones when it stops.
 func TestServeIsTraced(t *testing.T) {
 	var mu sync.Mutex
 	var received strings.Builder
@@ -87,8 +87,8 @@ func TestServeIsTraced(t *testing.T) {
 	}
 }
 
-// A name that leads to a standby for a while after a failover costs the server
-// no more than that while.
+// After a failover, the database's host name may briefly resolve to a standby.
+// The server must work again as soon as it resolves to the primary.
 func TestServersKeepNoConnectionThatTakesNoWrites(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -117,7 +117,8 @@ func TestServersKeepNoConnectionThatTakesNoWrites(t *testing.T) {
 	require.NoError(t, claim("after"))
 }
 
-// The hash that docs/observability.md has one make is that of the log.
+// The command in docs/observability.md computes the same key hash as the log
+// has.
 func TestLogIsFoundByKeyHash(t *testing.T) {
 	t.Parallel()
 	manual, err := os.ReadFile("../../docs/observability.md")

@@ -69,7 +69,8 @@ func TestFailoverRunbook(t *testing.T) {
 		require.Equal(t, http.StatusCreated, got.Status, got)
 	}
 	require.Regexp(t, "Recovered from the providers"+lost, runRunbookLine(t, "payonce recover"))
-	// The next block is for a failover without a loss, so here it needs --force.
+	// The next block of the page is for a failover that lost nothing. This test has lost
+	// commits, so the command needs --force.
 	args, _ := payonceLine(t, blocks[0][1])
 	text, code := command(t, "yes\n", args...)
 	require.Equal(t, exitRefused, code, text)
@@ -95,7 +96,7 @@ func TestRecoverOnAStandbySaysToPromoteIt(t *testing.T) {
 	dir, err := os.MkdirTemp("", "payonce-standby-")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	require.NoError(t, os.Chmod(dir, 0o755)) // PostgreSQL's account has to pass through
+	require.NoError(t, os.Chmod(dir, 0o755)) // PostgreSQL's OS user must traverse this folder
 	standby, err := primary.Replicate(t.Context(), "standby", "", localpg.Options{
 		DataDir: dir, Settings: map[string]string{"max_connections": "300", "shared_preload_libraries": ""},
 	})

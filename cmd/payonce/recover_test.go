@@ -111,7 +111,8 @@ const countOpenWindows = `SELECT count(*)::text FROM payments.recoveries WHERE e
 
 func TestRecoverEndLeavesTheWindowOpenAfterAnAdoption(t *testing.T) {
 	t.Parallel()
-	// The report lists only a charge that has succeeded, so the other one is proof that only the verdict has.
+	// The report lists only adopted charges that have succeeded. For the pending one, only the verdict shows
+	// that commits were lost.
 	for _, status := range []string{"succeeded", "pending"} {
 		db := pgtest.New(t)
 		_, err := db.Conn(t).Exec(t.Context(), `

@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Runs itself again as if the system had no root certificates.
+// The test runs itself again in a process that finds no system root
+// certificates.
 func TestRootsWithoutASystem(t *testing.T) {
 	t.Parallel()
 	if os.Getenv("SSL_CERT_DIR") == "/nowhere" {

@@ -60,7 +60,7 @@ func stopWhileRunning(t *testing.T, s *settings, release chan struct{}) *stopped
 	return it
 }
 
-// get is the body, or the error.
+// get returns the response's body, or the error's text.
 func get(ctx context.Context, url string) string {
 	got := apiclient.Client{}.Get(ctx, url)
 	if got.Err != nil {
@@ -88,7 +88,7 @@ func TestStopHaltsWhatDoesNotFinish(t *testing.T) {
 	require.NoError(t, <-it.ended)
 }
 
-// silent is a provider that never answers.
+// silent is a provider that never responds.
 type silent struct {
 	psp.Provider
 	asked chan struct{}
@@ -104,7 +104,8 @@ func (s silent) Query(ctx context.Context, _ psp.Trade) psp.Result {
 	return psp.Result{}
 }
 
-// The reconciler gets no more time than requests do, however long a provider may take.
+// At shutdown, the reconciler gets no more time than requests do, however long a
+// provider takes.
 func TestStopHaltsTheReconciler(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

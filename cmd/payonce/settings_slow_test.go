@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// Whoever has something else on port 8080 learns how to go on, also without flags
-// as in `make run`.
+// If the port is in use, the error names the setting to change, also for a user
+// who passes no flags, as with `make run`.
 func TestAddressInUseNamesTheSetting(t *testing.T) {
 	t.Parallel()
 	taken, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")

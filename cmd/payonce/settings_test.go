@@ -37,7 +37,7 @@ func everyFlag(cmd *cobra.Command, each func(*cobra.Command, *pflag.Flag)) {
 func TestEverySecretFlagTakesAFile(t *testing.T) {
 	t.Parallel()
 	mayBeSecret := regexp.MustCompile(`url|password|secret|token|credential|api-?key$`)
-	// What looks like a secret and is none.
+	// These flags have names that suggest a secret, but hold none.
 	harmless := map[string]string{
 		"console-password-file":      "names the file itself",
 		"console-read-password-file": "names the file itself",
@@ -76,14 +76,15 @@ func TestMistakesGetAdvice(t *testing.T) {
 	}
 }
 
-// Behind a transaction pooler a session has the statements of others.
+// Behind a transaction pooler, a session may already have another client's prepared
+// statements. The error must point to the pooler.
 func TestAPoolerInBetweenIsNamed(t *testing.T) {
 	t.Parallel()
 	_, err := pgtest.Empty(t).Conn(t).Exec(t.Context(), "PREPARE s AS SELECT 1; PREPARE s AS SELECT 1")
 	require.ErrorContains(t, explainSQLError(newRoot(), err), "a transaction pooler such as PgBouncer is in between")
 }
 
-// Two servers that each made a database of their own would guard nothing.
+// If two servers each used a private database, neither would see the other's keys.
 func TestServersWarnOfAPrivateDatabase(t *testing.T) {
 	t.Parallel()
 	var text strings.Builder
@@ -95,7 +96,7 @@ func TestServersWarnOfAPrivateDatabase(t *testing.T) {
 	require.Contains(t, text.String(), "PAYONCE_DATABASE_URL is not set")
 }
 
-// Not parallel: the environment is the whole program's.
+// It is not parallel, because it sets environment variables.
 func TestDatabaseURLFromAFile(t *testing.T) {
 	db := pgtest.New(t)
 	path := filepath.Join(t.TempDir(), "url")

@@ -15,7 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
-// A primary that loses power leaves its connections open and silent, while new ones reach its successor.
+// When a primary loses power, its connections stay open but never respond, while new connections reach
+// the new primary.
 func TestAllWorkResumesAfterConnectionsGoSilent(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, pspsim.BuyerWaits)

@@ -29,7 +29,8 @@ func TestStockShowNamesTheOrdersThatReserve(t *testing.T) {
 			s.expect(201, "/v1/charges", "pay-"+order.id, qrCharge(order.id))
 		}
 	}
-	// This order keeps its units between two charges.
+	// This order keeps its reserved units after a declined charge, while the
+	// buyer switches to another method.
 	require.NoError(t, s.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "charge", Fault: "decline"}))
 	s.expect(402, "/v1/charges", "switch", `{"order_id":"switching","provider":"alipay","amount":1000,"currency":"CNY","subject":"Tea"}`)
 

@@ -14,8 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/version"
 )
 
-// TestInstall installs the programs as a user does, with a release's name
-// stamped in, and asks each what it is.
+// TestInstall installs the programs as a user does, with a version stamped in,
+// and checks the version that each reports.
 func TestInstall(t *testing.T) {
 	t.Parallel()
 	bin := t.TempDir()

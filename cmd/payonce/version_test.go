@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A program that was built without a stamp tells one too.
+// A program that was built without a version stamp still reports a version.
 func TestVersionCommand(t *testing.T) {
 	t.Parallel()
 	root := newRoot()

@@ -52,7 +52,8 @@ func TestAbandonedChangeOfMethodReleasesTheStockOfAWaitingOrder(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)
 	chargeSecond := p.reserveLastItem()
-	// A later charge has failed, and the server died while it closed this earlier one for yet another method.
+	// Simulate a later charge that has failed, and a server that died while it was closing this earlier
+	// charge for yet another method.
 	p.exec(`UPDATE payments.orders SET status = 'pending', open_charge_id = NULL, fast_path = false, due_at = expires_at,
 		reserved_until = now() + interval '1 minute' WHERE order_id = 'order1'`)
 	p.advance(10 * time.Second)
@@ -62,7 +63,7 @@ func TestAbandonedChangeOfMethodReleasesTheStockOfAWaitingOrder(t *testing.T) {
 	p.expect(chargeSecond(), http.StatusCreated)
 }
 
-// Stripe's intents and pages last as long as their order.
+// Stripe is not tested here, because its intents and pages last as long as their order.
 func TestExpiredChargeReleasesStockAndLeavesItsOrderOpen(t *testing.T) {
 	t.Parallel()
 	shortLink := alipayLink

@@ -54,7 +54,8 @@ func TestEverySQLOutcomeHasItsConstant(t *testing.T) {
 
 func TestEveryOutcomeHasItsResponse(t *testing.T) {
 	t.Parallel()
-	// Answered by the stored response, or never leaving package payments.
+	// These outcomes need no problem: they either have a stored response, or never
+	// leave package payments.
 	noRow := []guard.Outcome{guard.Claimed, guard.Completed, guard.Replay, "superseded", "close_first", "query_first", "list_first", "wait_first", "charge_open"}
 	expected := append(guard.Outcomes(), payments.SQLOutcomes()...)
 	expected = append(expected, payments.Rejected, payments.OrderBusy, payments.SKUUnknown, payments.StockOutOfRange)
@@ -65,7 +66,7 @@ func TestEveryOutcomeHasItsResponse(t *testing.T) {
 	require.Len(t, problemByOutcome, len(expected)-len(noRow))
 }
 
-// apiProblems lists every problem that the payment API answers with.
+// apiProblems lists every problem that the payment API can respond with.
 func apiProblems() []httpserver.Kind {
 	kinds := append(httpserver.Kinds(), unauthorized, notPermitted, fieldInvalid, declined, refundDeclined, refundNotPossible, notificationInvalid,
 		notificationFailed, buyerRequired)
@@ -78,8 +79,8 @@ func apiProblems() []httpserver.Kind {
 // problems are those of the API and of the proxy.
 func problems() []httpserver.Kind { return append(apiProblems(), proxy.Kinds()...) }
 
-// A problem's type is a link into docs/problems.md. The page has one section for
-// each code, which begins with the statuses and what may be done, and no others.
+// A problem's type links to docs/problems.md. That page has exactly one section for
+// each code, and each section begins with the code's statuses and retry advice.
 func TestEveryProblemIsExplained(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/problems.md")
@@ -101,7 +102,7 @@ func TestEveryProblemIsExplained(t *testing.T) {
 	var explained []string
 	for _, section := range strings.Split(string(page), "\n## ")[1:] {
 		code, text, _ := strings.Cut(section, "\n\n")
-		// Of such a heading the anchor is the heading itself.
+		// A heading of this form is its own anchor, so the link works.
 		require.Regexp(t, "^[a-z][a-z_]*$", code)
 		require.NotContains(t, explained, code, "the second section's anchor has a number")
 		require.Contains(t, retry, code, "nothing answers with it")

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Whatever stands in a field is stored as it is or refused; it is never an
-// error of ours, and never a statement.
+// Any value in a field is either stored unchanged or refused. It never causes a
+// server error, and is never run as SQL.
 func TestHostileValuesAreData(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -75,7 +75,7 @@ func TestHostileValuesAreData(t *testing.T) {
 			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, h.api.URL+path, nil)
 			require.NoError(t, err)
 			request.URL.Opaque = path + id
-			request.Header.Set("Authorization", "Bearer "+otherAPIKey) // who has none of them
+			request.Header.Set("Authorization", "Bearer "+otherAPIKey) // this merchant has none of these orders
 			response, err := h.api.Client().Do(request)
 			require.NoError(t, err)
 			require.NoError(t, response.Body.Close())
@@ -85,7 +85,8 @@ func TestHostileValuesAreData(t *testing.T) {
 	send("/v1/orders", "twice", `{"amount":1,"currency":"CNY","items":[{"sku":"a","quantity":1},{"sku":"a","quantity":1}]}`)
 	send("/v1/orders", "many", `{"amount":1,"currency":"CNY","items":[`+strings.Repeat(`{"sku":"a","quantity":1},`, 100)+`{"sku":"b","quantity":1}]}`)
 
-	// Nothing became a statement: all is there, and each text is where it was put.
+	// No value was run as SQL: the data is intact, and each text is stored in its
+	// own field.
 	require.Equal(t, "partially_refunded", h.orderStatus("paid-1"))
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.order_items WHERE sku = $1", hostile[0]))
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM guard.idempotency_keys WHERE scope = 'merchant' AND key = $1", hostile[1]))

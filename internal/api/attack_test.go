@@ -9,16 +9,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// hostile are texts that would mean something else to SQL, to JSON's readers,
-// to a log or to a terminal, were they not treated as data.
+// hostile are texts that have a special meaning to SQL, a JSON parser, a log or
+// a terminal, unless they are treated as data.
 var hostile = []string{
 	`'; DROP TABLE payments.orders; --`, `' OR '1'='1`, `$1`, `%s%n`, `\'; SELECT pg_sleep(10); --`, `${jndi:ldap://x}`,
 	`../../../etc/passwd`, `<script>alert(1)</script>`, "a\u0000b", "\x1b[31mred", "line\nbreak", "\u202eright to left",
 	`{"order_id":"x"}`, strings.Repeat("a", 1024), strings.Repeat("€", 1025), "\ufeffbom", `\u0000`,
 }
 
-// One merchant gets nothing of another's: no replay of its responses, no word of
-// its orders, no money of its charges. What tells keys apart is the api key.
+// A merchant cannot get another merchant's replayed responses, read its orders
+// or refund its charges. The API key determines the scope of an idempotency key.
 func TestMerchantsCannotReachEachOther(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -39,7 +39,8 @@ func TestMerchantsCannotReachEachOther(t *testing.T) {
 		require.NotContains(t, got.body, chargeID)
 		return got
 	}
-	// The same key and the same bytes: not the first caller's response.
+	// The same idempotency key and body from another merchant do not get the
+	// first merchant's response.
 	got := other(http.MethodPost, "/v1/charges", chargeBody("order-2", 2000), "shared-key")
 	require.Equal(t, "order_taken", got.field(t, "code"))
 	require.Equal(t, "order_taken", other(http.MethodPost, "/v1/charges", chargeBody("order-1", 1000), "pay-order-1").field(t, "code"))
@@ -52,7 +53,8 @@ func TestMerchantsCannotReachEachOther(t *testing.T) {
 	require.Equal(t, "paid", h.orderStatus("order-1"))
 	require.Equal(t, mine.body, h.charge("shared-key", chargeBody("order-2", 2000)).body, "its owner still gets it")
 
-	// Headers of a proxy in front decide nothing: not who calls, nor where from.
+	// Headers that a reverse proxy might set do not affect the caller's identity
+	// or address.
 	spoofed := http.Header{
 		"Authorization": {"Bearer " + otherAPIKey}, "X-Forwarded-For": {"127.0.0.1"}, "X-Forwarded-User": {"merchant"},
 		"Forwarded": {"for=127.0.0.1;host=merchant"}, "X-Merchant": {"merchant"}, "X-Original-Url": {"/v1/orders/order-1"},
@@ -68,8 +70,8 @@ func TestMerchantsCannotReachEachOther(t *testing.T) {
 	require.Equal(t, http.StatusUnauthorized, got.status)
 }
 
-// state is what an order came to: everything but the journal, which tells that
-// notifications came, and the times.
+// state returns the stored state of the orders. It omits timestamps, and the
+// journal, which records every webhook that arrives.
 func (h *harness) state() string {
 	h.t.Helper()
 	var text string
@@ -84,9 +86,9 @@ func (h *harness) state() string {
 	return text
 }
 
-// A notification that was recorded, and is played again when its event is no
-// longer known, moves nothing: orders go forward only, and money is counted by
-// refund, not by notification.
+// A captured webhook that is replayed after its de-duplication key was purged
+// changes nothing. An order's status only moves forward, and amounts are counted
+// per refund, not per webhook.
 func TestOldWebhooksMoveNothing(t *testing.T) {
 	t.Parallel()
 	for provider, c := range providerCases {
@@ -108,7 +110,7 @@ func TestOldWebhooksMoveNothing(t *testing.T) {
 			}
 			tell("paid")
 			require.Equal(t, "paid", h.orderStatus("order1"))
-			if provider != "2c2p" { // tells of no refunds
+			if provider != "2c2p" { // 2C2P sends no refund webhooks
 				refund := h.post("/v1/refunds", "r1", refundBody("order1", "refund1", 300))
 				require.Equal(t, http.StatusCreated, refund.status, refund.body)
 				tell("refund_partial")
@@ -119,7 +121,7 @@ func TestOldWebhooksMoveNothing(t *testing.T) {
 			}
 			before := h.state()
 			for _, event := range recorded {
-				// Purged, as after 30 days.
+				// Delete the webhook's key, as the purge does after 30 days.
 				h.exec("DELETE FROM guard.idempotency_keys WHERE starts_with(request_path, 'POST /webhooks/')")
 				tell(event)
 				require.Equal(t, before, h.state(), event)
@@ -128,7 +130,8 @@ func TestOldWebhooksMoveNothing(t *testing.T) {
 	}
 }
 
-// What a stranger sends fills the log no faster than it costs him to send.
+// An unauthenticated request cannot make the server log more bytes than the
+// request itself has.
 func TestAnonymousClientsCannotFillTheLog(t *testing.T) {
 	t.Parallel()
 	o, logged := observed(t)

@@ -61,7 +61,8 @@ func TestUnfundedBankTransferIsCancelledWithItsOrder(t *testing.T) {
 	p.expectOrder("status", "closed")
 }
 
-// The link cannot be closed because nobody has opened it, and the older page must be closed before a debit.
+// The order has two open pages. The newer Alipay link cannot be closed, because nobody has opened it, and
+// the older page must be closed before the debit starts.
 func TestDebitGoesAheadAfterTwoPagesWereChecked(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, bankDebitMethods, func(t *testing.T, p *purchase) {

@@ -16,7 +16,7 @@ import (
 )
 
 // A buyer with a real browser pays on 2C2P's page, has a card declined, and leaves
-// the page open until it expires. payonce hears of each.
+// the page open until it expires. payonce must learn each outcome.
 func TestTwoCTwoPInABrowser(t *testing.T) {
 	t.Parallel()
 	h := setup(t, withNotifications(), func(o *setupOptions) { o.sim.Buyer = pspsim.BuyerWaits })
@@ -30,7 +30,7 @@ func TestTwoCTwoPInABrowser(t *testing.T) {
 	for _, test := range []struct {
 		order  string
 		steps  []chromedp.Action[chromedp.Void]
-		passes string // time, while the page is open
+		passes string // how much time passes while the page is open
 		shown  string
 		status string // of the charge
 	}{
@@ -48,7 +48,7 @@ func TestTwoCTwoPInABrowser(t *testing.T) {
 		}
 		do(state(test.shown))
 		require.Eventually(t, func() bool {
-			h.reconcile() // a refusal is asked about
+			h.reconcile() // a decline is confirmed by a status query
 			return h.get(begun.header.Get("Location")).field(t, "status") == test.status
 		}, time.Minute, 50*time.Millisecond, test.order)
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// buyerOf2C2P does what buyers of 2C2P can; late is to wait until the payment page
-// has expired.
+// buyerOf2C2P performs a buyer's action at 2C2P. The action "late" waits until the
+// payment page has expired.
 func (h *harness) buyerOf2C2P(orderID, action string) {
 	h.t.Helper()
 	if action == "late" {
@@ -22,9 +22,9 @@ func (h *harness) buyerOf2C2P(orderID, action string) {
 	h.buyer("2c2p", orderID, action)
 }
 
-// FF-51: the buyer pays, and more, less or later than asked, or nobody can say.
-// The notification is acknowledged, and what no rule settles is before a person;
-// so it is where the notification is lost and only the inquiry tells.
+// FF-51: the buyer pays too much, too little or too late, or the result is unclear.
+// The webhook is acknowledged, and a payment that no rule settles opens a case. The
+// same holds if the webhook is lost and only a status query finds the payment.
 func TestPaidOtherwiseThanAsked(t *testing.T) {
 	t.Parallel()
 	for _, told := range []bool{true, false} {
@@ -44,7 +44,7 @@ func TestPaidOtherwiseThanAsked(t *testing.T) {
 				"unclear":   {[]string{"unclear", "pay"}, "paid", ""},
 			} {
 				if !told && name == "late" {
-					continue // nobody asks about a charge that has ended
+					continue // a charge that has ended is not queried
 				}
 				begun := h.charge("k-"+name, providerCases["2c2p"].body(t, "2c2p", name, 1000))
 				require.Equal(t, http.StatusCreated, begun.status, begun.body)
@@ -69,9 +69,9 @@ func TestPaidOtherwiseThanAsked(t *testing.T) {
 	}
 }
 
-// A refund comes back from the buyer's bank days after it had succeeded. The order
-// says so and a person is asked, whatever API version Stripe's endpoint has: an older
-// one is told by charge.refund.updated alone.
+// The buyer's bank returns a refund days after it succeeded. The order is updated and
+// a case opens, whichever API version the Stripe webhook endpoint has. An older
+// version reports this only by charge.refund.updated.
 func TestRefundThatBounces(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"2023-10-16", "2025-08-27.basil"} {

@@ -65,7 +65,7 @@ func TestFF01_ParallelRequestsWithOneKey(t *testing.T) {
 	for _, got := range answers {
 		require.Contains(t, []int{http.StatusCreated, http.StatusConflict}, got.status, got.body)
 		if got.status == http.StatusConflict {
-			// order_busy: the others took so long that its turn did not come.
+			// order_busy means that the request timed out while it waited for the other requests.
 			require.Contains(t, []any{"key_in_progress", "order_busy"}, got.field(t, "code"))
 			require.Equal(t, "1", got.header.Get("Retry-After"))
 			continue
@@ -102,7 +102,7 @@ func TestFF02_OtherBodyWhileTheFirstIsRunning(t *testing.T) {
 	require.Zero(t, h.charges("order-2"))
 }
 
-// held is a provider whose charge waits to be let go.
+// held is a provider whose Charge blocks until the test releases it.
 type held struct {
 	psp.Provider
 	running, release chan struct{}
@@ -167,7 +167,7 @@ func TestRefusedBeforeTheClaim(t *testing.T) {
 	require.Zero(t, h.charges("order-1"))
 }
 
-// Windows' programs begin a text with a byte order mark, or write UTF-16.
+// Windows programs may begin a text with a byte order mark, or write UTF-16.
 func TestBodyWithAByteOrderMark(t *testing.T) {
 	t.Parallel()
 	h := setup(t, func(o *setupOptions) { o.undescribed = true })
@@ -179,7 +179,8 @@ func TestBodyWithAByteOrderMark(t *testing.T) {
 	}
 }
 
-// Go's client refuses to send a control character in a header; others do.
+// The test writes to the socket, because Go's client refuses to send a control character in a header. Other
+// clients do send one.
 func TestControlCharacterInTheKey(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -274,7 +275,7 @@ func TestFF05_InDoubtIsQueriedByTheRetry(t *testing.T) {
 	require.Equal(t, chargeID, other.field(t, "charge_id"))
 }
 
-// leftInDoubt charges order-1 with k1 and loses every answer of the provider.
+// leftInDoubt charges order-1 with k1 and loses every response of the provider.
 func leftInDoubt(t *testing.T, h *harness) (chargeID string) {
 	t.Helper()
 	h.arm("charge", "drop_after", 1)
@@ -287,8 +288,8 @@ func leftInDoubt(t *testing.T, h *harness) (chargeID string) {
 	return got.field(t, "charge_id").(string)
 }
 
-// What became of the doubt is told, not the doubt: by the retry, and by the
-// reconciler where there is no key any more.
+// Once a charge in doubt has succeeded, its response must not keep the failure code from the doubt. That
+// holds whether a retry resolves it, or the reconciler does after the key is gone.
 func TestSuccessAfterADoubtHasNoFailureCode(t *testing.T) {
 	t.Parallel()
 	for _, lostKey := range []bool{false, true} {

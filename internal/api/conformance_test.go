@@ -23,16 +23,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// described is openapi.yaml, and what checks requests and answers against it.
+// described holds openapi.yaml and the validator that checks requests and responses
+// against it.
 type described struct {
-	// The validator is for one at a time: it keeps compiled schemas in a map.
+	// turn serializes the use of the validator, which keeps its compiled schemas in
+	// an unlocked map.
 	turn      *sync.Mutex
 	validator validator.Validator
 	model     *v3.Document
 }
 
-// description is read once. Strict: a header that the document does not name is
-// wrong too; for members the schemas themselves say so.
+// description loads the document once. Validation is strict, so a header that the
+// document does not name is an error. The schemas themselves forbid unknown members.
 var description = sync.OnceValues(func() (described, error) {
 	text, err := os.ReadFile("openapi.yaml")
 	if err != nil {
@@ -51,8 +53,8 @@ var description = sync.OnceValues(func() (described, error) {
 	return described{turn: new(sync.Mutex), validator: made, model: &model.Model}, errors.Join(errs...)
 })
 
-// conforming fails the test when the API answers what openapi.yaml does not
-// say, or does what a request asks that openapi.yaml would not have.
+// conforming fails the test if the API sends a response that openapi.yaml does not
+// describe, or accepts a request that openapi.yaml does not allow.
 //
 // Exchanges are validated when the test ends. All tests share one slow validator, so
 // validating in the handler would hold a response behind other tests' requests.
@@ -73,7 +75,7 @@ func conforming(t testing.TB, next http.Handler) http.Handler {
 		answer := &recorded{ResponseWriter: w}
 		next.ServeHTTP(answer, r)
 		asked.Body = io.NopCloser(&body)
-		answer.ResponseWriter = httptest.NewRecorder() // w ends with this call
+		answer.ResponseWriter = httptest.NewRecorder() // w is invalid after this call returns
 		header := w.Header().Clone()
 		maps.Copy(answer.Header(), header)
 		header.Del("X-Request-Id")
@@ -105,8 +107,8 @@ func (d described) check(r *http.Request, answer *recorded) error {
 	}
 	if answer.status == http.StatusNotFound || answer.status == http.StatusMethodNotAllowed {
 		if _, known := d.operation(r); !known || strings.Contains(r.URL.Path, "/../") { // the validator refuses such a path
-			// Of a path or method that is not there the document can say nothing
-			// but in words.
+			// The document describes an unknown path or method only in prose, so the
+			// validator cannot check it.
 			return d.unlisted(answer)
 		}
 	}
@@ -138,7 +140,7 @@ func (d described) operation(r *http.Request) (*v3.Operation, bool) {
 	return nil, false
 }
 
-// unlisted checks the answers that the document describes in words only.
+// unlisted checks the responses that the document describes only in prose.
 func (d described) unlisted(answer *recorded) error {
 	var problem struct{ Code string }
 	if err := json.Unmarshal(answer.body.Bytes(), &problem); err != nil {
@@ -170,7 +172,7 @@ type teed struct {
 	io.Closer
 }
 
-// recorded keeps a copy of an answer.
+// recorded keeps a copy of a response.
 type recorded struct {
 	http.ResponseWriter
 	status int
@@ -218,7 +220,8 @@ func TestOpenAPIDocumentIsValid(t *testing.T) {
 	require.True(t, valid, "%v", joined(wrong))
 }
 
-// The check that every test runs under finds what is wrong.
+// The OpenAPI check that wraps every test does detect responses that the document
+// lacks.
 func TestResponsesMissingFromOpenAPIAreFound(t *testing.T) {
 	t.Parallel()
 	document, err := description()

@@ -32,8 +32,8 @@ func TestDatabaseRestartIsRiddenOut(t *testing.T) {
 	require.Equal(t, 1, h.charges("order-1"))
 }
 
-// The database stays away after the money moved: the client is never told that
-// nothing was charged, and the end is found when it is back.
+// The database goes down after the money has moved. The client is never told
+// that nothing was charged, and the result is found once the database is back.
 func TestFF05_DatabaseStaysUnavailableAfterTheCharge(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable())
@@ -78,7 +78,7 @@ func TestFF07_LongWorkKeepsItsLease(t *testing.T) {
 	require.Eventually(t, func() bool { return h.keyState("k1") == "held" }, time.Minute, 20*time.Millisecond)
 	require.Empty(t, h.reconcile(), "nobody takes it over")
 	letGo()
-	// By now the provider's deadline is over, which is not the lease.
+	// The provider's deadline has passed by now, although the lease was kept.
 	require.Equal(t, http.StatusGatewayTimeout, (<-first).status)
 	require.Equal(t, "order-1", h.charge("k1", chargeBody("order-1", 1000)).field(t, "number"))
 	require.Equal(t, 1, h.charges("order-1"))

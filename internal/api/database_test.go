@@ -17,12 +17,12 @@ import (
 	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
-// wire stands between the API and its database and loses answers.
+// wire is a relay between the API and its database that can drop responses.
 type wire struct {
-	// lose is how many of the next answers are lost: the database does what it
-	// was asked, and the connection is cut instead of its answer.
+	// lose is how many of the next responses are lost. The database runs the
+	// call, and the connection is cut in place of the response.
 	lose atomic.Int32
-	// silent: the answer is lost and the connection stays open.
+	// silent makes a lost response leave the connection open.
 	silent atomic.Bool
 	// down cuts a connection before the database gets its request.
 	down atomic.Bool
@@ -62,7 +62,8 @@ func (w *wire) copyResponses(client io.Writer, server io.Reader) (int64, error) 
 	})(client, server)
 }
 
-// after is a provider that does something between its answer and ours.
+// after is a provider that runs a function after its first charge, before the API
+// gets the result.
 type after struct {
 	psp.Provider
 	once sync.Once
@@ -85,8 +86,8 @@ func afterwards(do func()) option {
 	return withProvider(only("alipay", func(p psp.Provider) psp.Provider { return &after{Provider: p, do: do} }))
 }
 
-// An answer of the database that is lost counts as unknown, and is asked for
-// again with the same number or fence.
+// If a response from the database is lost, the result is unknown, so the call is
+// repeated with the same reference or fencing token.
 func TestLostDatabaseResponses(t *testing.T) {
 	t.Parallel()
 	for _, silent := range []bool{false, true} {
@@ -146,7 +147,9 @@ func TestLostDatabaseResponses(t *testing.T) {
 		wire, appURL := wired(t, db.AppURL)
 		h := setupOn(t, db.URL, appURL, afterwards(func() { wire.lose.Store(1) }))
 		h.arm("charge", "error_before", 1)
-		// Whether it was released or taken over is not known: the retry tells.
+		// The server cannot know whether its call released the key or another
+		// request took it over, so any error status is accepted. The client's
+		// retry then succeeds.
 		require.GreaterOrEqual(t, h.charge("k1", chargeBody("order-1", 1000)).status, 400)
 		require.Empty(t, h.keyState("k1"))
 		require.Equal(t, http.StatusCreated, h.charge("k1", chargeBody("order-1", 1000)).status)
@@ -154,8 +157,8 @@ func TestLostDatabaseResponses(t *testing.T) {
 	})
 }
 
-// A client that hangs up while its charge begins leaves no key that nobody
-// works on.
+// If a client disconnects while its charge is starting, the key is not left held
+// without a holder.
 func TestFF20_ClientHangsUpWhileTheChargeBegins(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -191,7 +194,7 @@ func TestFF20_ClientHangsUpWhileTheChargeBegins(t *testing.T) {
 	require.Equal(t, 1, h.charges("order-1"))
 }
 
-// With every connection in use a request is turned away at once.
+// If every connection is in use, a request is refused at once.
 func TestBusyPoolTurnsRequestsAway(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -213,8 +216,8 @@ func TestBusyPoolTurnsRequestsAway(t *testing.T) {
 	require.Equal(t, http.StatusCreated, h.charge("k2", chargeBody("order-2", 1000)).status)
 }
 
-// A stale holder: its lease ran out, the retry asked the provider and ended
-// the charge; what the first one then says is not stored over that.
+// The first holder's lease expires, and a retry queries the provider and finishes
+// the charge. The first holder's late result must not overwrite that.
 func TestFF07_StaleHolderGetsTheWinnersResponse(t *testing.T) {
 	t.Parallel()
 	running, release, letGo := gate(t)
@@ -239,7 +242,7 @@ func TestFF07_StaleHolderGetsTheWinnersResponse(t *testing.T) {
 	require.True(t, h.charge("k1", chargeBody("order-1", 1000)).replayed())
 }
 
-// late is a provider whose answer to the first charge comes late.
+// late is a provider whose response to the first charge is delayed.
 type late struct {
 	psp.Provider
 	running, release chan struct{}
@@ -255,7 +258,7 @@ func (l *late) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result
 	return result
 }
 
-// Halting leaves what is still asked of a provider in doubt, at once.
+// Halt immediately leaves the running provider calls in doubt.
 func TestHaltLeavesRunningWorkInDoubt(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -296,7 +299,8 @@ func TestUnreadyWhileTheDatabaseIsReadOnly(t *testing.T) {
 	}
 }
 
-// PL/pgSQL that a package upgrade took away: SQL still works, and no charge does.
+// A package upgrade can remove PL/pgSQL's library. Plain SQL then still works,
+// but every charge fails.
 func TestUnreadyWhileNoChargeCanWork(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

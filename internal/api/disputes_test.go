@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// dispute is what is here of a buyer's bank that took the money of an order back.
+// dispute is the stored state of a chargeback on an order.
 type dispute struct {
 	open, resolved int // cases
 	told           []string
@@ -33,14 +33,14 @@ func (h *harness) dispute(orderID string) dispute {
 	return found
 }
 
-// bank has the buyer's bank act.
+// bank makes the buyer's bank perform an action in the simulator.
 func (h *harness) bank(provider, number, action string) {
 	h.t.Helper()
 	h.tellSim("/buyer", map[string]string{"provider": provider, "out_trade_no": number, "action": action}, &struct{}{})
 }
 
-// FF-50: the buyer's bank takes the money back, and the merchant wins or loses. Order,
-// case, messages and ledger say so at each step.
+// FF-50: the buyer's bank takes the money back, and the merchant wins or loses. The
+// order, the case, the events and the ledger are checked at each step.
 func TestDisputeFF50(t *testing.T) {
 	t.Parallel()
 	h := setup(t, withNotifications())
@@ -79,7 +79,8 @@ func TestDisputeFF50(t *testing.T) {
 		AND (payload ->> 'amount')::int = 1000 AND payload ? 'charge_id' AND payload ? 'dispute_id' AND payload ? 'respond_by'`))
 }
 
-// Events of disputes come twice, late and in any order: the last word counts.
+// Dispute webhooks may arrive twice, late and in any order. The bank's last
+// decision counts.
 func TestDisputeEventsInAnyOrder(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

@@ -54,8 +54,8 @@ type harness struct {
 	reconciler *reconciler.Reconciler
 }
 
-// shortLease is for tests that wait for it: as short as a service takes, and long enough
-// for a provider's answer on a slow machine.
+// shortLease is for tests that wait for a lease to expire. It is the shortest that a service accepts, and
+// long enough for a provider's response on a slow machine.
 var shortLease = payments.Policy{Lease: 13 * time.Second, TTL: time.Hour, EventTTL: time.Hour, Deadline: 3 * time.Second}
 
 // option changes how the API is set up for one test.
@@ -68,14 +68,13 @@ type setupOptions struct {
 
 	simKeys func() (*pspsim.Keys, error)
 	log     *slog.Logger
-	// undescribed: requests carry what openapi.yaml does not have.
+	// undescribed means that the test sends requests that openapi.yaml does not describe.
 	undescribed bool
-	// seen is told each request that reaches the simulator.
+	// seen is called with each request that reaches the simulator.
 	seen func(*http.Request)
 }
 
-// withNotifications has the simulator send its notifications to the API by
-// itself, as providers do.
+// withNotifications makes the simulator send its webhooks to the API by itself, as providers do.
 func withNotifications() option {
 	return func(o *setupOptions) { o.sim.Quiet = false }
 }
@@ -168,8 +167,8 @@ func setupOn(t *testing.T, ownerURL, appURL string, options ...option) *harness 
 	return h
 }
 
-// connected opens all connections of the API and has it know the api key: on a slow
-// machine that takes longer than many requests at once wait for it.
+// connected opens all of the API's database connections and caches the API key. On a slow machine,
+// concurrent requests would otherwise time out while they wait for that.
 func (h *harness) connected() {
 	h.t.Helper()
 	var all []*pgxpool.Conn
@@ -239,7 +238,7 @@ func (h *harness) armWith(fault map[string]any) {
 	h.tellSim("/faults", fault, &struct{}{})
 }
 
-// acknowledgement is how the API answered a notification.
+// acknowledgement is the API's response to a webhook.
 type acknowledgement struct {
 	Status      int    `json:"status"`
 	ContentType string `json:"content_type"`
@@ -249,7 +248,7 @@ type acknowledgement struct {
 
 func (a acknowledgement) accepted() bool { return a.Status == http.StatusOK && a.Body == "success" }
 
-// notify has the simulator send one notification a number of times.
+// notify makes the simulator send one webhook several times.
 func (h *harness) notify(orderID, event string, times int, parallel bool) []acknowledgement {
 	h.t.Helper()
 	return h.notifyFor("alipay", orderID, event, times, parallel)
@@ -266,21 +265,21 @@ func (h *harness) notifyFor(provider, orderID, event string, times int, parallel
 	}, &told)
 	require.Len(h.t, told.Acknowledgements, times)
 	for i, one := range told.Acknowledgements {
-		if parallel && one.Status == http.StatusServiceUnavailable { // the others were in its way: providers send it again
+		if parallel && one.Status == http.StatusServiceUnavailable { // it conflicted with the other deliveries, so send it again, as providers do
 			told.Acknowledgements[i] = h.notifyFor(provider, orderID, event, 1, false)[0]
 		}
 	}
 	return told.Acknowledgements
 }
 
-// notifyOnce sends one notification that has to be acknowledged.
+// notifyOnce sends one webhook, which must be acknowledged.
 func (h *harness) notifyOnce(orderID, event string) {
 	h.t.Helper()
 	told := h.notify(orderID, event, 1, false)
 	require.True(h.t, told[0].accepted(), "%s: %+v", event, told[0])
 }
 
-// told applies a notification that the simulator does not send.
+// told applies a webhook directly, for events that the simulator does not send.
 func (h *harness) told(provider string, n psp.Notification) {
 	h.t.Helper()
 	effect, err := h.service.ApplyNotification(h.t.Context(), "", provider, n)
@@ -311,7 +310,7 @@ func (h *harness) orderStatus(orderID string) string {
 	return h.get("/v1/orders/"+orderID).field(h.t, "status").(string)
 }
 
-// reconcile runs one reconciliation of all that is open, due or not.
+// reconcile runs the reconciler once over all unresolved attempts, whether or not they are due.
 func (h *harness) reconcile() []payments.Inquiry {
 	h.t.Helper()
 	h.exec("UPDATE payments.movements SET due_at = now() WHERE due_at IS NOT NULL")
@@ -320,15 +319,15 @@ func (h *harness) reconcile() []payments.Inquiry {
 	return found
 }
 
-// holderDies ends all leases, as time does when their holders are gone, and
-// nothing that they sent is on its way any more.
+// holderDies expires all leases, as if their holders had died, and lets the in-flight windows of their
+// requests pass.
 func (h *harness) holderDies() {
 	h.t.Helper()
 	h.exec("UPDATE guard.idempotency_keys SET lease_until = locked_at WHERE completed_at IS NULL")
 	h.timePasses()
 }
 
-// timePasses makes every request to move money so old that it can have no effect.
+// timePasses backdates every request to a provider, so that none can still be in flight.
 func (h *harness) timePasses() {
 	h.t.Helper()
 	h.exec("UPDATE payments.movements SET " + pgtest.Backdate("25 hours", "sent_at"))
@@ -346,7 +345,7 @@ func (h *harness) endRefundInterval() {
 	h.exec("UPDATE payments.movements SET " + pgtest.Backdate("1 minute", "updated_at") + " WHERE kind = 'refund'")
 }
 
-// later lets so much time pass for the buyers of all orders.
+// later backdates all orders and charges, as if the given time had passed.
 func (h *harness) later(passed string) {
 	h.t.Helper()
 	h.exec("UPDATE payments.movements SET " + pgtest.Backdate(passed, "created_at", "payable_until"))
@@ -366,7 +365,7 @@ func (h *harness) execOnEachNode(sql string) {
 	h.exec("SELECT payments.run_on_workers($1)", sql)
 }
 
-// stock sets the pieces of a sku.
+// stock sets the quantity on hand of a SKU.
 func (h *harness) stock(sku string, onHand int) {
 	h.t.Helper()
 	_, err := h.owner.Exec(h.t.Context(), "SELECT payments.set_stock($1, $2)", sku, onHand)
@@ -380,13 +379,14 @@ func (h *harness) post(path, idempotencyKey, body string) answer {
 	return got
 }
 
-// ofOrder tells the numbers of an order's charges: its own id, or that with a random end.
+// ofOrder reports whether a merchant reference belongs to an order: it is the order ID, with or without a
+// suffix.
 func ofOrder(number, orderID string) bool {
 	rest, begins := strings.CutPrefix(number, orderID)
 	return begins && regexp.MustCompile(`^([_-]?[a-z2-7]{6})?$`).MatchString(rest)
 }
 
-// charges counts the movements of money of kind charge for an order.
+// charges counts an order's charges in the simulator's ledger.
 func (h *harness) charges(orderID string) int {
 	h.t.Helper()
 	var ledger []struct {
@@ -424,7 +424,7 @@ func (h *harness) countKeys() int {
 	return h.sum("SELECT count(*) FROM guard.idempotency_keys")
 }
 
-// gate is what a held provider waits at. It opens at the test's end at the
+// gate returns the channels at which a held provider waits. They are released at the end of the test at the
 // latest, so that a failed test does not hang.
 func gate(t *testing.T) (running, release chan struct{}, letGo func()) {
 	t.Helper()
@@ -434,8 +434,7 @@ func gate(t *testing.T) (running, release chan struct{}, letGo func()) {
 	return running, release, letGo
 }
 
-// reached waits until the provider is called, or fails with the answer that
-// came instead.
+// reached waits until the provider is called, or fails with the response if the request ended first.
 func reached(t *testing.T, running <-chan struct{}, first <-chan answer) {
 	t.Helper()
 	select {

@@ -21,7 +21,8 @@ func TestRetryIsReplayedAfterItsBodyBecameInvalid(t *testing.T) {
 		require.Equal(t, http.StatusCreated, first.status, path)
 		require.Equal(t, http.StatusBadRequest, h.post(path, path, body).status, "another body under the key")
 
-		// As if this body had been the accepted one.
+		// Make the stored key match this invalid body, as if the body had been
+		// valid when it was first sent.
 		h.exec("UPDATE guard.idempotency_keys SET request_hash = sha256($2) WHERE key = $1", path, []byte(body))
 		retry := h.post(path, path, body)
 		require.True(t, retry.replayed(), path)

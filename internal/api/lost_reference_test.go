@@ -9,7 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// A statement line names a payment whose row and webhook are lost, and Alipay's query has no mark.
+// A statement line names a payment whose row and webhook are lost, and Alipay's query response has no
+// passback metadata.
 func TestDerivedReferenceProvesAStatementsPaymentOurs(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ merchant, status string }{
@@ -38,7 +39,8 @@ func TestDerivedReferenceProvesAStatementsPaymentOurs(t *testing.T) {
 	}
 }
 
-// The buyer has paid, but nothing proves the lost payment ours, and a new page has taken its reference.
+// The buyer has paid, but the payment's row is lost and nothing proves that it is ours. A new payment
+// page has since reused its reference.
 func TestUnprovenPaymentStopsASecondDebit(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, alipayCode)

@@ -190,7 +190,8 @@ func TestHeldRefundListsOnceAndSaysWhenToRetry(t *testing.T) {
 	})
 }
 
-// After the loss, the payment that was not refunded pays the order. The other is owed in full, and its refund is a part of that.
+// The order was paid twice. After the loss, the payment that was not refunded pays the order. The other payment must be
+// returned in full, and the lost refund counts towards that.
 func TestLostRefundOfAnOrderPaidTwiceGoesToTheOtherPayment(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)

@@ -120,7 +120,7 @@ func TestListedMerchantsUseTheSameIDs(t *testing.T) {
 			require.Equal(t, http.StatusBadRequest, both[0].notifyFor(provider, "order1", "paid", 1, false)[0].Status)
 			require.Equal(t, before, h.sum(written))
 
-			// One is paid by its webhook, the other by the reconciler.
+			// One order is marked as paid by its webhook, and the other by the reconciler.
 			both[0].webhooksTo.Store("tea")
 			c.notified(t, both[0].harness, provider, "order1", "paid", 1, false)
 			require.Equal(t, []string{"paid", "processing"}, []string{both[0].orderStatus("order1"), both[1].orderStatus("order1")})

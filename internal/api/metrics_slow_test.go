@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// Without the database the metrics of the process are still told, and that the
-// others are missing.
+// While the database is down, the process metrics are still served, and show
+// that the database metrics are missing.
 func TestMetricsWithoutTheDatabase(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t)

@@ -49,13 +49,14 @@ func TestMetricsOfCharges(t *testing.T) {
 	require.EqualValues(t, 3, got.Value("http_requests_total", "route", "/v1/charges", "method", "POST", "status", "201"))
 	require.EqualValues(t, 1, got.Value("http_requests_total", "route", "/v1/charges", "method", "POST", "status", "402"))
 	require.EqualValues(t, 7, got.Value("http_request_duration_seconds", "route", "/v1/charges"))
-	// Which state they are in changes while a scrape reads from the database.
+	// Only the total of the connections is checked, because their states change while a scrape reads from the
+	// database.
 	require.Positive(t, got.Value("db_pool_connections"))
 	require.Positive(t, got.Value("db_pool_max_connections"))
 	require.Positive(t, got.Value("db_pool_acquires_total"))
 }
 
-// What a client makes up becomes no label.
+// A path or method that a client invents does not become a label value.
 func TestMetricsHaveBoundedLabels(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

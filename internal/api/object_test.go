@@ -57,7 +57,7 @@ func TestObjectsAreSplitAsEncodingJSONReadsThem(t *testing.T) {
 			continue
 		}
 		if err != nil && strings.Contains(err.Error(), "UTF-8") {
-			continue // encoding/json puts U+FFFD for what is none
+			continue // encoding/json would replace invalid UTF-8 with U+FFFD
 		}
 		require.NoError(t, err, object)
 		require.Equal(t, want, got, object)

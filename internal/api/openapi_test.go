@@ -48,8 +48,8 @@ func TestOpenAPIHasEveryRouteAndNoOther(t *testing.T) {
 	require.Equal(t, routed, described)
 }
 
-// Every problem of the API is in the document, with its page, in the answers of
-// its status; and the document has no other.
+// The document lists every problem of the API, with its docs link, under the
+// responses for its status. It lists no other problems.
 func TestOpenAPIHasEveryProblemAndNoOther(t *testing.T) {
 	t.Parallel()
 	model := document(t)
@@ -84,7 +84,8 @@ func TestOpenAPIHasEveryProblemAndNoOther(t *testing.T) {
 		}
 	}
 	for code := range known {
-		// An unlisted method has no operation that could say so.
+		// Every problem belongs to some operation, except method_not_allowed,
+		// because an unlisted method has no operation.
 		require.Equal(t, code != httpserver.MethodNotAllowed.Code(), answered[code], "no operation answers with %s", code)
 	}
 }

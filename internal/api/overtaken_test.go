@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Whatever a migration takes away under a request, its client is told to try again, and
-// its key is free.
+// If a migration removes something that a running request uses, the client is told to
+// retry, and its key is free.
 func TestRequestsDuringASchemaChange(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

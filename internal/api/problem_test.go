@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Only another order or another refund ID escapes the protection against moving money twice. A problem that begins to speak of
-// one needs a row in TestObeyingARefusalNeverChargesTwice or TestObeyingARefusalNeverRefundsTwice.
+// Only a new order or a new refund ID bypasses the protection against moving money twice. A problem whose text suggests
+// either needs a row in TestObeyingARefusalNeverChargesTwice or TestObeyingARefusalNeverRefundsTwice.
 func TestOnlyTestedProblemsSpeakOfAnotherOrderOrRefund(t *testing.T) {
 	t.Parallel()
 	escapes := regexp.MustCompile(`(?i)(new|another) (order|one|refund_id)|in another way`)

@@ -18,22 +18,22 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// providerCase is what differs between the providers in the one suite that
-// each has to pass. Its order ids have only letters and digits, since 2C2P
-// takes nothing else.
+// providerCase holds what differs between the providers in the suite that they all must
+// pass. Its order IDs have only letters and digits, because 2C2P accepts nothing else.
 type providerCase struct {
 	currency string
 	// fields are the provider's own request fields.
 	fields map[string]any
 	// directFields make the charge a direct debit, if the provider has one.
 	directFields map[string]any
-	// charged is how a charge that met no trouble is answered: pending where the
-	// provider only makes a trade, succeeded where it charges at once.
+	// charged is the status of a charge without faults: pending if the provider waits for
+	// the buyer, and succeeded if it charges at once.
 	charged string
-	// acknowledged is how a notification is acknowledged, to the byte; left out
-	// where the provider takes any 200.
+	// acknowledged is the exact response that acknowledges a webhook. It is omitted if the
+	// provider accepts any 200.
 	acknowledged acknowledgement
-	// stories are events that follow a payment, by how they leave the order.
+	// stories maps an order's final status to the webhooks that lead to it after the
+	// payment.
 	stories map[string][]string
 }
 
@@ -71,8 +71,8 @@ var providerCases = map[string]providerCase{
 	},
 }
 
-// The answer with the code that the buyer scans is lost, or its receiver died: the
-// retry gets the code of the same order, and not a pending charge that nobody can pay.
+// The response with the buyer's QR code is lost, or the server that received it died. The
+// retry must get a code for the same order, not a pending charge that nobody can pay.
 func TestLostCodeOfWeChatPay(t *testing.T) {
 	t.Parallel()
 	for _, died := range []bool{false, true} {
@@ -97,8 +97,8 @@ func stripeCharge(orderID, method string) string {
 	return fmt.Sprintf(`{"order_id":%q,"provider":"stripe","payment_method":%q,"amount":1000,"currency":"CNY"}`, orderID, method)
 }
 
-// FF-45: the buyer has still to authenticate at Stripe, tries Alipay, is refused there,
-// and comes back to a card: one trade can be paid at any time.
+// FF-45: the buyer has yet to authenticate at Stripe, tries Alipay, is declined there, and
+// returns to a card. At any time, only one charge can be paid.
 func TestRefusalElsewhereOpensNoSecondTrade(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -115,8 +115,8 @@ func TestRefusalElsewhereOpensNoSecondTrade(t *testing.T) {
 		"its own refusal does open another: Stripe replays it")
 }
 
-// The buyer's first card is refused on 2C2P's page, and that is told late, while a
-// second charge is being made: the second one is not refused by it.
+// The buyer's first card is declined on 2C2P's page, and that webhook arrives late, while
+// a second charge is being made. It must not fail the second charge.
 func TestLateRefusalOfAnEarlierTry(t *testing.T) {
 	t.Parallel()
 	running, release, letGo := gate(t)
@@ -140,7 +140,7 @@ func TestLateRefusalOfAnEarlierTry(t *testing.T) {
 	require.Equal(t, "pending", got.field(t, "status"))
 }
 
-// secondHeld holds the answer to the second charge back.
+// secondHeld delays the response to the second charge until the test releases it.
 type secondHeld struct {
 	psp.Provider
 	charges          *atomic.Int64
@@ -241,7 +241,7 @@ func (c providerCase) decline(t *testing.T, provider string) {
 	require.True(t, again.replayed())
 	require.Equal(t, got.body, again.body)
 	require.Zero(t, h.charges("order1"))
-	// Another attempt is not answered with the first one's refusal.
+	// A new attempt does not get the first attempt's decline.
 	got = h.charge("k2", c.body(t, provider, "order1", 1000))
 	require.Equal(t, http.StatusCreated, got.status, got.body)
 	require.Equal(t, 1, h.charges("order1"))
@@ -304,8 +304,8 @@ func (c providerCase) inDoubt(t *testing.T, provider string) {
 	require.Equal(t, 1, h.charges("order1"))
 }
 
-// inDoubtNewKey: another key gets nothing done before the first one's charge has
-// its end, and nothing twice after it.
+// inDoubtNewKey checks that a new key is refused while the first key's charge is in doubt,
+// and does not charge again once that charge has succeeded.
 func (c providerCase) inDoubtNewKey(t *testing.T, provider string) {
 	h := setup(t)
 	c.leaveInDoubt(t, h, provider)
@@ -325,7 +325,7 @@ func (c providerCase) inDoubtNewKey(t *testing.T, provider string) {
 	require.Equal(t, 1, h.charges("order1"))
 }
 
-// leaveInDoubt has a charge's answer and the inquiry's answer lost.
+// leaveInDoubt drops the responses to a charge and to its status queries.
 func (c providerCase) leaveInDoubt(t *testing.T, h *harness, provider string) {
 	t.Helper()
 	h.armFor(provider, "charge", "drop_after")
@@ -336,8 +336,8 @@ func (c providerCase) leaveInDoubt(t *testing.T, h *harness, provider string) {
 	require.Equal(t, http.StatusGatewayTimeout, got.status, got.body)
 }
 
-// reconciled: nobody asks again but the reconciler; the client's retry then
-// gets the end that it found.
+// reconciled checks that the reconciler alone resolves a charge in doubt, and that the
+// client's later retry gets that result.
 func (c providerCase) reconciled(t *testing.T, provider string) {
 	h := setup(t)
 	c.leaveInDoubt(t, h, provider)
@@ -356,7 +356,7 @@ func (c providerCase) refundReconciled(t *testing.T, provider string) {
 	c.paid(t, h, provider, "order1", 1000)
 	h.armFor(provider, "refund", "drop_after")
 	if provider == "2c2p" {
-		h.armFor(provider, "query", "delay") // lets the inquiry before the refund pass
+		h.armFor(provider, "query", "delay") // lets the status query before the refund succeed
 	}
 	for range 3 {
 		h.armFor(provider, "query", "drop_after")
@@ -375,12 +375,12 @@ func (c providerCase) refundReconciled(t *testing.T, provider string) {
 	require.Equal(t, 300, total)
 }
 
-// never is a delay that ends when the test says so.
+// never is a delay so long that it ends only when the test ends it.
 const never = 600_000
 
-// late: a request to charge takes effect after its answer was given up, and after
-// the provider said that it knows no such trade. Meanwhile nobody charges again,
-// and a refusal of something else is no answer to it.
+// late checks a charge request that takes effect after payonce timed out, and after the
+// provider reported it as not found. Meanwhile nothing is charged again, and the rejection
+// of another request does not resolve it.
 func (c providerCase) late(t *testing.T, provider string) {
 	h := setup(t, withLimits(shortLease))
 	h.armWith(map[string]any{"provider": provider, "op": "charge", "fault": "delay", "delay_ms": never})
@@ -400,9 +400,9 @@ func (c providerCase) late(t *testing.T, provider string) {
 	require.Equal(t, 1, h.charges("order1"))
 }
 
-// again does once more what was given up for lost, and then lets the lost request
-// arrive after all; at Stripe before, which refuses a key while its first request is at
-// work.
+// again repeats a request that seemed lost, and then lets the original request arrive. At
+// Stripe the original arrives first, because Stripe refuses an idempotency key while its
+// first request is running.
 func (h *harness) again(provider string, do func() answer) {
 	h.t.Helper()
 	if provider == "stripe" {
@@ -412,8 +412,9 @@ func (h *harness) again(provider string, do func() answer) {
 	h.simulator.Hurry()
 }
 
-// lateAfterAll: a request arrives that was given up for lost, after its key was free and
-// the client has charged again. By its number it is the same payment.
+// lateAfterAll checks a request that seemed lost, and arrives after its key was released
+// and the client has charged again. Both have the same reference, so the provider makes
+// one payment.
 func (c providerCase) lateAfterAll(t *testing.T, provider string) {
 	h := setup(t, withLimits(shortLease))
 	h.armWith(map[string]any{"provider": provider, "op": "charge", "fault": "delay", "delay_ms": never})
@@ -426,8 +427,8 @@ func (c providerCase) lateAfterAll(t *testing.T, provider string) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.movements"))
 }
 
-// neverCame: the request was lost on its way. When it cannot come any more the
-// client's retry charges, or the reconciler frees the key.
+// neverCame checks a request that never reaches the provider. Once its in-flight window
+// has passed, the client's retry charges, or the reconciler releases the key.
 func (c providerCase) neverCame(t *testing.T, provider string) {
 	h := setup(t, withLimits(shortLease))
 	h.armWith(map[string]any{"provider": provider, "op": "charge", "fault": "delay", "delay_ms": never})
@@ -438,15 +439,15 @@ func (c providerCase) neverCame(t *testing.T, provider string) {
 	h.timePasses()
 	h.reconcile()
 	require.Empty(t, h.keyState("k1"))
-	if provider == "stripe" { // it refuses the key while the first request is at work
+	if provider == "stripe" { // Stripe refuses the key while the first request is running
 		h.simulator.Hurry()
 	}
 	require.Eventually(t, func() bool { return h.charge("k1", body).status == http.StatusCreated }, time.Minute, 50*time.Millisecond)
 	require.Equal(t, 1, h.charges("order1"))
 }
 
-// refundLate is late for refunds. A retry that comes when the provider may be
-// believed has the same number: what is late after all is the same refund.
+// refundLate is like late, for refunds. A retry after the in-flight window uses the same
+// reference, so the original request is the same refund if it still arrives.
 func (c providerCase) refundLate(t *testing.T, provider string) {
 	h := setup(t, withLimits(shortLease))
 	c.paid(t, h, provider, "order1", 1000)
@@ -464,7 +465,8 @@ func (c providerCase) refundLate(t *testing.T, provider string) {
 	require.Equal(t, 300, total)
 }
 
-// refundLateRefused: what would be refused now may have been accepted before.
+// refundLateRefused checks that a declined retry does not fail a refund whose first
+// request may still be accepted.
 func (c providerCase) refundLateRefused(t *testing.T, provider string) {
 	h := setup(t, withLimits(shortLease))
 	c.paid(t, h, provider, "order1", 1000)
@@ -482,9 +484,9 @@ func (c providerCase) refundLateRefused(t *testing.T, provider string) {
 	require.Equal(t, 300, total)
 }
 
-// anotherTab pays an order with a second key before anybody knows that it is
-// paid. Where that is the same trade at the provider, both keys' charges
-// succeed, and nobody is asked to give a second payment back.
+// anotherTab charges an order with a second key before its payment is known. If the
+// provider treats both as the same payment, both keys' charges succeed, and no case asks
+// for a second payment to be refunded.
 func (c providerCase) anotherTab(t *testing.T, provider string) {
 	h := setup(t)
 	body := c.body(t, provider, "order1", 1000)
@@ -500,8 +502,8 @@ func (c providerCase) anotherTab(t *testing.T, provider string) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox"))
 }
 
-// anotherTabLater opens the order's payment again, once by a key whose holder dies: the
-// buyer still has one trade to pay.
+// anotherTabLater requests the order's payment again, once with a key whose holder dies.
+// The buyer must still have only one payable charge.
 func (c providerCase) anotherTabLater(t *testing.T, provider string) {
 	h := setup(t, func(o *setupOptions) { o.sim.ManualBuyer = true })
 	body := c.body(t, provider, "order1", 1000)
@@ -528,8 +530,8 @@ func (h *harness) buyer(provider, orderID, action string) {
 	h.tellSim("/buyer", map[string]any{"provider": provider, "out_trade_no": orderID, "action": action}, &struct{}{})
 }
 
-// waitsForBuyer has an order over one piece of tea wait for a buyer who got it a
-// day and a bit ago.
+// waitsForBuyer creates an order for one unit of tea, whose charge has been waiting for
+// its buyer for just over a day.
 func (c providerCase) waitsForBuyer(t *testing.T, h *harness, provider string) (chargeID string) {
 	t.Helper()
 	h.stock("tea", 1)
@@ -547,8 +549,9 @@ func (c providerCase) waitsForBuyer(t *testing.T, h *harness, provider string) (
 	return got.field(t, "charge_id").(string)
 }
 
-// abandoned: the buyer never pays. The trade is closed at the provider; until that
-// says so, the stock stays reserved, and it is asked again.
+// abandoned checks an order that the buyer never pays. The charge is closed at the
+// provider. Until the provider confirms that, the stock stays reserved and the close is
+// retried.
 func (c providerCase) abandoned(t *testing.T, provider string) {
 	for _, fault := range []string{"error_before", "drop_after"} {
 		h := setup(t, func(o *setupOptions) { o.sim.ManualBuyer = true })
@@ -601,8 +604,8 @@ func (c providerCase) paidWhileClosing(t *testing.T, provider string) {
 	require.Zero(t, h.sum("SELECT count(*) FROM payments.cases"))
 }
 
-// paidElsewhere: the buyer got a trade here and paid another provider. The one here is
-// closed at the next inquiry, so that it cannot be paid too.
+// paidElsewhere checks a buyer who opens a charge at this provider and pays at another.
+// The open charge is closed at its next status query, so that it cannot be paid too.
 func (c providerCase) paidElsewhere(t *testing.T, provider string) {
 	h := setup(t, func(o *setupOptions) { o.sim.ManualBuyer = true })
 	payer, waits, pays := "stripe", c.body(t, provider, "order1", 1000),
@@ -622,7 +625,7 @@ func (c providerCase) paidElsewhere(t *testing.T, provider string) {
 	require.Equal(t, "paid", h.orderStatus("order1"))
 }
 
-// lostNotification: the buyer paid and the provider's notification never came.
+// lostNotification checks a payment whose webhook never arrives.
 func (c providerCase) lostNotification(t *testing.T, provider string) {
 	h := setup(t)
 	require.Equal(t, http.StatusCreated, h.charge("k1", c.body(t, provider, "order1", 1000)).status)
@@ -651,7 +654,7 @@ func (c providerCase) refunds(t *testing.T, provider string) {
 	require.Equal(t, http.StatusPaymentRequired, got.status, got.body)
 }
 
-// paid makes an order that is known to be paid, by its notification.
+// paid creates an order that a webhook has marked as paid.
 func (c providerCase) paid(t *testing.T, h *harness, provider, orderID string, amount int) {
 	t.Helper()
 	got := h.charge("pay-"+orderID, c.body(t, provider, orderID, amount))
@@ -660,7 +663,7 @@ func (c providerCase) paid(t *testing.T, h *harness, provider, orderID string, a
 	require.Equal(t, "paid", h.orderStatus(orderID))
 }
 
-// notified sends a notification that has to be acknowledged as often.
+// notified sends a webhook several times. Every delivery must be acknowledged.
 func (c providerCase) notified(t *testing.T, h *harness, provider, orderID, event string, times int, parallel bool) {
 	t.Helper()
 	for _, told := range h.notifyFor(provider, orderID, event, times, parallel) {
@@ -671,8 +674,9 @@ func (c providerCase) notified(t *testing.T, h *harness, provider, orderID, even
 	}
 }
 
-// notificationThatFails is not acknowledged, and leaves no trace: the
-// redelivery does the work. The payment is one that nobody knows of yet.
+// notificationThatFails checks that a webhook whose processing fails is not acknowledged
+// and stores nothing, so that its redelivery applies it. The payment is not known before
+// the webhook.
 func (c providerCase) notificationThatFails(t *testing.T, provider string) {
 	h := setup(t)
 	c.leaveInDoubt(t, h, provider)
@@ -687,8 +691,8 @@ func (c providerCase) notificationThatFails(t *testing.T, provider string) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox"))
 }
 
-// story tells events after the payment. None moves the order backward, and
-// each refund is one.
+// story sends webhooks that follow the payment. None may move the order's status backward,
+// and each refund must count once.
 func (c providerCase) story(t *testing.T, provider, end string, events []string) {
 	h := setup(t)
 	c.paid(t, h, provider, "order1", 1000)
@@ -702,7 +706,7 @@ func (c providerCase) story(t *testing.T, provider, end string, events []string)
 	require.Equal(t, refunded, h.sum("SELECT coalesce(sum(amount), 0) FROM payments.refunds WHERE status = 'succeeded'"))
 }
 
-// forged notifications are refused and nothing is written.
+// forged checks that forged webhooks are refused and write nothing.
 func (c providerCase) forged(t *testing.T, provider string) {
 	h := setup(t)
 	require.Equal(t, http.StatusCreated, h.charge("k1", c.body(t, provider, "order1", 1000)).status)
@@ -735,8 +739,8 @@ func (c providerCase) notifications(t *testing.T, provider string) {
 	}
 }
 
-// wrongKeys lets the API speak to a simulator that has other keys: a clear
-// error, and no money.
+// wrongKeys connects the API to a simulator with other keys. The charge must fail with a
+// clear error and move no money.
 func (c providerCase) wrongKeys(t *testing.T, provider string) {
 	h := setup(t, withSimulatorKeys(pspsim.NewKeys))
 	got := h.charge("k1", c.body(t, provider, "order1", 1000))

@@ -33,8 +33,8 @@ var (
 	walletMethods = []payMethod{alipayQR, wechatQR}
 )
 
-// purchase is the order "order1" in a world where nothing happens by itself: the test
-// makes the buyer pay, delivers webhooks, runs the provider's late work and passes time.
+// purchase is the order "order1" in a setup where nothing happens by itself: the test makes the buyer pay, delivers
+// webhooks, runs the provider's late work and passes time.
 type purchase struct {
 	*harness
 	payMethod
@@ -123,7 +123,7 @@ func (p *purchase) findOnlyCharge() (merchant, chargeID string) {
 	return merchant, chargeID
 }
 
-// advance passes time and runs what is then due, so it also tests the schedule.
+// advance lets time pass and runs the work that is then due, so it also tests the reconciler's schedule.
 func (p *purchase) advance(d time.Duration) {
 	p.t.Helper()
 	p.age(d)
@@ -143,7 +143,7 @@ func (p *purchase) chargeBy(idempotencyKey string, m payMethod) answer {
 	return p.charge(idempotencyKey, way(m.provider, m.method, "order1", m.fields))
 }
 
-// tap is the buyer's tap on Pay.
+// tap sends the charge request, as when the buyer taps Pay.
 func (p *purchase) tap(idempotencyKey string) answer {
 	p.t.Helper()
 	return p.chargeBy(idempotencyKey, p.payMethod)

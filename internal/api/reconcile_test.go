@@ -93,8 +93,8 @@ func TestFF09_SuccessAfterA504IsReported(t *testing.T) {
 	}
 }
 
-// A holder that died: before the provider was called, after it, and after a
-// notification had decided. Its key never stays past its lease.
+// The holder dies before the provider call, after it, or after a webhook has decided the
+// charge. In each case the reconciler ends the key once its lease has expired.
 func TestFF04_ReconcilerEndsWhatADeadHolderBegan(t *testing.T) {
 	t.Parallel()
 	begin := func(h *harness) {
@@ -192,7 +192,7 @@ func TestReconcilerWaitsLongerEachTime(t *testing.T) {
 	require.Equal(t, "paid", h.orderStatus("order-1"))
 }
 
-// Several reconcilers share the work: each charge is asked about once.
+// Several reconcilers share the work, and each charge is queried only once.
 func TestReconcilersAtOnce(t *testing.T) {
 	t.Parallel()
 	const open = 30
@@ -243,8 +243,8 @@ func TestReconcilerRunsUntilItIsStopped(t *testing.T) {
 	<-stopped
 }
 
-// Alipay does not answer, and many of its charges are due: those of the others are asked
-// about all the same.
+// Alipay does not respond, and many of its charges are due. The other providers' charges
+// must still be queried.
 func TestSilentProviderKeepsTheOthersWaitingForNothing(t *testing.T) {
 	t.Parallel()
 	limits := payments.Policy{Lease: time.Hour, TTL: time.Hour, EventTTL: time.Hour, Deadline: 30 * time.Minute}
@@ -267,7 +267,7 @@ func TestSilentProviderKeepsTheOthersWaitingForNothing(t *testing.T) {
 	<-stopped
 }
 
-// silent is a provider that answers no query.
+// silent is a provider that never responds to a status query.
 type silent struct{ psp.Provider }
 
 func (silent) Query(ctx context.Context, _ psp.Trade) psp.Result {

@@ -19,7 +19,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// refundGateway stands before a provider. It records each refund request, and loses the first ones.
+// refundGateway wraps a provider. It records each refund request, and drops the first ones.
 type refundGateway struct {
 	mu       sync.Mutex
 	lose     int

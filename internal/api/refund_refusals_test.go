@@ -25,7 +25,8 @@ func (p *purchase) declineRefund(code string) {
 	require.NoError(p.t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: "refund", Fault: "decline", Code: code}))
 }
 
-// obeyRefundRefusal is a shop that owes 600 as refund r1, and does what a refusal's retry and text say until none is left.
+// obeyRefundRefusal acts as a shop that owes 600 as refund r1. It follows each refusal's retry advice and text until it
+// gets no more refusals.
 func (p *purchase) obeyRefundRefusal(idempotencyKey string, got answer) {
 	p.t.Helper()
 	for tries := 0; got.status != http.StatusCreated; tries++ {

@@ -123,8 +123,9 @@ func TestRefundFaultsBeforeTheMoneyMoved(t *testing.T) {
 	require.Equal(t, 1, count)
 }
 
-// Alipay shows a refund to no query for up to ten seconds. After a system error it
-// is in doubt until then, and never told to have moved no money.
+// An Alipay refund can be invisible to status queries for up to ten seconds. After a
+// system error the refund stays in doubt for that long, and is never reported as having
+// moved no money.
 func TestRefundThatAlipayDoesNotShowYet(t *testing.T) {
 	t.Parallel()
 	var hidden atomic.Bool
@@ -142,7 +143,7 @@ func TestRefundThatAlipayDoesNotShowYet(t *testing.T) {
 	require.Equal(t, 1, count)
 }
 
-// lateRefunds are shown to no query while they are hidden.
+// lateRefunds is a provider whose status queries do not find refunds while hidden is set.
 type lateRefunds struct {
 	psp.Provider
 	hidden *atomic.Bool
@@ -155,9 +156,9 @@ func (l lateRefunds) QueryRefund(ctx context.Context, request psp.RefundRequest)
 	return l.Provider.QueryRefund(ctx, request)
 }
 
-// A refund that the provider did not show was made all the same, and a notification
-// tells so. The retry with its key gives no money back a second time, also where the
-// refund has no number of the client's.
+// A refund that the status query did not find was made after all, and a webhook reports
+// it. A retry with the same key must not refund again, even if the client gave no refund
+// ID.
 func TestRefundReportedAfterItsKeyWasReleased(t *testing.T) {
 	t.Parallel()
 	for _, before := range []bool{false, true} {
@@ -197,7 +198,7 @@ func TestRefundReportedAfterItsKeyWasReleased(t *testing.T) {
 	}
 }
 
-// unseenRefunds are shown to no query.
+// unseenRefunds is a provider whose status queries never find a refund.
 type unseenRefunds struct {
 	psp.Provider
 	asked func(psp.RefundRequest)
@@ -208,8 +209,8 @@ func (u unseenRefunds) QueryRefund(_ context.Context, request psp.RefundRequest)
 	return psp.Result{Verdict: psp.NotFound}
 }
 
-// A bank may send a refund back days after it succeeded. Whatever is told in
-// whatever order, the refund has failed, and its amount may be refunded again.
+// A bank may send a refund back days after it succeeded. Whichever order the webhooks
+// arrive in, the refund ends as failed, and its amount may be refunded again.
 func TestRefundThatFailsAfterItSucceeded(t *testing.T) {
 	t.Parallel()
 	event := func(kind psp.Event, key string) psp.Notification {
@@ -244,7 +245,8 @@ func TestRefundThatFailsAfterItSucceeded(t *testing.T) {
 	}
 }
 
-// It may fail before our own call has its answer, which then is older.
+// A refund's failure webhook may arrive before the response to our own request, which is
+// then outdated.
 func TestRefundThatFailsBeforeOurOwnEnd(t *testing.T) {
 	t.Parallel()
 	var h *harness
@@ -263,7 +265,7 @@ func TestRefundThatFailsBeforeOurOwnEnd(t *testing.T) {
 	require.Zero(t, h.sum("SELECT count(*) FROM payments.cases"), "nobody was told of a success")
 }
 
-// earlyRefund is a provider whose notification of a refund overtakes its answer.
+// earlyRefund is a provider whose refund webhook arrives before its response.
 type earlyRefund struct {
 	psp.Provider
 	tell func(psp.RefundRequest)
@@ -275,8 +277,8 @@ func (e earlyRefund) Refund(ctx context.Context, request psp.RefundRequest) psp.
 	return result
 }
 
-// The buyer was promised a refund that the provider had taken on. Whoever tells that
-// it failed, the notification or the inquiry, a person hears of it.
+// The provider accepted a refund, which later fails. A case opens, whether a webhook or a
+// status query reports the failure.
 func TestPendingRefundThatFails(t *testing.T) {
 	t.Parallel()
 	for name, fails := range map[string]func(*harness){
@@ -308,7 +310,7 @@ func TestPendingRefundThatFails(t *testing.T) {
 	}
 }
 
-// failingLater is a provider that takes refunds on and fails them afterwards.
+// failingLater is a provider that accepts refunds and fails them afterwards.
 type failingLater struct{ psp.Provider }
 
 func (failingLater) Refund(context.Context, psp.RefundRequest) psp.Result {
@@ -319,8 +321,9 @@ func (failingLater) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
 	return psp.Result{Verdict: psp.Terminal, Code: "insufficient_funds"}
 }
 
-// A refund whose card is gone waits at WeChat Pay until the merchant says where its
-// money shall go. Whoever tells, a person hears of it, once, and not when it has arrived.
+// WeChat Pay holds a refund to a closed card until the merchant names another
+// destination. One case opens, whether a webhook or a status query reports that, and none
+// stays open once the money has arrived.
 func TestRefundThatCannotReachTheBuyer(t *testing.T) {
 	t.Parallel()
 	told := func(event psp.Event, state string) psp.Notification {
@@ -361,7 +364,7 @@ func TestRefundThatCannotReachTheBuyer(t *testing.T) {
 	}
 }
 
-// undelivered is a provider that takes refunds on and cannot give them to the buyer.
+// undelivered is a provider that accepts refunds and cannot deliver them to the buyer.
 type undelivered struct{ psp.Provider }
 
 func (undelivered) Refund(context.Context, psp.RefundRequest) psp.Result {
@@ -372,8 +375,9 @@ func (undelivered) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
 	return psp.Result{Verdict: psp.Pending, TradeNo: "5030", Code: "ABNORMAL", Undelivered: true}
 }
 
-// An order was paid at a provider that was taken out of the settings since. A refund
-// leaves nothing behind that has no end; of an earlier one in doubt the log tells.
+// An order was paid at a provider that has since been removed from the settings. A new
+// refund leaves no unresolved attempt behind, and the log reports an earlier refund that
+// is in doubt.
 func TestRefundAtAProviderThatWasRemoved(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -396,7 +400,7 @@ func TestRefundAtAProviderThatWasRemoved(t *testing.T) {
 	}
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.refunds WHERE due_at IS NOT NULL"), "r1 alone")
 	require.Equal(t, http.StatusGatewayTimeout, h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 300)).status)
-	h.api.Close() // nobody writes into the log any more
+	h.api.Close() // stops all writes to the log
 
 	_, err := served.Reconciler.Once(t.Context())
 	require.NoError(t, err)
@@ -404,8 +408,9 @@ func TestRefundAtAProviderThatWasRemoved(t *testing.T) {
 	require.Contains(t, log.String(), `their provider is not configured","provider":"alipay","number":1}`)
 }
 
-// A refund in Stripe's dashboard is told by Stripe's number, also when it fails, maybe
-// twice and in any order. What did not reach the buyer is not given back.
+// A refund made in Stripe's dashboard is reported under Stripe's ID, and so is its
+// failure, possibly twice and in any order. A refund that failed does not count as
+// refunded.
 func TestRefundPastUsThatFails(t *testing.T) {
 	t.Parallel()
 	event := func(kind psp.Event, key, number string) psp.Notification {
@@ -460,9 +465,9 @@ func (h *harness) stripeEvent(id, kind, object string) {
 	require.Equal(h.t, http.StatusOK, got.status, got.body)
 }
 
-// Stripe tells each refund by itself and its charge by the total so far. What was made
-// in the dashboard before one of ours and is told after it counts in full, and what
-// failed does not count because a total comes late.
+// Stripe reports each refund separately, and also the charge's refunded total. A
+// dashboard refund that was made before ours but is reported after it counts in full. A
+// failed refund is not counted again when an outdated total arrives.
 func TestRefundsInStripesDashboardAmongOurs(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -540,7 +545,7 @@ func TestFF12_OneKeyOnTwoPaths(t *testing.T) {
 	require.Equal(t, http.StatusOK, shown.status, "a key on GET is ignored")
 }
 
-// Each waits for the one before to have its answer: without one, it may be the same
+// Each refund waits until the previous one has a result. Until then, it could be the same
 // refund under another key (FF-39).
 func TestRefundsInParallelNeverExceedTheCapture(t *testing.T) {
 	t.Parallel()
@@ -564,8 +569,9 @@ func TestRefundsInParallelNeverExceedTheCapture(t *testing.T) {
 	require.Equal(t, 900, total)
 }
 
-// A refund gets no answer and was never made; meanwhile somebody gives the money back
-// in Alipay's merchant centre. Its total cannot be told from ours until ours has its end.
+// Our refund gets no response and was never applied. Meanwhile, somebody refunds the
+// payment in Alipay's merchant portal. The reported total cannot be told apart from our
+// refund until ours has a result.
 func TestRefundPastUsWhileOursIsOpen(t *testing.T) {
 	t.Parallel()
 	made := psp.Notification{
@@ -592,7 +598,8 @@ func TestRefundPastUsWhileOursIsOpen(t *testing.T) {
 	require.Equal(t, "refunded", h.orderStatus("order-1"), "or it is delivered to a buyer who has the money back")
 }
 
-// Stripe tells which refund it is, so that none has to wait for the other.
+// Stripe's webhook identifies the external refund, so it does not have to wait for the
+// result of ours.
 func TestExternalRefundWithAnIDWhileOursIsOpen(t *testing.T) {
 	t.Parallel()
 	var known atomic.Bool
@@ -609,8 +616,8 @@ func TestExternalRefundWithAnIDWhileOursIsOpen(t *testing.T) {
 	require.Equal(t, 1000, h.sum("SELECT sum(amount) FROM payments.refunds WHERE status <> 'failed'"))
 }
 
-// Alipay tells the total that was given back so far. A refund in its merchant centre
-// and a later one of ours are told in any order, and counted in full.
+// Alipay reports the refunded total so far. A refund from its merchant portal and a later
+// one of ours both count in full, whichever is reported first.
 func TestRefundPastUsBeforeOneOfOurs(t *testing.T) {
 	t.Parallel()
 	theirs := psp.Notification{
@@ -637,8 +644,8 @@ func TestRefundPastUsBeforeOneOfOurs(t *testing.T) {
 	}
 }
 
-// lostRefunds never reach the provider, which says so once that is known; tell is
-// called while they are on their way.
+// lostRefunds is a provider whose refund requests never arrive. Its status queries report
+// "not found" once known is set. tell is called while a request is in flight.
 type lostRefunds struct {
 	psp.Provider
 	tell  func()
@@ -657,8 +664,8 @@ func (l lostRefunds) QueryRefund(context.Context, psp.RefundRequest) psp.Result 
 	return psp.Result{}
 }
 
-// Alipay tells of our own refund by a total before it answers us: the notification
-// waits for that answer and is acknowledged.
+// Alipay's webhook reports our own refund as a total before our request has its response.
+// The webhook waits for that response and is then acknowledged.
 func TestTotalOfARefundThatIsOnItsWay(t *testing.T) {
 	t.Parallel()
 	var h *harness
@@ -677,7 +684,7 @@ func TestTotalOfARefundThatIsOnItsWay(t *testing.T) {
 	require.Equal(t, 400, h.sum("SELECT sum(amount) FROM payments.refunds WHERE order_id = 'order-1'"))
 }
 
-// earlyEvents tells of a refund before it answers.
+// earlyEvents is a provider that sends a refund's webhook before its response.
 type earlyEvents struct {
 	psp.Provider
 	tell func()

@@ -27,7 +27,7 @@ var (
 // methodFilter selects the methods at which a long table runs.
 type methodFilter func([]payMethod) []payMethod
 
-// firstOfEachProvider is for the fast tests. The slow ones have the other methods.
+// firstOfEachProvider keeps one method per provider, for the fast tests. The slow tests cover the other methods.
 func firstOfEachProvider(methods []payMethod) []payMethod {
 	return slices.DeleteFunc(slices.Clone(methods), func(m payMethod) bool {
 		return m != methods[slices.IndexFunc(methods, func(first payMethod) bool { return first.provider == m.provider })]
@@ -64,7 +64,8 @@ func (p *purchase) chargeAmount(idempotencyKey, orderID string, amount int) answ
 	return p.charge(idempotencyKey, fmt.Sprintf(`{"order_id":%q,"provider":"stripe","amount":%d,"currency":"CNY"%s}`, orderID, amount, stripeVisa.fields))
 }
 
-// obey is a shop that wants the purchase paid, and takes another order whenever the text of a refusal lets it.
+// obey acts as a shop that wants the purchase paid. It creates another order whenever the text of a refusal allows
+// that.
 func (p *purchase) obey(refusal answer) {
 	p.t.Helper()
 	detail, _ := refusal.field(p.t, "detail").(string)
@@ -212,7 +213,8 @@ func TestDeclineEndsItsChargeAndNotItsOrder(t *testing.T) {
 	})
 }
 
-// The buyer's browser has the client secret of such a charge, so its decline would not be for good.
+// The buyer's browser has the client secret of such a charge and can still pay it, so it must not be reported as
+// finally declined.
 func TestFailedAuthenticationIsNoDeclineWhileItCanBePaid(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, payMethod{"", "stripe", "", `,"payment_method":"pm_card_threeDSecure2Required","return_url":"https://shop.example/"`})
@@ -224,7 +226,8 @@ func TestFailedAuthenticationIsNoDeclineWhileItCanBePaid(t *testing.T) {
 	p.expectOrder("status", "paid")
 }
 
-// These refusals ask for the same key, and one of them offers another method. A shop that does both is paid once.
+// These refusals advise a retry with the same key, and one of them also offers another method. A shop that does both
+// must be paid only once.
 func TestObeyingAProvidersFailureNeverChargesTwice(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []string{"rate_limit", "error_before", "drop_then_apply"} {

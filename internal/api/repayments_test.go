@@ -281,7 +281,8 @@ func TestInquiryHasItsOwnAdviceUntilStripeEndsIt(t *testing.T) {
 	}
 }
 
-// A case of every kind is about the order's payment, in every state of that payment. A kind without a row must only investigate.
+// The test opens a case of every kind about the order's payment, in every state of that payment. For a kind without a
+// row in the table, the advice must only be to investigate.
 func TestAdviceOfEveryKindInEveryState(t *testing.T) {
 	t.Parallel()
 	checkAdviceOfEveryKind(t, firstOfEachProvider)

@@ -13,7 +13,8 @@ func (p *purchase) applyRetention(after time.Duration) {
 	p.t.Helper()
 	p.age(after)
 	p.exec("UPDATE payments.deferred_erasures SET stored_at = (stored_at AT TIME ZONE 'UTC' - $1::interval) AT TIME ZONE 'UTC'", after)
-	// A charge's ID keeps its time, so the cursor finds the order by its own row.
+	// Ageing does not change the time in a charge's ID. Turn fast_path off, so that
+	// the erasure cursor finds the order by the order's own row.
 	p.exec("UPDATE payments.orders SET fast_path = false")
 	p.exec("UPDATE payments.installation SET erased_until = (erased_until AT TIME ZONE 'UTC' - $1::interval) AT TIME ZONE 'UTC'", after)
 	for p.sum("SELECT payments.erase_old_orders('24 hours')::int") == 1 {

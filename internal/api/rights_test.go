@@ -9,8 +9,9 @@ import (
 	"github.com/payonce/payonce/internal/apikeys"
 )
 
-// TestRights: a key does what it was made for and no more, and learns what that is.
-// Servers of the version before, which know no rights, take none that may not do all.
+// An API key may do only what its permission allows, and the refusal names that
+// permission. Servers of the previous version do not know permissions, so they accept
+// only keys with all of them.
 func TestRights(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

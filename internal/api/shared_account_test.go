@@ -81,7 +81,8 @@ func TestAnotherInstallationsRefundChangesNothing(t *testing.T) {
 	}
 }
 
-// An unscanned code has no transaction ID, so its close names only the reference.
+// A QR code that nobody has scanned has no transaction ID, so the request to close it
+// names only the merchant reference.
 func TestLateCloseEndsAnotherInstallationsChargeOnlyWithoutAPrefix(t *testing.T) {
 	t.Parallel()
 	opensTrade := payMethod{"alipay mini program", "alipay", "create", `,"buyer_id":"2088102146225135"`}

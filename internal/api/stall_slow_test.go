@@ -38,7 +38,8 @@ func (p *purchase) duringStall(w *wire, request func() answer) {
 	p.expect(request(), http.StatusServiceUnavailable, "code", "database_unavailable")
 	w.lose.Store(0)
 	require.Equal(p.t, 1, p.sum(heldKeys), "the claim has committed")
-	// As in a server, rounds follow each other. On a busy machine the first may run out of time while it reconnects.
+	// Run the reconciler repeatedly, as a server does. On a busy machine, the first round may time out while it
+	// reconnects.
 	require.Eventually(p.t, func() bool {
 		_, err := p.reconciler.Once(p.t.Context())
 		return err == nil && p.sum(heldKeys) == 0

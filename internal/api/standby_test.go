@@ -15,13 +15,13 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// FF-33: a commit that waits for a standby that is away holds its locks. Whoever meets
-// one is told that the database is away, and not that others are at work on the order.
+// FF-33: a commit that waits for an unavailable standby keeps its locks. A request that meets such a
+// lock is told that the database is unavailable, not that the order is busy.
 func TestFF33_LockedByACommitThatWaits(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable())
 	db := server.New(t)
-	h := setupOn(t, db.URL, db.AppURL+"&pool_max_conns=20&pool_min_conns=12") // five usual lanes: each first call commits by itself
+	h := setupOn(t, db.URL, db.AppURL+"&pool_max_conns=20&pool_min_conns=12") // enough connections that each first call commits by itself
 	plain := func(id string) string { return fmt.Sprintf(`{"order_id":%q,"amount":1000,"currency":"CNY"}`, id) }
 	for _, id := range []string{"charged", "clicked", "ended"} {
 		require.Equal(t, http.StatusCreated, h.post("/v1/orders", id, plain(id)).status)
@@ -39,7 +39,7 @@ func TestFF33_LockedByACommitThatWaits(t *testing.T) {
 	// A call waits only a second for its connection, and opening one can take longer on a busy machine.
 	require.Eventually(t, func() bool { return h.pool.Stat().IdleConns() >= 12 }, time.Minute, time.Millisecond)
 	db.LoseStandby(t)
-	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // the database is dropped without it
+	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // stop waiting for the standby, so that the database can be dropped
 
 	var running sync.WaitGroup
 	defer running.Wait()

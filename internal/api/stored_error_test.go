@@ -29,7 +29,9 @@ func TestQueryEndsTheDoubtAfterAStoredError(t *testing.T) {
 	p.expectCases()
 }
 
-// Stripe may complete the first request at any time. A full refund under another key could fail, be repaid, and then be followed by it.
+// Stripe has stored an error for the first request, but may still complete it at any time. If a full refund under
+// another Stripe key failed and the buyer was repaid in another way, the first request could then repay the buyer
+// again.
 func TestFullRefundIsNotSentPastAStoredError(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, stripeElement)

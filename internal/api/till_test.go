@@ -242,7 +242,7 @@ func TestRefusedReversalKeepsThePayment(t *testing.T) {
 	require.Equal(t, 2, p.calls("close"))
 }
 
-// payBehindALateReversal leaves a paid order at WeChat Pay, and a reversal that is still on its way.
+// payBehindALateReversal makes the buyer pay at WeChat Pay while a reversal of the charge is still in flight.
 func (p *purchase) payBehindALateReversal() {
 	p.t.Helper()
 	p.start()
@@ -424,7 +424,8 @@ func TestPaymentCodeNeverHasTheOrderIDAsItsReference(t *testing.T) {
 	require.Regexp(t, "^order1-[a-z2-7]{6}$", p.start().field(t, "number"))
 }
 
-// The lost code was the order's second charge, so the provider would not refuse the reference of a new first one.
+// The lost charge was the order's second, so a new first charge would get another reference, which the provider would
+// not refuse as a duplicate.
 func TestSecondCodeWaitsForTheLostPasswordPrompt(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, codeWithPassword)

@@ -14,9 +14,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// What nobody may learn from a log or a trace: keys, credentials, bodies, what
-// SQL is given. Each is put in, and none comes out, whether the request goes well
-// or meets a fault, a refusal or a database that is away.
+// Logs and traces must contain no idempotency keys, credentials, bodies or SQL
+// arguments. The test sends each of them, in requests that succeed and in
+// requests that meet a fault, a refusal or an unavailable database.
 func TestNoSecretInLogsAndSpans(t *testing.T) {
 	t.Parallel()
 	o, traced := observed(t)
@@ -85,7 +85,8 @@ func TestNoSecretInLogsAndSpans(t *testing.T) {
 	h.reconcile()
 	_, err = h.send(t.Context(), http.MethodGet, "/v1/charges/ch_1?token=query-secret", "", http.Header{"Authorization": {"Bearer sk_wrong"}})
 	require.NoError(t, err)
-	// Once more, with a provider and then with a database that is away.
+	// Repeat the requests with the provider unavailable, and then with the
+	// database unavailable.
 	h.sim.Close()
 	body := strings.ReplaceAll(chargeBody("away", 87654321), "Tea", "Very secret tea")
 	send("/v1/charges", "idem-provider-away", body)

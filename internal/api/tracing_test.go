@@ -19,7 +19,8 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
-// observer is where logs, spans and the headers at the simulator end up.
+// observer collects the logs, the spans and the headers that reach the
+// simulator.
 type observer struct {
 	t       *testing.T
 	tracing *tracing.Tracing
@@ -59,7 +60,7 @@ func (o *observer) spans() tracetest.SpanStubs {
 	return o.memory.GetSpans()
 }
 
-// one is the only span of this name.
+// one returns the only span with this name.
 func (o *observer) one(name string) tracetest.SpanStub {
 	o.t.Helper()
 	var found tracetest.SpanStubs
@@ -98,8 +99,8 @@ func attribute(span tracetest.SpanStub, name string) string {
 	return ""
 }
 
-// One trace goes from the client's own span through the request, its SQL calls
-// and its provider to the provider's side, and the log tells its id.
+// One trace runs from the client's span through the request, its SQL calls and
+// its provider call to the provider. The log has the trace's ID.
 func TestOneTraceAcrossHTTPSQLAndProvider(t *testing.T) {
 	t.Parallel()
 	for name, c := range providerCases {
@@ -165,8 +166,8 @@ func TestOneTraceAcrossHTTPSQLAndProvider(t *testing.T) {
 	}
 }
 
-// Work that no request asked for begins a trace of its own; looking for it and
-// finding nothing does not, nor do the probes and /metrics.
+// The reconciler's work starts its own trace. A poll that finds nothing starts
+// none, and neither do the probes and /metrics.
 func TestTraceOfTheReconciler(t *testing.T) {
 	t.Parallel()
 	o, traced := observed(t)
@@ -187,7 +188,7 @@ func TestTraceOfTheReconciler(t *testing.T) {
 	}
 }
 
-// spanText is everything that leaves with spans.
+// spanText returns all the text that is exported with the spans.
 func spanText(spans tracetest.SpanStubs) string {
 	var text strings.Builder
 	for _, span := range spans {

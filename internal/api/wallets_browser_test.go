@@ -45,8 +45,8 @@ func (p phone) press(button string) {
 	require.NoError(p.t, err)
 }
 
-// A person scans and pays; another declines; a third leaves the page open until the
-// code has run out.
+// One buyer scans the code and pays, another declines, and a third leaves the page
+// open until the code has expired.
 func TestBuyersInABrowser(t *testing.T) {
 	t.Parallel()
 	h := setup(t, withNotifications(), func(o *setupOptions) { o.sim.Buyer = pspsim.BuyerWaits })

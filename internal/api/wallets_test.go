@@ -9,8 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// A charge that names no buyer and no method is a code that anybody can scan; a trade
-// for a known buyer needs him.
+// A charge that names no buyer and no method gets a QR code that anybody can scan. The
+// method for a known buyer requires that buyer's ID.
 func TestAlipayWithoutABuyer(t *testing.T) {
 	t.Parallel()
 	h := setup(t, func(o *setupOptions) { o.sim.Buyer = pspsim.BuyerWaits })
@@ -28,8 +28,9 @@ func TestAlipayWithoutABuyer(t *testing.T) {
 	require.Equal(t, keys, h.countKeys(), "refused before anything is claimed")
 }
 
-// The answer with Alipay's code is lost: nobody can scan what nobody has seen, so that
-// the buyer at the till gets another code at the next try and not a minute later.
+// The response with Alipay's QR code is lost. Nobody can scan a code that nobody has
+// seen, so the buyer at the till gets a new code on the next try, without waiting a
+// minute.
 func TestLostCodeOfAlipay(t *testing.T) {
 	t.Parallel()
 	h := setup(t, func(o *setupOptions) { o.sim.Buyer = pspsim.BuyerWaits })

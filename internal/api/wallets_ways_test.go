@@ -42,7 +42,8 @@ func TestAlipayByLink(t *testing.T) {
 	}
 }
 
-// A refund that the buyer's card does not take waits for a person, who says where to.
+// A refund that the buyer's card cannot receive waits until an operator names another
+// destination.
 func TestUndeliveredRefundIsSentOn(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -64,8 +65,8 @@ func TestUndeliveredRefundIsSentOn(t *testing.T) {
 	require.ErrorIs(t, err, payments.ErrNotFound)
 }
 
-// A refund that the merchant's account is too empty for is made once it is filled, under the
-// same number at the provider, where a new one may refund twice.
+// A refund that fails for lack of funds succeeds once the merchant's account has money. It
+// keeps its reference, because a new one could refund twice.
 func TestRefundOnceThereIsMoney(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

@@ -11,7 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// FF-38: one order is locked for long, and 200 requests want it; others buy meanwhile.
+// FF-38: one order stays locked for a long time while 200 requests wait for it. Other
+// orders can still be paid meanwhile.
 func TestFF38_OneLockedOrder(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

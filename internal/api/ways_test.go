@@ -15,10 +15,10 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Buyers change their minds. These tests follow them: one order, many ways to pay,
-// one payment.
+// These tests follow buyers who switch payment methods: one order has several charges, and
+// must be paid only once.
 
-// waiting is a setup whose buyers pay when the test says so, and are told of.
+// waiting returns a setup with webhooks, whose buyers pay only when the test says so.
 func waiting(t *testing.T, options ...option) *harness {
 	t.Helper()
 	return setup(t, append([]option{withNotifications(), func(o *setupOptions) { o.sim.ManualBuyer = true }}, options...)...)
@@ -29,7 +29,7 @@ func way(provider, method, orderID string, fields ...string) string {
 		orderID, provider, method, strings.Join(fields, ""))
 }
 
-// cardPays pays an order by card, which the buyer's bank has him confirm.
+// cardPays pays an order with a card whose bank asks the buyer to confirm.
 func (h *harness) cardPays(idempotencyKey, orderID string) {
 	h.t.Helper()
 	got := h.charge(idempotencyKey, stripeCharge(orderID, "pm_card_visa"))
@@ -73,7 +73,7 @@ func TestFF43_AnotherWayAtOneProvider(t *testing.T) {
 	require.Zero(t, h.sum("SELECT count(*) FROM payments.cases"))
 }
 
-// FF-44: what the buyer was given runs out, or is left: the order is still open.
+// FF-44: the buyer's code or link expires or is abandoned, and the order stays open.
 func TestFF44_AnotherWayAfterOneRanOut(t *testing.T) {
 	t.Parallel()
 	for name, first := range map[string]string{
@@ -91,7 +91,7 @@ func TestFF44_AnotherWayAfterOneRanOut(t *testing.T) {
 	}
 }
 
-// FF-45: a card is declined. The order waits for another one, and is not being paid.
+// FF-45: a card is declined. The order is pending again, and waits for another card.
 func TestFF45_DeclinedThenAnotherCard(t *testing.T) {
 	t.Parallel()
 	h := waiting(t)
@@ -100,8 +100,8 @@ func TestFF45_DeclinedThenAnotherCard(t *testing.T) {
 	h.cardPays("k2", "order-1")
 }
 
-// FF-46: the buyer pays in the new tab, then in the old one, which its provider closes
-// on no request. The second payment goes back, or a person is asked.
+// FF-46: the buyer pays in the new tab, and then in the old one, which the provider does
+// not close on request. The second payment is refunded, or opens a case.
 func TestFF46_TwoTabs(t *testing.T) {
 	t.Parallel()
 	for _, givesBack := range []bool{true, false} {
@@ -132,8 +132,8 @@ func TestFF46_TwoTabs(t *testing.T) {
 	}
 }
 
-// FF-47: two programs share a merchant account, and both count orders from 1. A payment
-// for one never pays the other's order, with and without numbers that keep apart.
+// FF-47: two programs share a merchant account, and both number their orders from 1. A
+// payment for one never pays the other's order, with or without a reference prefix.
 func TestFF47_TwoProgramsAtOneAccount(t *testing.T) {
 	t.Parallel()
 	for _, prefix := range []string{"", "t"} {
@@ -155,8 +155,8 @@ func TestFF47_TwoProgramsAtOneAccount(t *testing.T) {
 	}
 }
 
-// FF-48: a refund is refused because the merchant's balance is too low, and asked for again
-// once there is money: the same number, one refund.
+// FF-48: a refund is refused because the merchant's balance is too low, and is requested
+// again once there is money. It keeps its reference and is made once.
 func TestFF48_RefundOnceThereIsMoney(t *testing.T) {
 	t.Parallel()
 	for _, provider := range []string{"alipay", "wechat"} {
@@ -192,8 +192,8 @@ func TestFF39_SecondRefundWhileOneIsInDoubt(t *testing.T) {
 	require.Equal(t, []int{1, 300}, []int{count, total})
 }
 
-// FF-40: reconcilers, notifications, refunds, cancels and charges meet on a few orders: no
-// deadlock, and nobody pays twice.
+// FF-40: reconcilers, webhooks, refunds, cancels and charges run concurrently on a few
+// orders. There is no deadlock, and nobody pays twice.
 func TestFF40_EverybodyMeetsOnFewOrders(t *testing.T) {
 	t.Parallel()
 	h := waiting(t, func(o *setupOptions) { o.config.AutoRefund = true })
@@ -236,8 +236,8 @@ func TestFF40_EverybodyMeetsOnFewOrders(t *testing.T) {
 	require.Empty(t, twice)
 }
 
-// A merchant cancels: the open charge is closed at its provider, and a buyer who is
-// faster pays the order.
+// When a merchant cancels an order, its open charge is closed at the provider. A buyer who
+// pays before the cancel still pays the order.
 func TestCancelOrder(t *testing.T) {
 	t.Parallel()
 	h := waiting(t)
@@ -262,7 +262,7 @@ func TestCancelOrder(t *testing.T) {
 	require.Equal(t, "order_paid", cancel("order-2").field(t, "code"))
 }
 
-// An order closes at the time that its merchant gave it, charged or not.
+// An order closes at the expiry that its merchant set, whether or not it has a charge.
 func TestOrderExpires(t *testing.T) {
 	t.Parallel()
 	h := waiting(t)

@@ -45,8 +45,8 @@ func TestCreateOrderThenReplay(t *testing.T) {
 	}
 }
 
-// An order number may have any printable character; the order is found where
-// Location says.
+// An order ID may contain any printable character, and the order can be read at the URL in
+// Location.
 func TestOrderIDsInPaths(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -114,7 +114,7 @@ func TestFF10_WebhookBeforeTheChargeFinishes(t *testing.T) {
 	require.Equal(t, got.body, h.charge("k1", chargeBody("order-1", 1000)).body)
 }
 
-// heldAfter is a provider whose answer is held back after the money moved.
+// heldAfter is a provider whose response is held back after the money has moved.
 type heldAfter struct {
 	psp.Provider
 	done, release chan struct{}
@@ -128,8 +128,8 @@ func (p *heldAfter) Charge(ctx context.Context, request psp.ChargeRequest) psp.R
 	return result
 }
 
-// What the buyer needs to pay, and the trade's number, are in our own answer alone:
-// a notification of the waiting buyer that overtakes it does not lose them.
+// Only the response to our own request has the buyer's payment link and the transaction ID. A
+// "waiting" webhook that arrives before that response must not cause them to be lost.
 func TestFF10_PendingWebhookBeforeTheChargeFinishes(t *testing.T) {
 	t.Parallel()
 	var h *harness
@@ -147,7 +147,7 @@ func TestFF10_PendingWebhookBeforeTheChargeFinishes(t *testing.T) {
 	require.Equal(t, got.field(t, "trade_no"), h.get(got.header.Get("Location")).field(t, "trade_no"))
 }
 
-// earlyWaiting is a provider whose notification of a waiting buyer overtakes its answer.
+// earlyWaiting is a provider whose "waiting" webhook arrives before its response.
 type earlyWaiting struct {
 	psp.Provider
 	tell func(psp.Notification)
@@ -159,8 +159,8 @@ func (e earlyWaiting) Charge(ctx context.Context, r psp.ChargeRequest) psp.Resul
 	return result
 }
 
-// The provider failed, knows no such trade, and tells of the payment in that very moment:
-// the client is not told that no money moved.
+// The charge request fails, and the status query finds nothing, but the payment's webhook
+// arrives at that moment. The client must not be told that no money moved.
 func TestFF10_WebhookBeforeTheKeyIsReleased(t *testing.T) {
 	t.Parallel()
 	var h *harness
@@ -174,7 +174,8 @@ func TestFF10_WebhookBeforeTheKeyIsReleased(t *testing.T) {
 	require.Equal(t, 1, h.charges("order-1"))
 }
 
-// paidWhileAsked is a provider whose notification overtakes the answer that it knows nothing.
+// paidWhileAsked is a provider whose payment webhook arrives before its "not found" response
+// to a status query.
 type paidWhileAsked struct {
 	psp.Provider
 	tell func()
@@ -207,7 +208,7 @@ func TestFF21_WebhookThatFailsIsNotAcknowledged(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	require.Equal(t, http.StatusCreated, h.charge("k1", chargeBody("order-1", 1000)).status)
-	// The effect breaks once, for a reason of the database's own.
+	// Make the database fail once while it applies the webhook.
 	_, err := h.owner.Exec(t.Context(), "ALTER TABLE payments.outbox RENAME TO gone")
 	require.NoError(t, err)
 	told := h.notify("order-1", "paid", 1, false)[0]
@@ -231,7 +232,7 @@ func TestFF23_LaterEventsMoveNothingBackward(t *testing.T) {
 		h.notifyOnce("order-1", event)
 		require.Equal(t, "paid", h.orderStatus("order-1"), event)
 	}
-	// Even when the key is long forgotten.
+	// The webhook is not applied twice, even after its de-duplication key was purged.
 	_, err := h.owner.Exec(t.Context(), "DELETE FROM guard.idempotency_keys WHERE starts_with(request_path, 'POST /webhooks/')")
 	require.NoError(t, err)
 	h.notifyOnce("order-1", "paid")
@@ -253,7 +254,7 @@ func TestFF24_PartialRefundThenFinished(t *testing.T) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox WHERE kind = 'order_confirmation'"))
 }
 
-// A refund that was made past us has a number that is unique for its trade only.
+// The ID of a refund that was made outside payonce is unique only within its payment.
 func TestExternalRefundsMayShareAnID(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -265,7 +266,7 @@ func TestExternalRefundsMayShareAnID(t *testing.T) {
 				Event: psp.EventRefundPartial, Key: "webhook:alipay:" + orderID + ":refund:1", Number: orderID, Money: fen(1000),
 				RefundID: "1", RefundedTotal: fen(300),
 			})
-			// Once more, when the event is long forgotten.
+			// Repeat the webhook after its de-duplication key was purged.
 			h.exec("DELETE FROM guard.idempotency_keys WHERE starts_with(request_path, 'POST /webhooks/')")
 		}
 		require.Equal(t, "partially_refunded", h.orderStatus(orderID))
@@ -275,8 +276,8 @@ func TestExternalRefundsMayShareAnID(t *testing.T) {
 	}
 }
 
-// Without a number the event's key stands for one, and may be longer than a
-// refund's number.
+// If a webhook has no refund ID, its event key is used instead, and that key may be longer
+// than a refund ID may be.
 func TestRefundWithoutAnIDOfALongOrderID(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -294,8 +295,8 @@ func TestRefundWithoutAnIDOfALongOrderID(t *testing.T) {
 	require.Equal(t, 500, h.sum("SELECT sum(amount) FROM payments.refunds"))
 }
 
-// FF-27 over the providers' own protocols: the buyer pays in Alipay and in
-// WeChat Pay. The second payment is acknowledged, kept, and put before a person.
+// FF-27, over the providers' own protocols: the buyer pays with both Alipay and WeChat Pay.
+// The second payment is acknowledged and stored, and opens a case.
 func TestFF27_AlipayAndWeChatBothPay(t *testing.T) {
 	t.Parallel()
 	h := setup(t, withProvider(only("alipay", func(p psp.Provider) psp.Provider { return unclosable{p} })))
@@ -322,13 +323,13 @@ func (unclosable) Close(context.Context, psp.Trade) psp.Result {
 	return psp.Result{Verdict: psp.Pending}
 }
 
-// paidTwice is an order that two intents at Stripe have paid; nobody has told of
-// the first yet, whose number is returned.
+// paidTwice creates an order that two Stripe intents have paid. No webhook has reported the
+// first payment yet, and its ID is returned.
 func paidTwice(t *testing.T) (h *harness, unheardOf string) {
 	t.Helper()
 	h = setup(t)
 	first := h.charge("k1", stripeCharge("order-1", "pm_card_authenticationRequired"))
-	// What was taken for refused was not.
+	// Mark the first charge as declined, although it will be paid.
 	h.exec("UPDATE payments.movements SET status = 'failed', failure_kind = 'refused', due_at = NULL")
 	require.Equal(t, "succeeded", h.charge("k2", stripeCharge("order-1", "pm_card_visa")).field(t, "status"))
 	return h, first.field(t, "trade_no").(string)
@@ -344,9 +345,9 @@ func TestFF27_SecondPaymentAtOneProvider(t *testing.T) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox WHERE kind = 'order_confirmation'"))
 }
 
-// Its refund is none of what the order bought, whether or not the payment was told
-// before, and closes the case once all of it is back. Alipay tells the total, WeChat
-// Pay and Stripe each part, Stripe several times.
+// Refunding the second payment does not refund the order, whether or not that payment was
+// reported first. The case is resolved once the whole payment is refunded. Alipay reports
+// totals; WeChat Pay and Stripe report each part, and Stripe does so several times.
 func TestRefundOfASecondPaymentLeavesTheOrderPaid(t *testing.T) {
 	t.Parallel()
 	type step struct {
@@ -379,7 +380,7 @@ func TestRefundOfASecondPaymentLeavesTheOrderPaid(t *testing.T) {
 	}
 }
 
-// A page of 2C2P's is paid twice: the second trade has no charge of ours.
+// One 2C2P payment page is paid twice, so the second payment has no charge of ours.
 func TestFF27_OnePagePaidTwice(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -446,8 +447,9 @@ func TestWebhookWithAnotherAmountOpensACase(t *testing.T) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox WHERE kind = 'case_opened'"))
 }
 
-// Another program of the same merchant, such as a test shop, has used up the order's
-// number: its payment is told to that program alone, and found here by asking.
+// Another program of the same merchant, such as a test shop, has already used the order's
+// reference. Only that program got the payment's webhook, so payonce finds the payment by a
+// status query.
 func TestStatusQueryFindsAnotherAmount(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -462,7 +464,7 @@ func TestStatusQueryFindsAnotherAmount(t *testing.T) {
 	got := h.charge("k1 again", atProvider.body(t, "2c2p", "order1", 1000))
 	require.Equal(t, http.StatusCreated, got.status, "under a number of its own: %s", got.body)
 
-	// So is one that a buyer was awaited for.
+	// A pending charge whose status query reports another amount opens a case too.
 	require.Equal(t, http.StatusCreated, h.charge("k2", chargeBody("order-2", 1000)).status)
 	h.exec("UPDATE payments.orders SET amount = 999 WHERE order_id = 'order-2'")
 	h.exec("UPDATE payments.movements SET amount = 999 WHERE order_id = 'order-2'")
@@ -471,8 +473,8 @@ func TestStatusQueryFindsAnotherAmount(t *testing.T) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'amount_mismatch'"))
 }
 
-// What is told of an order that is not here, or over another amount, is a case only where
-// money moved: nobody is to deliver or to refund what was not paid.
+// A webhook about an unknown order, or with another amount, opens a case only if money has
+// moved. Nobody should deliver or refund what was not paid.
 func TestUnpaidTradeIsNoCase(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -489,8 +491,8 @@ func TestUnpaidTradeIsNoCase(t *testing.T) {
 	require.Equal(t, 3, h.sum("SELECT count(*) FROM payments.cases"))
 }
 
-// A failover lost the order or its charge, the notification came, and the client's retry
-// finds the payment: nobody is asked any more to refund what paid the order.
+// A failover lost the order or its charge, so the webhook opened a case. The client's retry
+// then finds the payment, and the case no longer asks for it to be refunded.
 func TestPaymentOfALostOrderIsFoundAgain(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"unknown_order", "unknown_charge"} {
@@ -531,7 +533,8 @@ func TestStockIsSoldExactlyOnce(t *testing.T) {
 	for i := range 10 * pieces {
 		wait.Go(func() {
 			orderID := fmt.Sprintf("order-%d", i)
-			// Without its order a charge has no goods; a busy server asks for another try.
+			// Create the order first, because a charge alone reserves no stock. A busy server
+			// may ask for a retry.
 			for {
 				got, err := h.send(t.Context(), http.MethodPost, "/v1/orders", orderBody(orderID, 1000, "tea", 1), key("ok-"+orderID))
 				if err != nil || got.status == http.StatusCreated {

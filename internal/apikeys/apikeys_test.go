@@ -17,8 +17,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// However many guess, and however slow the database is: keys that were never
-// seen use a part of the connections, and those who have a key go on.
+// However many clients guess API keys, and however slow the database is,
+// unknown keys use only a part of the connections, and clients with a valid key
+// are still served.
 func TestGuessingLeavesConnectionsForOthers(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -39,7 +40,7 @@ func TestGuessingLeavesConnectionsForOthers(t *testing.T) {
 	require.NoError(t, pool.Ping(t.Context()), "two connections are open")
 	first.Release()
 
-	// Each look-up hangs from here on.
+	// From here on, every lookup of an API key blocks.
 	held, err := owner.Begin(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = held.Rollback(context.WithoutCancel(t.Context())) })
@@ -84,7 +85,8 @@ func (c *counting) QueryRow(ctx context.Context, sql string, args ...any) pgx.Ro
 	return c.DB.QueryRow(ctx, sql, args...)
 }
 
-// Many requests with one key at once, as after a start, need one look-up.
+// Many concurrent requests with one API key, as after a restart, cause only one
+// lookup.
 func TestManyWithOneKeyAtOnce(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

@@ -18,8 +18,8 @@ import (
 
 var now = time.Date(2026, 12, 20, 4, 5, 6, 0, time.UTC)
 
-// Each kind of case that the database can hold says what happened and what to do, with
-// and without its facts, and leaves no gap.
+// Every kind of case has a text for what happened and what to do. The text has no
+// unfilled placeholder, whether or not its facts are known.
 func TestCases(t *testing.T) {
 	t.Parallel()
 	var kinds []string

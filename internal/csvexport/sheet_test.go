@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/csvexport"
 )
 
-// A spreadsheet runs nothing of what a shop's buyers have written, and rounds no
-// number.
+// A spreadsheet must not run a buyer's text as a formula, and must not round a
+// long number.
 func TestText(t *testing.T) {
 	t.Parallel()
 	for text, cell := range map[string]string{

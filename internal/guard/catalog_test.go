@@ -15,9 +15,9 @@ import (
 	"github.com/payonce/payonce/sql"
 )
 
-// The tests of this file hold for every function, type, table and column that
-// schemas guard and payments will ever have: what to check comes from the
-// catalog, and an exception has its name and reason here.
+// The tests in this file apply to every present and future function, type, table and column
+// of the schemas guard and payments, because they read the catalog. Each exception is named
+// here with its reason.
 
 const ourSchemas = "('guard'::regnamespace, 'payments'::regnamespace)"
 
@@ -35,8 +35,8 @@ func rows(t *testing.T, conn *pgx.Conn, sql string, args ...any) []string {
 	return found
 }
 
-// looseFunctions do not run as their owner with a search_path that nobody else
-// can put anything into, or change another setting.
+// looseFunctions lists the functions that are not SECURITY DEFINER with a safe search_path,
+// or that change a setting that is not allowed.
 const looseFunctions = `
 SELECT p.oid::regprocedure::text
   FROM pg_proc AS p
@@ -67,8 +67,8 @@ func TestFunctionsArePinned(t *testing.T) {
 	}
 }
 
-// scanningFunctions look for one key, or serve a request, and may keep a plan,
-// made while a table was small, that scans all of it.
+// scanningFunctions lists the functions that look up one key or serve a request, and that
+// could keep a sequential scan that was planned while a table was small.
 const scanningFunctions = `
 SELECT p.oid::regprocedure::text
   FROM pg_proc AS p
@@ -87,8 +87,8 @@ func TestFunctionsOfARequestNeverScan(t *testing.T) {
 	require.ElementsMatch(t, []string{"guard.is_held(text,text)", "payments.get_order(text,text)"}, rows(t, conn, scanningFunctions))
 }
 
-// publicRights are what anybody may do. A null ACL means the built-in default,
-// which for functions and types is everybody.
+// publicRights lists the privileges of PUBLIC. A null ACL means the built-in default, which
+// grants functions and types to everybody.
 const publicRights = `
 SELECT a.privilege_type || ' ' || o.name
   FROM (SELECT p.oid::regprocedure::text, coalesce(p.proacl, acldefault('f', p.proowner))
@@ -124,9 +124,8 @@ SELECT c.oid::regclass::text
                 OR has_any_column_privilege('payonce_app', c.oid, 'SELECT, INSERT, UPDATE, REFERENCES')
        END`
 
-// wrongRights are the functions that payonce_app may call and should not, or
-// should be able to call and may not. Its functions are those that are neither
-// internal nor an operator's.
+// wrongRights lists the functions on which payonce_app wrongly has or lacks EXECUTE. It
+// should have it on exactly those that are neither internal nor for operators.
 const wrongRights = `
 SELECT p.oid::regprocedure::text
   FROM pg_proc AS p
@@ -226,7 +225,8 @@ func TestPrivilegesThatAreTooWideAreSeen(t *testing.T) {
 	}, rows(t, conn, wrongRights, forOperators, calledByPurge))
 }
 
-// uncommented: \dn+, \df+, \dT+ and \d+ in psql are the manual.
+// uncommented lists the objects without a COMMENT. The comments are the manual that psql
+// shows with \dn+, \df+, \dT+ and \d+.
 const uncommented = `
 SELECT n.nspname::text FROM pg_namespace AS n
  WHERE n.oid IN ` + ourSchemas + ` AND obj_description(n.oid, 'pg_namespace') IS NULL
@@ -280,7 +280,8 @@ func TestOneFunctionAFile(t *testing.T) {
 		SELECT p.pronamespace::regnamespace || '.' || p.proname FROM pg_proc AS p WHERE p.pronamespace IN `+ourSchemas))
 }
 
-// badParameters do not show in a statement that they are parameters.
+// badParameters lists the parameters whose names do not mark them as parameters when they
+// appear in a statement.
 const badParameters = `
 SELECT p.oid::regprocedure || ' ' || coalesce(nullif(a.name, ''), 'unnamed')
   FROM pg_proc AS p
@@ -386,8 +387,8 @@ func TestNoIndexIsNeedless(t *testing.T) {
 		slices.Compact(rows(t, conn, needlessIndexes)))
 }
 
-// languageIndexes order text as the operating system does, whose updates change that
-// order: such an index then misses keys that it holds.
+// languageIndexes lists the indexes that use an operating system collation. An OS update can
+// change that sort order, and such an index then misses keys that it holds.
 const languageIndexes = `
 SELECT i.indexrelid::regclass::text
   FROM pg_index AS i

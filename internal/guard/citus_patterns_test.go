@@ -21,7 +21,8 @@ var (
 	namesMerchant = regexp.MustCompile(`\b(?:merchant|scope) = [pv]_|\bON CONFLICT\b`)
 	simpleCase    = regexp.MustCompile(`\bCASE\s+[a-z(]`)
 	noColumns     = regexp.MustCompile(`\b(?:SELECT|PERFORM)\s+FROM\s+` + shardedTable)
-	// Control words of PL/pgSQL end their line. Those of a CASE expression do not.
+	// A control keyword of PL/pgSQL is recognized by ending its line, which the THEN of a
+	// CASE expression does not.
 	statementEnd = regexp.MustCompile(`;|\b(?:THEN|LOOP) *\n`)
 )
 
@@ -66,16 +67,18 @@ func TestSQLAvoidsWhatCitusRefuses(t *testing.T) {
 		"guard.purge_batch":          {unrouted, unrouted, unrouted},
 		"guard.close_requests":       {unrouted},
 		"payments.operator_begun_by": {"recursion"},
-		// They are meant to change every shard.
+		// These functions are meant to change every shard.
 		"payments.apply_late_changes": {unrouted},
 		"payments.detach_copy":        {unrouted, unrouted, unrouted, unrouted, unrouted},
 	}
-	// Released servers are gone before a database is distributed.
+	// Functions that exist only for released servers are skipped, because those servers
+	// are gone before a database is distributed.
 	for function, body := range bodies(t, conn, ` AND obj_description(p.oid, 'pg_proc') NOT LIKE 'Of schema version %'`) {
 		name, _, _ := strings.Cut(function, "(")
 		assert.Equal(t, allowed[name], findRefusedPatterns(body, readers), name)
 	}
-	// A delegated function is compiled on the workers before they have their own tables.
+	// A delegated function is compiled on the workers before they have their own tables,
+	// so it must not declare variables of those row types.
 	for function, body := range bodies(t, conn, ` AND has_function_privilege('payonce_app', p.oid, 'EXECUTE')
 		AND ('p_node' = ANY (p.proargnames) OR p.proargnames[1] = 'p_merchant')`) {
 		assert.NotRegexp(t, `\bv_\w+ +(payments\.(recoveries|recovery_lists|servers|installation|reference_lookups)|guard\.continuity)\b`, body, function)

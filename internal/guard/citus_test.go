@@ -13,10 +13,10 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// CI has no Citus, so its rules for a statement that writes are checked on
-// what PostgreSQL makes of the statement: no volatile function, no STABLE function
-// on a column, neither in CASE or COALESCE. What is needed goes into a variable first.
-// The rules: https://github.com/citusdata/citus, multi_router_planner.c.
+// CI has no Citus, so its rules for writing statements are checked on PostgreSQL's
+// parse tree: no volatile function, no STABLE function on a column, and no STABLE
+// function in CASE or COALESCE. Such a value must be put into a variable first. The
+// rules: https://github.com/citusdata/citus, multi_router_planner.c.
 
 // A statement that writes starts at one of these words; FOR UPDATE, DO UPDATE
 // and the like lock or belong to a statement that has started.
@@ -74,7 +74,7 @@ func citusFaults(tree string, functions map[int]function) []string {
 	type node struct {
 		name    string
 		calls   function
-		columns bool // has one below it
+		columns bool // true if the node's subtree refers to a column
 	}
 	var path []node
 	var faults []string
@@ -168,7 +168,8 @@ func TestCitusTakesEachStatementThatWrites(t *testing.T) {
 		 WHERE c.relnamespace = 'guard'::regnamespace AND NOT g.tgisinternal`), "nor in a default or a trigger")
 
 	for statement, fault := range map[string]string{
-		// With this one no key could be completed on Citus.
+		// The first of these statements would keep every key from being completed
+		// on Citus.
 		"UPDATE guard.idempotency_keys AS k SET expires_at = k.expires_at + (v_now - k.locked_at)":             "timestamptz_pl_interval on a column",
 		"UPDATE guard.idempotency_keys AS k SET expires_at = v_now + (k.expires_at - k.locked_at)":             "timestamptz_pl_interval on a column",
 		"UPDATE guard.idempotency_keys AS k SET key = 'k' WHERE k.locked_at::text = ''":                        "a cast by way of text on a column",

@@ -17,8 +17,8 @@ func TestDistributeWithoutCitus(t *testing.T) {
 	requireSQLState(t, err, guard.CitusMissing, "CREATE EXTENSION citus")
 }
 
-// citus stands for the extension: its functions have the signatures of Citus
-// 12.1 and write down how they are called.
+// citus is a fake of the extension. Its functions have the signatures of Citus
+// 12.1, and record how they are called.
 const citus = `
 SET allow_system_table_mods = on;
 CREATE SCHEMA citus;
@@ -91,7 +91,7 @@ func TestDistributeByScope(t *testing.T) {
 	_, err := conn.Exec(t.Context(), "SELECT guard.distribute('fence')")
 	requireSQLState(t, err, guard.InvalidOperation, "")
 	run(t, conn, "SELECT guard.distribute('scope')")
-	run(t, conn, "SELECT guard.distribute()") // keeps to it
+	run(t, conn, "SELECT guard.distribute()") // keeps the earlier choice
 	calls := citusCalls(t, conn)
 	require.Equal(t, citusCall{"guard.idempotency_keys", "scope", "none", "sequential"}, calls[0])
 	for _, call := range calls[1:] {

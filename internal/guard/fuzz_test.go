@@ -15,9 +15,9 @@ import (
 // notText is PostgreSQL's character_not_in_repertoire: a NUL, or no UTF-8.
 const notText = "22021"
 
-// FuzzClaim sends hostile text to claim: it is refused with the code that says
-// why, and never with another, or it is a key like any other, whose response
-// comes back byte for byte.
+// FuzzClaim sends hostile text to claim. The text is either refused with
+// exactly the expected code, or works like any other key, whose response is
+// replayed byte for byte.
 func FuzzClaim(f *testing.F) {
 	const path, body = "POST /v1/charges", "body"
 	for _, text := range []string{

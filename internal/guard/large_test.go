@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// largeTable has more pages than stats counts through, and one key in a hundred
-// in each state but completed.
+// largeTable has more pages than stats counts exactly. One key in a hundred is in
+// each state other than completed.
 const largeTable = `
 INSERT INTO guard.idempotency_keys (scope, key, request_path, request_hash, fence, response_status, response_headers,
     response_body, locked_at, lease_until, completed_at, created_at, expires_at)
@@ -20,8 +20,8 @@ SELECT 'scope ' || n % 100, 'key ' || n, 'POST /p', sha256('a'), 1, CASE WHEN do
        CASE WHEN done THEN at END, at, at + CASE n % 100 WHEN 3 THEN interval '1 minute' ELSE '1 day' END
   FROM generate_series(1, 50000) AS n, LATERAL (SELECT now() - interval '1 hour' - n * interval '1 ms', n % 100 NOT IN (1, 2)) AS t (at, done)`
 
-// TestManyKeys: what people ask of a large table, and each batch of its purge, reads
-// a small part of it.
+// The operators' queries on a large table, and each batch of its purge, read only a
+// small part of it.
 func TestManyKeys(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)
@@ -47,8 +47,8 @@ func TestManyKeys(t *testing.T) {
 	}
 }
 
-// TestPurgeChoosesItsPace: it works in small batches while that is enough, and in
-// large ones where it would not catch up.
+// The purge uses small batches while that is enough, and large batches if it would
+// not catch up otherwise.
 func TestPurgeChoosesItsPace(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// FF-35: an extension that is on its way when the key is abandoned does not
-// lock out the retry.
+// FF-35: a lease extension that is in flight when the key is abandoned must not
+// block the retry.
 func TestNoExtensionAfterTheEnd(t *testing.T) {
 	t.Parallel()
 	slow := pgtest.Overtake("guard.extend", "guard.abandon")

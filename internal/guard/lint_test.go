@@ -57,7 +57,8 @@ func withoutText(sql string) string {
 	return code.String()
 }
 
-// upTo is where the first end after the first skip bytes is over.
+// upTo returns the position just past the first occurrence of end after the
+// first skip bytes.
 func upTo(sql, end string, skip int) int {
 	at := strings.Index(sql[skip:], end)
 	if at < 0 {
@@ -84,10 +85,10 @@ func TestWithoutText(t *testing.T) {
 
 var called = regexp.MustCompile(`([a-zA-Z_][\w.]*)\s*\(`)
 
-// What a function of the hot path must not contain. A block that catches
-// exceptions is a subtransaction; a sequence, an advisory lock and a setting
-// outlive the transaction, or tie it to the session; a dynamic statement would
-// hide from these checks.
+// These patterns match what a function of the hot path must not contain. A
+// block that catches exceptions is a subtransaction; a sequence, an advisory
+// lock and a setting outlive the transaction, or tie it to the session; a
+// dynamic statement would hide from these checks.
 var (
 	raises    = regexp.MustCompile(`(?i)\bRAISE\s+EXCEPTION\b`)
 	forbidden = regexp.MustCompile(`(?i)\bEXCEPTION\b|\b(?:nextval|currval|setval|lastval)\b|advisory|\bset_config\b` +
@@ -120,7 +121,8 @@ func hotFaults(body string, hot []string) []string {
 	return faults
 }
 
-// The hot path is every function that is told a key, and what those call.
+// The hot path is every function that takes a key, and the functions that those
+// call.
 func TestHotFunctionsKeepTheRules(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)

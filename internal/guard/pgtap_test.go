@@ -20,10 +20,10 @@ import (
 
 const pgtapSetup = "pgtap/setup.sql"
 
-// TestPgTAP tests each function of the guard in SQL alone, one file a function,
-// in each isolation level, as psql runs it: FF-02, FF-04, FF-05, FF-07, FF-12,
-// FF-16, FF-31, FF-32. One subtest for each assertion. Each file starts with an
-// empty table and leaves nothing else behind.
+// TestPgTAP tests each function of the guard in SQL alone, with one file per
+// function, run by psql at each isolation level: FF-02, FF-04, FF-05, FF-07,
+// FF-12, FF-16, FF-31, FF-32. Each assertion is a subtest. Each file starts
+// with an empty table and leaves nothing else behind.
 func TestPgTAP(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("pgtap/*.sql")
@@ -122,7 +122,7 @@ var (
 	tapLine = regexp.MustCompile(`^(not )?ok (\d+) - (.+)$`)
 )
 
-// readTAP reads the Test Anything Protocol, as far as pgTAP speaks it
+// readTAP reads the Test Anything Protocol, as far as pgTAP uses it
 // (https://testanything.org/tap-specification.html): a plan, then as many
 // numbered assertions, all with a description, and nothing else.
 func readTAP(output string) ([]assertion, error) {

@@ -95,9 +95,9 @@ func (e *explained) plansOf(t *testing.T, sql string, args ...any) []planNode {
 	return nodes
 }
 
-// strayReads are the nodes that read the key table in another way than by a
-// probe of its primary key with both scope and key, or by the address of a row
-// that such a probe has found.
+// strayReads returns the plan nodes that read the key table other than by a
+// primary key lookup on both scope and key, or by the ctid of a row that such a
+// lookup found.
 func strayReads(nodes []planNode) (stray []planNode) {
 	for _, n := range nodes {
 		if n.Relation == "idempotency_keys" && !n.probes() {
@@ -127,8 +127,8 @@ func (n planNode) readsKey() bool {
 		strings.Contains(n.IndexCond, "scope = ") && strings.Contains(n.IndexCond, "key = ")
 }
 
-// keyCalls meet every outcome of the functions of one key, in an order that
-// makes them do so. %d stands for the newest fence.
+// keyCalls are ordered so that they reach every outcome of the functions for
+// one key. %d stands for the newest fencing token.
 var keyCalls = []string{
 	`SELECT guard.complete('s', 'k', 1, 200, NULL, NULL)`,
 	`SELECT guard.is_held('s', 'k')`,
@@ -183,9 +183,9 @@ func fill(t *testing.T, conn *pgx.Conn, size int) {
 	require.NoError(t, err)
 }
 
-// Every function of one key reads the key table through its primary key alone,
-// whatever the table's size is, with statistics and without, with plans made
-// for one call and with those that PL/pgSQL keeps after the fifth.
+// Every function for one key reads the key table only through its primary key.
+// That holds at any table size, with and without statistics, and for both
+// custom plans and the generic plans that PL/pgSQL caches after the fifth call.
 func TestPlansAreProbesOfThePrimaryKey(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{0, 10, 200_000} {
@@ -256,7 +256,7 @@ func TestStrayReadsAreSeen(t *testing.T) {
 	}
 }
 
-// paymentCalls are the way of a charge, a refund and a notification.
+// paymentCalls are the calls that a charge, a refund and a webhook make.
 const paymentCalls = `
 SELECT payments.create_order('m', 'order ' || $1, 'POST /v1/orders', sha256('a'), $1, 10, 'EUR',
     ARRAY[('tea', 1)]::payments.order_item[], 201, NULL, NULL);
@@ -297,8 +297,8 @@ SELECT payments.list_orders('m');
 SELECT payments.record_delivery(m, e ->> 'order_id', e ->> 'kind', e ->> 'reference', 1, true, 'HTTP 200')
   FROM unnest(payments.list_due_merchants()) AS m, generate_series(20, 23) AS n, jsonb_array_elements(payments.claim_events(m, false, n)) AS e`
 
-// Nothing that serves a request scans a table, however small, and so none keeps
-// a plan that would.
+// No function that serves a request scans a table, however small the table is,
+// so none can cache a plan with a scan.
 func TestPaymentsNeverScan(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

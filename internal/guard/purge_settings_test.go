@@ -10,9 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// TestFF54_PurgeEndsBeforeStatementTimeout: a role's statement_timeout, which a
-// procedure cannot lift, cancels no purge: each call ends by itself, and the next
-// one goes on (FF-54).
+// FF-54: a role's statement_timeout, which a procedure cannot lift, never cancels
+// a purge. Each call stops by itself in time, and the next call continues.
 func TestFF54_PurgeEndsBeforeStatementTimeout(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -26,7 +25,7 @@ func TestFF54_PurgeEndsBeforeStatementTimeout(t *testing.T) {
 	run(t, app, `SET default_transaction_isolation = 'repeatable read'`)
 	left := 2000
 	for range 2 {
-		run(t, app, `CALL guard.purge(p_batch => 1, p_share => 0.01)`) // minutes, if nothing ended it
+		run(t, app, `CALL guard.purge(p_batch => 1, p_share => 0.01)`) // this would take minutes if it did not stop early
 		var now int
 		require.NoError(t, owner.QueryRow(t.Context(), `SELECT count(*) FROM guard.idempotency_keys`).Scan(&now))
 		require.Less(t, now, left)

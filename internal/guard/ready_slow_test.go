@@ -30,7 +30,7 @@ func TestUnreadyWithoutTheSynchronousStandby(t *testing.T) {
 	require.NoError(t, guard.Ready(t.Context(), pool))
 
 	db.LoseStandby(t)
-	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // the database is dropped without it
+	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // stop waiting for the standby, so that the database can be dropped
 	require.Eventually(t, func() bool {
 		err := probe()
 		return postgres.IsRetryable(err) && strings.Contains(err.Error(), "synchronous standby")

@@ -84,7 +84,7 @@ func TestCancelWaitsForAnUncommittedClaim(t *testing.T) {
 	require.Empty(t, rows(t, conn, "SELECT key FROM guard.idempotency_keys"))
 }
 
-// Inserted in the given order, each batch would hold one outer key and then wait for the other.
+// If keys were inserted in the given order, each batch would lock its first key and then wait for the other batch's.
 func TestBatchesInOppositeOrderDoNotDeadlock(t *testing.T) {
 	t.Parallel()
 	open := func(keys string) string {

@@ -49,7 +49,8 @@ func TestFF30_PgCronHere(t *testing.T) {
 	t.Run("not created", func(t *testing.T) {
 		_, err := schedule(t, owner, "0 3 * * *")
 		requireSQLState(t, err, guard.PgCronMissing, "CREATE EXTENSION pg_cron")
-		// An owner that may not read pg_cron's settings sees its process.
+		// An owner that may not read pg_cron's settings finds its database
+		// through its process.
 		require.Eventually(t, func() bool { return readPurgeJob(t, owner).Database != nil }, time.Minute, 50*time.Millisecond)
 		_, err = schedule(t, owner, "0 3 * * *")
 		requireSQLState(t, err, guard.PgCronMissing, "Run here, as an administrator: CREATE EXTENSION pg_cron;")
@@ -136,8 +137,8 @@ func TestFF30_PgCronHere(t *testing.T) {
 	})
 }
 
-// FF-30, with pg_cron in another database: what the hint says to run there.
-// The jobs then really run, once.
+// FF-30: if pg_cron is in another database, the test runs the hint's statements
+// there. The jobs must then really run, once.
 func TestFF30_PgCronRuns(t *testing.T) {
 	t.Parallel()
 	super, owner := cronDatabase(t)
@@ -156,7 +157,8 @@ func TestFF30_PgCronRuns(t *testing.T) {
 	for _, statement := range statements(t, err, "as an administrator:") {
 		run(t, admin, statement)
 	}
-	// Who has the rights already may follow it too: here the owner itself.
+	// A role that already has the rights can run the hint's statements too.
+	// Here that is the owner itself.
 	run(t, admin, "SET ROLE guard_owner")
 	for _, statement := range statements(t, err, "as an administrator:") {
 		run(t, admin, statement)
@@ -205,7 +207,7 @@ func TestFF30_PgCronRuns(t *testing.T) {
 	require.Equal(t, "payonce-purge", left)
 }
 
-// FF-30: without pg_cron nothing is scheduled, and the guard says what is so.
+// FF-30: without pg_cron nothing is scheduled, and the guard reports that.
 func TestFF30_PgCronMissing(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.Server(t, pgtest.WithSetting("shared_preload_libraries", "")).New(t).Conn(t)
@@ -227,7 +229,8 @@ func cronDatabase(t *testing.T) (super, owner *pgx.Conn) {
 	return super, ownedGuard(t, super)
 }
 
-// managedAdmin is what a managed server gives its user in place of a superuser.
+// managedAdmin connects as the kind of administrator that a managed PostgreSQL
+// provides in place of a superuser.
 func managedAdmin(t *testing.T, super *pgx.Conn) *pgx.Conn {
 	t.Helper()
 	run(t, super, `
@@ -275,7 +278,8 @@ func expireOneKey(t *testing.T, conn *pgx.Conn) {
 		                   p_lease => '1 microsecond', p_ttl => '1 microsecond') AS c`)
 }
 
-// oldRuns writes what a long life leaves in pg_cron's run log.
+// oldRuns fills pg_cron's run log with old entries, as on a server that has run
+// for a long time.
 func oldRuns(t *testing.T, super *pgx.Conn) {
 	t.Helper()
 	run(t, super, `

@@ -14,7 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// The registry in SQL, its mirror in Go, and what the functions raise are one.
+// The SQLSTATE registry in SQL, its copy in Go, and the codes that the functions raise
+// must all agree.
 func TestSQLStateRegistry(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).AppConn(t)
@@ -52,8 +53,8 @@ var (
 	ourCode = regexp.MustCompile(`^IK\d{3}$`)
 )
 
-// raisedIn are the codes with which a function raises. An exception without a
-// code of its own could be told apart by its text alone; its code is none.
+// raisedIn returns the SQLSTATEs that a function raises. An exception without its own
+// code is returned as "none", because callers could recognize it only by its text.
 func raisedIn(text string) []string {
 	var codes []string
 	for _, statement := range raise.FindAllString(text, -1) {

@@ -29,7 +29,7 @@ func (e *entrant) closeUnder(schema any, fence string) string {
 		e.key, fence, []byte(e.body), schema)
 }
 
-// In these cases, a works in the schema 甲, and b in the schema b.
+// In these cases, session a uses the schema 甲, and session b uses the schema b.
 var tenantCases = map[string]func(t *testing.T, a, b *entrant){
 	"a success": func(t *testing.T, a, b *entrant) {
 		require.Equal(t, "claimed", a.enter())

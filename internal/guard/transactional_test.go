@@ -85,7 +85,8 @@ func (e *entrant) openDurably() string {
 		e.key, []byte(e.body), e.lease)
 }
 
-// overtake lets a enter and freeze, until b has entered too.
+// overtake makes session a enter and then stall until its lease is over and session b has entered
+// too.
 func overtake(t *testing.T, a, b *entrant) {
 	t.Helper()
 	a.lease, b.lease = 0.01, 0.01

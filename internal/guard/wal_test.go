@@ -12,9 +12,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// quiet is a session on a server on which nothing but the test writes WAL: no
-// autovacuum, no extension, no regular note of running transactions (which
-// belongs to wal_level replica), no checkpoint in between.
+// quiet returns a session on a server where only the test writes WAL: there is
+// no autovacuum, no extension, no checkpoint, and no periodic record of running
+// transactions, which wal_level replica would write.
 func quiet(t *testing.T) *pgx.Conn {
 	t.Helper()
 	conn := pgtest.Server(t, pgtest.WithoutChecksums(),
@@ -34,12 +34,12 @@ func quiet(t *testing.T) *pgx.Conn {
 // footprint is what a transaction left in the server.
 type footprint struct {
 	walBytes int64
-	// xid tells whether it needed a transaction id: anything that writes, or
-	// locks a row, does.
+	// xid says whether the transaction needed a transaction ID, as every write
+	// and row lock does.
 	xid bool
 	// written counts row versions written and deleted.
 	written int64
-	// rows are the places of all rows, and who wrote and locked them.
+	// rows has each row's ctid, and the transactions that wrote and locked it.
 	rows []string
 }
 
@@ -126,7 +126,7 @@ func TestReadingAnswersWriteNothing(t *testing.T) {
 		}
 	}
 
-	// The measures can fail, each of them.
+	// Check that each measurement does detect a write.
 	left := footprintOf(t, conn, pgx.ReadCommitted, "SELECT guard.claim('m', 'new', 'POST /x', sha256('a'))")
 	require.Positive(t, left.walBytes)
 	require.True(t, left.xid)

@@ -58,8 +58,8 @@ func TestIdempotencyKeyHeader(t *testing.T) {
 	}
 }
 
-// FuzzIdempotencyKey holds that whatever a client sends is either refused or a
-// key that the database takes.
+// FuzzIdempotencyKey checks that any header value is either refused or becomes
+// a key that the database accepts.
 func FuzzIdempotencyKey(f *testing.F) {
 	for _, seed := range []string{"abc", `"abc"`, `"a\"b"`, "", `"`, `"\`, "\x00", "é", strings.Repeat("x", 300)} {
 		f.Add(seed)

@@ -32,7 +32,7 @@ func newFiles(t *testing.T) files {
 	return files{t, filepath.Join(t.TempDir(), "cert.pem"), filepath.Join(t.TempDir(), "key.pem")}
 }
 
-// put replaces a file at once, as a renewal does.
+// put replaces a file atomically, as a certificate renewal does.
 func (f files) put(path string, content []byte) {
 	f.t.Helper()
 	require.NoError(f.t, os.WriteFile(path+".new", content, 0o600))
@@ -57,7 +57,7 @@ func (l *lines) String() string {
 	return l.text.String()
 }
 
-// serve answers "hello" with the protocol that was spoken.
+// serve starts a server that responds with "hello" and the request's protocol.
 func serve(t *testing.T, options httpserver.ListenOptions) net.Listener {
 	t.Helper()
 	if options.Log == nil {
@@ -86,7 +86,8 @@ func serve(t *testing.T, options httpserver.ListenOptions) net.Listener {
 	return opened
 }
 
-// shake connects and tells which certificate the server has.
+// shake makes a TLS handshake, and returns the connection's state with the
+// server's certificate.
 func shake(t *testing.T, address string, config *tls.Config) (tls.ConnectionState, error) {
 	t.Helper()
 	dialer := &tls.Dialer{Config: config}
@@ -157,7 +158,8 @@ func TestRenewedCertificateIsServed(t *testing.T) {
 	}
 	require.Equal(t, "first", served())
 
-	// Half of a renewal: the certificate is there, its key is not yet.
+	// The renewal is half done: the new certificate is in place, but its key is
+	// not yet.
 	cert, key = ca.Issue("second", "localhost")
 	on.put(on.cert, cert)
 	require.Eventually(t, func() bool {
@@ -198,7 +200,7 @@ func TestCertificatesThatCannotBeServed(t *testing.T) {
 	require.ErrorContains(t, err, "only possible together")
 }
 
-// More connections than the bound wait, without harm to those that are open.
+// Connections beyond the limit wait, and the open ones keep working.
 func TestConnectionsAreBounded(t *testing.T) {
 	t.Parallel()
 	address := serve(t, httpserver.ListenOptions{Address: "127.0.0.1:0", MaxConnections: 3}).Addr().String()

@@ -11,8 +11,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// manyCases has a case for each order: of a large shop, of one in season long ago and of
-// a small one. Some are open, of which some are due.
+// manyCases creates a case for each order of three merchants: a large one, one whose
+// orders are all old, and a small one. Some cases are open, and some of those have a
+// deadline.
 const manyCases = `
 INSERT INTO payments.orders (order_id, merchant, amount, currency, status, fast_path, created_at, updated_at)
 SELECT 'order-' || i, CASE WHEN i % 1000 = 0 THEN 'small' WHEN i <= 6000 THEN 'season' ELSE 'shop' END, 1000, 'CNY', 'pending', true, at, at
@@ -25,8 +26,8 @@ SELECT o.merchant, 'dispute', o.order_id, jsonb_build_object('provider', CASE WH
 VACUUM ANALYZE payments.orders;
 VACUUM ANALYZE payments.cases`
 
-// TestCasesOfOne: the cases of a merchant or at a provider are listed completely and in
-// order, and each page reads a small part of the cases.
+// The cases of one merchant or one provider are listed completely and in order, and
+// each page reads only a small part of the table.
 func TestCasesOfOne(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -47,7 +48,7 @@ func TestCasesOfOne(t *testing.T) {
 			 ORDER BY resolved_at DESC NULLS FIRST, coalesce((detail ->> 'respond_by')::timestamptz, 'infinity'), opened_at, case_id`, q)
 		require.Equal(t, want, all(t, desk.CaseList, q, func(c operator.Case) string { return strconv.FormatInt(c.ID, 10) }), name)
 	}
-	pgtest.Pages(t, conn, "SELECT payments.operator_case_list()") // the first one reads the catalog too
+	pgtest.Pages(t, conn, "SELECT payments.operator_case_list()") // the first call also reads the catalog
 	for _, condition := range []string{"p_merchant => 'shop'", "p_merchant => 'season'", "p_merchant => 'small'", "p_provider => 'wechat'"} {
 		read := pgtest.Pages(t, conn, "SELECT payments.operator_case_list("+condition+")")
 		t.Logf("%d pages: %s", read, condition)

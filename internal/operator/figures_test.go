@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// addHistory stores an order with one charge each step, from first to last steps before until. Each has an email address of its
-// own and a value that all share. Every tenth charge is pending, and every seventh failed.
+// addHistory stores one order with one charge per step of time, from first to last steps before until. Each order has
+// an email address of its own and a value that all share. Every tenth charge is pending, and every seventh failed.
 func addHistory(t *testing.T, conn *pgx.Conn, until time.Time, step time.Duration, first, last int) {
 	t.Helper()
 	pgtest.RunScript(t, conn, fmt.Sprintf(`
@@ -94,7 +94,7 @@ func TestSummariesFollowHistoryAndLateChanges(t *testing.T) {
 	}
 	require.Equal(t, []string{"order-1", "order-2"}, findOrders(t, desk, "website")[:2], "the newest of many")
 
-	// The buyer pays days later, also a charge that was closed.
+	// Buyers pay days later, including one whose charge was already closed.
 	for _, i := range []int{3000, 2002} {
 		_, err := conn.Exec(t.Context(), `
 			SELECT payments.record_evidence(p_merchant => 'shop', p_order_id => $1, p_movement_id => $2,

@@ -19,8 +19,8 @@ const (
 	intent = "pi_3MtwBwLkdIwHu7ix28a3tqPa"
 )
 
-// paidAndBack pays an order, gives a part of it back, begins another payment that
-// nobody has answered, and is told of one for an order that nobody made.
+// paidAndBack pays an order and refunds a part of it, starts another charge that gets no
+// response, and applies a webhook for an unknown order.
 const paidAndBack = `
 SELECT payments.start_charge('shop', 'Key-1', 'POST /v1/charges', sha256('x'), 'Order-1', 'ch_01a2939da68b7905b38e47c4c18737a7',
 			'alipay', 1234, 'CNY', 'px-Order-1', 'stem', true);
@@ -70,7 +70,7 @@ func TestFind(t *testing.T) {
 		require.NoError(t, err, text)
 		var got []string
 		for _, one := range found {
-			if one.Kind == "case" && pgtest.OnCitus() { // Each worker counts from a number of its own.
+			if one.Kind == "case" && pgtest.OnCitus() { // Each worker has its own range of case IDs.
 				id, err := strconv.ParseUint(one.ID, 10, 64)
 				require.NoError(t, err)
 				one.ID = strconv.FormatUint(id%(1<<48), 10)
@@ -84,7 +84,7 @@ func TestFind(t *testing.T) {
 	require.Len(t, keys, 1, "keys are found by how they begin")
 }
 
-// TestKeyAfterItsEnd: the charge of a key is found when the key is purged.
+// A key's charge is still found after the key was purged.
 func TestKeyAfterItsEnd(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -99,7 +99,8 @@ func TestCSV(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
 	conn := db.Conn(t)
-	// A server makes an order when it makes the id of its charge.
+	// A real server creates an order at the time that is in its charge's ID, so make the
+	// test's orders match.
 	pgtest.RunScript(t, conn, paidAndBack+`;
 		UPDATE payments.orders SET created_at = payments.charge_time(p_charge_id => coalesce(paid_charge_id, open_charge_id))`)
 	desk := deskOf(t, db)
@@ -128,7 +129,7 @@ func TestCSV(t *testing.T) {
 	require.Len(t, write(operator.ListOrders, operator.Query{State: "refunded"}), 31)
 }
 
-// TestOrder: an order tells what came of it, who gave money back included.
+// An order shows everything that happened to it, including who refunded it.
 func TestOrder(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -158,8 +159,8 @@ func TestOrder(t *testing.T) {
 	require.Equal(t, map[string]any{"refund_id": "refund-77", "actor": "ann", "reason": "broken cup"}, noted[0].Detail)
 }
 
-// TestDecidedIsNotInDoubt: a payment that its provider has told of is not in doubt, though
-// the server that began it died and its client has no answer yet.
+// A payment that a webhook has reported is not in doubt, even though the server that
+// started it died and its client has no response yet.
 func TestDecidedIsNotInDoubt(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// TestListsNeverScan: each page and search has an index that leads to it.
+// Every list page and every search is served by an index.
 func TestListsNeverScan(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)
@@ -30,7 +30,7 @@ func TestListsNeverScan(t *testing.T) {
 	} {
 		tx, err := conn.Begin(t.Context())
 		require.NoError(t, err)
-		before := scanned(t, tx) // by what came before and was not reported yet
+		before := scanned(t, tx) // includes earlier scans that are not in the statistics yet
 		_, err = tx.Exec(t.Context(), "SELECT "+question)
 		require.NoError(t, err)
 		read := scanned(t, tx) - before

@@ -16,8 +16,8 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// manyOrders is a shop's year of orders, each way that one can go, with a second
-// shop that has few.
+// manyOrders is a year of one shop's orders, with every possible outcome, and a
+// few orders of a second shop.
 const manyOrders = `
 WITH seed AS (
     SELECT i, 'order-' || i AS order_id, CASE WHEN i % 50 = 0 THEN 'small' ELSE 'shop' END AS merchant,
@@ -68,7 +68,7 @@ func all[T any](t *testing.T, list func(context.Context, operator.Query) (operat
 	}
 }
 
-// listed asks the table itself.
+// listed returns the expected rows by querying the table directly.
 func listed(t *testing.T, conn *pgx.Conn, sql string, q operator.Query) []string {
 	t.Helper()
 	bound := func(at time.Time) *time.Time {
@@ -84,8 +84,8 @@ func listed(t *testing.T, conn *pgx.Conn, sql string, q operator.Query) []string
 	return append([]string{}, found...)
 }
 
-// TestLists: the pages of a list together are what it should have, each once, the
-// newest first, also while new rows come.
+// The pages of a list together contain each expected row once, newest first, even
+// while new rows are being added.
 func TestLists(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

@@ -9,7 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// notified tells of a payment, as Stripe does, by a key without a number of it.
+// notified applies a payment's webhook whose event key does not contain the
+// payment's reference, as at Stripe.
 const notified = `
 SELECT payments.start_charge('shop', 'Key-1', 'POST /v1/charges', sha256('x'), 'Órder\1', 'ch_01a2939da68b7905b38e47c4c18737a7',
 			'stripe', 1234, 'CNY', 'Órder\1', 'stem', true);
@@ -27,8 +28,8 @@ INSERT INTO payments.cases (merchant, kind, order_id, event_key, detail, opened_
 SELECT '', 'second_payment', 'order-' || i, 'webhook:stripe:evt_many' || i, '{}', now() FROM generate_series(1, 50000) AS i;
 ANALYZE payments.journal, payments.cases`
 
-// TestOrdersOfNotification: which order a notification was about is known without
-// reading the journal, and as long as it is new also when its key is gone.
+// The order of a webhook is found without reading the whole journal. For a recent
+// webhook, that works even after its key is gone.
 func TestOrdersOfNotification(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -50,7 +51,7 @@ func TestOrdersOfNotification(t *testing.T) {
 	requireOrders("webhook:stripe:evt_1", `Órder\1`)
 	requireOrders("webhook:stripe:evt_2", "nobodys")
 	const question = "SELECT payments.operator_orders_of('webhook', 'webhook:stripe:%s')"
-	pgtest.Pages(t, conn, fmt.Sprintf(question, "evt_0")) // the first one reads the catalog too
+	pgtest.Pages(t, conn, fmt.Sprintf(question, "evt_0")) // the first call also reads the catalog
 	for key, most := range map[string]int{"evt_1": 10, "evt_2": 10, "evt_none": 500} {
 		read := pgtest.Pages(t, conn, fmt.Sprintf(question, key))
 		t.Logf("%d pages: %s", read, key)

@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// manyRefunds has a charge and an expired one for each order, and refunds between them
-// of which a few failed.
+// manyRefunds creates a charge and an expired charge for each order, with refunds in
+// between, of which a few have failed.
 const manyRefunds = `
 INSERT INTO payments.orders (order_id, merchant, amount, currency, status, fast_path, created_at, updated_at)
 SELECT 'order-' || i, 'shop', 1000, 'CNY', 'pending', false, at, at
@@ -30,7 +30,8 @@ SELECT CASE WHEN n.back THEN 'refund-' || n.i ELSE payments.charge_id_at(o.creat
 VACUUM ANALYZE payments.orders;
 VACUUM ANALYZE payments.movements`
 
-// TestFailedRefundsReadLittle: they are rare among refunds, and these among charges.
+// Listing the failed refunds reads few pages, although they are rare among refunds,
+// and refunds are rare among charges.
 func TestFailedRefundsReadLittle(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)
@@ -39,7 +40,7 @@ func TestFailedRefundsReadLittle(t *testing.T) {
 		require.NoError(t, err)
 	}
 	const question = "SELECT payments.operator_movements('refund', p_status => 'failed')"
-	pgtest.Pages(t, conn, question) // the first one reads the catalog too
+	pgtest.Pages(t, conn, question) // the first call also reads the catalog
 	read := pgtest.Pages(t, conn, question)
 	t.Logf("%d pages", read)
 	require.Less(t, read, 200)

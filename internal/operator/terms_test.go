@@ -40,7 +40,7 @@ func TestParts(t *testing.T) {
 	require.Equal(t, []string{trade, "order-1"}, searchTerms("已付款："+trade+"（"+"order-1"+"） 2026-12-20 12:03:10 ¥12.34 x2"))
 }
 
-// TestPartsFindWhatWasPasted: a number that stands in other text is one of its parts.
+// An ID that is embedded in other text is one of the search terms.
 func TestPartsFindWhatWasPasted(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(26, 1))

@@ -14,7 +14,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// outageSQL leaves the events as 85 minutes of 503 do.
+// outageSQL puts the events into the state that 85 minutes of 503 responses would leave.
 const outageSQL = `UPDATE payments.outbox
    SET attempts = 10, last_result = 'HTTP 503', first_attempt_at = now() - interval '85 minutes',
        last_attempt_at = now() - interval '1 minute', due_at = now() + interval '59 minutes'`

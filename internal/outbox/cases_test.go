@@ -18,7 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// told is a message about a case as the merchant's program reads it.
+// told is a case's webhook as the merchant's program reads it.
 type told struct {
 	ID      string `json:"id"`
 	Kind    string `json:"kind"`
@@ -40,9 +40,10 @@ type told struct {
 	} `json:"payload"`
 }
 
-// A case is told once, however often its event comes, also where it names an order
-// that is not here. A receiver that refuses this new kind gets all others. What it is
-// told later, when the case is closed, sends nobody to refund a second time.
+// A case is announced once, however often its event arrives, even if its order is
+// unknown. A receiver that rejects this new kind of event still gets all other kinds.
+// If the webhook is delivered after the case was resolved, it does not advise another
+// refund.
 func TestCasesAreDelivered(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

@@ -224,14 +224,14 @@ func TestCursorFromBeforeARestoreSkipsNothing(t *testing.T) {
 	s.exec(paySQL, "shop", "kept")
 	s.read("")
 	s.exec("CREATE TABLE public.backup AS TABLE payments.outbox")
-	// The lost server's clock was an hour ahead.
+	// The clock of the server that was lost was an hour ahead.
 	s.exec("UPDATE payments.outbox SET feed_position = feed_position + 3600e6")
 	s.exec(paySQL, "shop", "lost")
 	before := s.read("")
 	s.exec("DELETE FROM payments.outbox; INSERT INTO payments.outbox TABLE public.backup")
 	s.exec(paySQL, "shop", "new")
 	s.exec("SELECT payments.emit_event('shop', 'lost', 'order_confirmation')")
-	s.read("") // another reader numbers them first
+	s.read("") // another reader assigns their feed positions first
 	after := s.read(before.Next)
 	require.Equal(t, []string{"kept", "new", "lost"}, orderIDs(after))
 	require.Equal(t, before.Events[1].ID, after.Events[2].ID)

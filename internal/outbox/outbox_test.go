@@ -40,8 +40,8 @@ func to(t *testing.T, address, secrets string) outbox.Receiver {
 	return receiver
 }
 
-// signed tells whether a message is signed with either secret, as a receiver that
-// has one of them finds out.
+// signed reports whether a webhook can be verified with each secret alone, as by
+// a receiver that has only one of them.
 func signed(header http.Header, body []byte) bool {
 	for _, secret := range []string{oldSecret, newSecret} {
 		verifier, err := standardwebhooks.NewWebhook(secret)
@@ -64,8 +64,8 @@ func write(t *testing.T, owner *pgx.Conn, orderID string) {
 	require.NoError(t, err)
 }
 
-// Two servers deliver side by side to a receiver that fails now and then: each
-// effect is taken, under one id, and signed.
+// Two servers deliver concurrently to a receiver that sometimes fails. Each
+// event is accepted in the end, always under the same ID, and signed.
 func TestDeliversEachEffect(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -120,7 +120,7 @@ func TestDeliversEachEffect(t *testing.T) {
 		err := owner.QueryRow(t.Context(), "SELECT pg_catalog.count(delivered_at) FROM payments.outbox").Scan(&delivered)
 		return err == nil && delivered >= effects-3
 	}, time.Minute, 5*time.Millisecond)
-	// What failed waits for its time, which is now.
+	// Make the failed deliveries due now, instead of waiting for their backoff.
 	_, err := owner.Exec(t.Context(), "UPDATE payments.outbox SET due_at = pg_catalog.now() WHERE delivered_at IS NULL AND attempts = 1")
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
@@ -138,8 +138,9 @@ func TestDeliversEachEffect(t *testing.T) {
 	require.Equal(t, effects+3, attempts)
 }
 
-// A receiver that takes half a second for each of many effects, of two servers:
-// none is claimed again while it waits for its turn, so that each comes once.
+// Two servers deliver many events to a receiver that takes half a second for
+// each. No event is claimed again while it waits to be sent, so each arrives
+// once.
 func TestSlowReceiverGetsEachEffectOnce(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -172,8 +173,8 @@ func TestSlowReceiverGetsEachEffectOnce(t *testing.T) {
 	require.EqualValues(t, 40, posts.Load())
 }
 
-// A receiver that points elsewhere, as one that was taken over would point into
-// our network, is not followed, and its address stands in no log: it may hold a
+// A receiver's redirect is not followed, because a compromised receiver could
+// point into our network. Its URL is never logged, because it may contain a
 // token.
 func TestRedirectOfTheReceiverIsNotFollowed(t *testing.T) {
 	t.Parallel()

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Whatever the order of the events is, including two deliveries of the payment,
-// the end is one and the same, and nothing moves backward on the way.
+// The final state is the same for every order of the events, including a
+// duplicate payment webhook, and the status never moves backward.
 func TestEveryOrderOfEventsEndsTheSame(t *testing.T) {
 	t.Parallel()
 	_, pool := setup(t)

@@ -9,8 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The events of one order's life, as calls on order $1. The API's own answer is
-// one of them: it may come before any notification or after all.
+// events are the events of one Alipay order, as calls on order $1. The provider's
+// response to our own request is one of them, and may come before or after any
+// webhook.
 var events = map[string]string{
 	"answer":  `SELECT test.answer($1)`,
 	"paid":    `SELECT test.notify('alipay', 'webhook:alipay:' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
@@ -21,8 +22,8 @@ var events = map[string]string{
 	"full":    `SELECT test.notify('alipay', 'webhook:alipay:' || $1 || ':r2', 'refund_full', $1, 't', 1000, 'CNY', $1 || '-r2', NULL, 1000, NULL)`,
 }
 
-// wechatEvents are those of WeChat Pay: it tells the amount of each refund and
-// not the total, and of refunds that did not arrive or were closed.
+// wechatEvents are the events of WeChat Pay. It reports each refund's amount instead
+// of a total, and also refunds that were undeliverable or closed.
 var wechatEvents = map[string]string{
 	"answer":    `SELECT test.answer($1)`,
 	"paid":      `SELECT test.notify('wechat', 'webhook:wechat:' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
@@ -32,8 +33,8 @@ var wechatEvents = map[string]string{
 	"rest":      `SELECT test.notify('wechat', 'webhook:wechat:' || $1 || ':r2', 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r2', 500, NULL, NULL)`,
 }
 
-// twoctwopEvents are those of 2C2P: each attempt of the buyer's has a number of
-// its own, and refunds are asked about instead of told.
+// twoctwopEvents are the events of 2C2P. Each of the buyer's tries has its own
+// transaction ID, and refunds are found by status queries, not webhooks.
 var twoctwopEvents = map[string]string{
 	"answer":  `SELECT test.answer($1)`,
 	"paid":    `SELECT test.notify('2c2p', 'webhook:2c2p:' || $1 || ':2', 'paid', $1, '2', 1000, 'CNY', NULL, NULL, NULL, '0000')`,
@@ -43,9 +44,10 @@ var twoctwopEvents = map[string]string{
 	"closed":  `SELECT test.notify('2c2p', 'webhook:2c2p:' || $1 || ':1:0003', 'closed', $1, '1', 1000, 'CNY', NULL, NULL, NULL, '0003')`,
 }
 
-// stripeEvents are those of Stripe: it numbers its events, and tells each refund as it
-// is made and as it ends, maybe twice. Its events of an intent that waits, failed or
-// was cancelled are of no effect and come here as what they might be taken for.
+// stripeEvents are the events of Stripe. Each has an event ID, and a refund is
+// reported when it is created and when it ends, possibly twice. Events about an intent
+// that is waiting, failed or cancelled have no effect; they appear here as the events
+// that they could be mistaken for.
 var stripeEvents = map[string]string{
 	"answer":     `SELECT test.answer($1)`,
 	"paid":       `SELECT test.notify('stripe', 'webhook:stripe:evt_' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
@@ -57,8 +59,8 @@ var stripeEvents = map[string]string{
 	"refused":    `SELECT test.notify('stripe', 'webhook:stripe:evt_r3' || $1, 'refund_failed', $1, 't', 1000, 'CNY', $1 || '-r3', 300, NULL, 'failed')`,
 }
 
-// lives are what happens to orders, for each provider in its own events, and
-// how all of it ends.
+// lives lists, for each provider, the sets of events that an order can get, and the
+// status in which it must end.
 var lives = []struct {
 	provider string
 	events   map[string]string
@@ -115,8 +117,8 @@ func permutations(names []string, do func([]string)) {
 	rest(nil, left)
 }
 
-// FF-27: two channels pay one order. The second payment is kept and put before
-// a person; it is no second sale and no second mail.
+// FF-27: two providers pay one order. The second payment is stored and opens a case.
+// It causes no second sale and no second merchant webhook.
 func TestFF27_TwoChannelsPayOneOrder(t *testing.T) {
 	t.Parallel()
 	_, pool := setup(t)
@@ -157,12 +159,12 @@ func TestFF27_TwoChannelsPayOneOrder(t *testing.T) {
 	require.Equal(t, "paid", status)
 }
 
-// FF-22: the process that handles a notification dies at a step; the
-// redelivery does the work, once.
+// FF-22: the process that handles a webhook is killed at each step in turn. The
+// redelivery then applies the webhook, once.
 func TestFF22_KilledInTheMiddleOfANotification(t *testing.T) {
 	t.Parallel()
-	// What another session holds decides the step at which the handler stands
-	// when it is killed.
+	// Another session holds a lock, which determines the step at which the handler is
+	// waiting when it is killed.
 	steps := map[string]string{
 		"at the order":    `SELECT FROM payments.orders WHERE order_id = 'o1' FOR UPDATE`,
 		"at the charge":   `SELECT FROM payments.movements WHERE order_id = 'o1' FOR UPDATE`,

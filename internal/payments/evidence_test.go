@@ -11,8 +11,8 @@ import (
 
 const checkViolation = "23514"
 
-// What happened to money stays: the tables' owner, too, neither changes the
-// journal nor deletes an order that was charged, nor stores an impossible amount or state.
+// Records of money cannot be altered. Even the tables' owner cannot change the journal,
+// delete an order that has charges, or store an impossible amount or state.
 func TestEvidenceStays(t *testing.T) {
 	t.Parallel()
 	owner := pgtest.New(t).Conn(t)
@@ -40,8 +40,8 @@ func TestEvidenceStays(t *testing.T) {
 	require.EqualValues(t, 1, removed.RowsAffected(), "one that nobody charged may go")
 }
 
-// An operator's list of doubt has what nobody ended, and nothing that a
-// notification has decided, though the reconciler looks at it once more.
+// The operator's list of attempts in doubt has only unresolved ones. It omits those
+// that a webhook has decided, although the reconciler still visits them once.
 func TestWhatANotificationDecidedIsNotInDoubt(t *testing.T) {
 	t.Parallel()
 	owner := pgtest.New(t).Conn(t)

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Whatever finish_attempt is sent with a response, the result is that of apply_evidence.
-// Only the journal entry charge_pending is saved.
+// For any evidence that finish_attempt gets with a response, its fast path stores the
+// same result as apply_evidence. It only omits the journal entry charge_pending.
 func TestFastPathEqualsTheTransitionTable(t *testing.T) {
 	t.Parallel()
 	_, pool := setup(t)

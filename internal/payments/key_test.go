@@ -8,8 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// A charge writes the key's row itself when it begins and when it ends, since a call of
-// the guard costs each charge more than the row. Both write the same.
+// start_charge and finish_attempt write the key's row themselves, because calling the
+// guard would cost more than the write. They must write the same row as the guard does.
 func TestAChargeWritesItsKeyAsTheGuardDoes(t *testing.T) {
 	t.Parallel()
 	owner := pgtest.New(t).Conn(t)

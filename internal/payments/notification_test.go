@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// A notification over another amount or currency is never applied: not one
-// over nothing, and no payment that tells no amount.
+// A webhook with another amount or currency is never applied. That includes a
+// zero amount, and a payment without an amount.
 func TestOnlyTheOrdersOwnAmountPaysIt(t *testing.T) {
 	t.Parallel()
 	pool := pgtest.New(t).Pool(t)

@@ -14,8 +14,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// A session plans a statement anew five times before it keeps a plan: the first
-// customer on a connection must find those behind it, and nothing else.
+// A session plans a statement five times before it caches a plan. The warm-up
+// must have done those runs before a connection's first request, and must leave
+// nothing else behind.
 func TestConnectionHasRehearsedBeforeItsFirstCustomer(t *testing.T) {
 	t.Parallel()
 	for name, rehearsed := range map[string]struct {
@@ -51,8 +52,8 @@ func TestConnectionHasRehearsedBeforeItsFirstCustomer(t *testing.T) {
 	}
 }
 
-// A database that cannot do the work, whatever the reason, is found at the start
-// and not by a customer.
+// If the database cannot run a charge for any reason, that is reported at
+// startup, and not first to a customer.
 func TestRehearsalThatTheDatabaseRefusesIsTold(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

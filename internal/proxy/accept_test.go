@@ -15,8 +15,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Whatever a client writes into Accept-Encoding, it gets a coding only when it
-// says that it reads it.
+// Whatever a client sends in Accept-Encoding, it gets a coding only if it has
+// said that it accepts it.
 func TestAcceptedCodings(t *testing.T) {
 	t.Parallel()
 	space := rapid.SampledFrom([]string{"", " ", "\t "})
@@ -55,8 +55,8 @@ func TestAcceptedCodings(t *testing.T) {
 	})
 }
 
-// What was compressed, in whatever codings, is read as it was; what was not is
-// refused or read, and nothing panics.
+// A body that was compressed with any codings is decoded unchanged. Any other
+// body is either refused or decoded, and nothing panics.
 func TestUnpackAnything(t *testing.T) {
 	t.Parallel()
 	pack := map[string]func(io.Writer) io.WriteCloser{
@@ -84,7 +84,7 @@ func TestUnpackAnything(t *testing.T) {
 		}
 		header := http.Header{"Content-Encoding": {strings.Join(codings, " , ")}}
 		require.Equal(t, fmt.Sprintf("%x", content), fmt.Sprintf("%x", decodeRequestBody(header, packed, 1000)))
-		// The same bytes under a wrong name.
+		// Send the same bytes with a wrong Content-Encoding.
 		header.Set("Content-Encoding", rapid.SampledFrom([]string{"gzip", "br", "zstd", "deflate", "x, gzip", ",,"}).Draw(t, "wrong"))
 		require.LessOrEqual(t, len(decodeRequestBody(header, packed, 1000)), max(1000, len(packed)))
 	})

@@ -10,7 +10,8 @@ import (
 
 var unknown = want{status: 409, code: "outcome_unknown", header: map[string]string{"Retry-After": "60"}}
 
-// doubtCases: what comes after work in doubt, and after holders that died.
+// doubtCases test what happens after work is left in doubt, and after a holder
+// dies.
 func doubtCases() map[string]conformance {
 	lost := reaction{cut: true}
 	firstLost := want{status: 502, code: "outcome_unknown", header: map[string]string{"Retry-After": "1"}}
@@ -144,7 +145,7 @@ func doubtCases() map[string]conformance {
 	}
 }
 
-// sizeCases: bodies past a limit.
+// sizeCases test bodies that exceed a limit.
 func sizeCases() map[string]conformance {
 	large := strings.Repeat("x", 1001)
 	tomb := want{status: 409, code: "answer_not_stored", replayed: true, header: map[string]string{"Content-Type": "application/problem+json"}}
@@ -199,7 +200,7 @@ func sizeCases() map[string]conformance {
 	}
 }
 
-// protocolCases: HTTP itself.
+// protocolCases test the handling of HTTP itself.
 func protocolCases() map[string]conformance {
 	post := func(header, body string) step {
 		return step{raw: "POST /pay HTTP/1.1\r\nHost: shop\r\nConnection: close\r\nIdempotency-Key: KEY\r\nX-Case: KEY\r\n" + header + "\r\n" + body}

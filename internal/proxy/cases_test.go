@@ -21,7 +21,7 @@ var (
 
 func sentKey(values ...string) http.Header { return http.Header{"Idempotency-Key": values} }
 
-// keyCases: who has to send a key, and what one is.
+// keyCases test which requests need a key, and which keys are valid.
 func keyCases() map[string]conformance {
 	refused := func(code string, header http.Header) conformance {
 		return conformance{steps: []step{{header: header, want: want{status: 400, code: code}}}}
@@ -148,13 +148,13 @@ func tenant(merchant, org string) http.Header {
 	return http.Header{"X-Merchant": {merchant}, "X-Org-Id": {org}}
 }
 
-// token makes an unsigned JWT: the gateway has verified it.
+// token makes an unsigned JWT. The proxy assumes that a gateway has verified it.
 func token(claims string) http.Header {
 	encode := base64.RawURLEncoding.EncodeToString
 	return http.Header{"X-Verified": {encode([]byte(`{"alg":"HS256"}`)) + "." + encode([]byte(claims)) + ".c2ln"}}
 }
 
-// scopeCases: whose key it is.
+// scopeCases test how a key's owner is determined.
 func scopeCases() map[string]conformance {
 	missing := want{status: 400, code: "scope_missing"}
 	return map[string]conformance{
@@ -217,7 +217,7 @@ func scopeCases() map[string]conformance {
 	}
 }
 
-// fingerprintCases: what the same request is.
+// fingerprintCases test which requests count as the same request.
 func fingerprintCases() map[string]conformance {
 	same := func(path, first, second string) conformance {
 		return conformance{
@@ -267,7 +267,7 @@ func fingerprintCases() map[string]conformance {
 	}
 }
 
-// replayCases: what is stored, and comes again.
+// replayCases test what is stored and replayed.
 func replayCases() map[string]conformance {
 	var all strings.Builder
 	for b := range 256 {
@@ -281,7 +281,8 @@ func replayCases() map[string]conformance {
 			steps: []step{{path: path, want: first}, {path: path, want: second}},
 		}
 	}
-	// HTTP/1.0, since net/http forgets the other names in a Connection header that says close.
+	// This uses HTTP/1.0, because net/http drops the other names from a Connection header that
+	// includes close.
 	headers := again("/pay", "HTTP/1.0 201 Created\r\nLocation: /pay/1\r\nETag: \"v1\"\r\nLink: </a>; rel=next\r\n"+
 		"Link: </b>; rel=prev\r\nContent-Type: application/json\r\nDate: Mon, 01 Jan 2001 00:00:00 GMT\r\n"+
 		"Set-Cookie: a=1\r\nSet-Cookie: b=2\r\nX-Cost: 3\r\nKeep-Alive: timeout=5\r\nConnection: X-Hop\r\nX-Hop: 1\r\n"+
@@ -325,7 +326,7 @@ func replayCases() map[string]conformance {
 	}
 }
 
-// endCases: what an end of the upstream's work means.
+// endCases test what each result of the upstream does to the key.
 func endCases() map[string]conformance {
 	kept := func(path string, status int, header string) conformance {
 		raw := http11(status, header, "as it is")

@@ -19,7 +19,7 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// packers compress in each content coding; deflate stands there twice, since
+// packers compress in each content coding; deflate appears twice, because
 // services send it in two forms.
 var packers = map[string]func(io.Writer) io.WriteCloser{
 	"gzip":    func(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) },
@@ -44,7 +44,7 @@ func packed(coding, text string) string {
 	return buffer.String()
 }
 
-// codingCases: bodies that are compressed on their way.
+// codingCases test compressed bodies.
 func codingCases() map[string]conformance {
 	const text = `{"id":1}`
 	cases := map[string]conformance{}
@@ -115,8 +115,8 @@ func codingCases() map[string]conformance {
 	return cases
 }
 
-// The released proxy hashed a compressed body as it came: those keys are still
-// replayed to who sends the same bytes.
+// The released proxy hashed a compressed body without decoding it. Those keys
+// are still replayed to a client that sends the same bytes.
 func TestCompressedRequestOfTheReleasedProxy(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, routes)

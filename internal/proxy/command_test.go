@@ -21,8 +21,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
-// The same cases as TestConformance, against the program as it is shipped; and
-// what only the program can show.
+// This runs the cases of TestConformance against the built program, and the
+// tests that need a separate process.
 func TestCommand(t *testing.T) {
 	t.Parallel()
 	program := servertest.Build(t)
@@ -111,7 +111,7 @@ func (p *process) logged(t *testing.T, message string) map[string]any {
 	}
 }
 
-// An operator finds the key whose outcome is unknown, and ends it.
+// An operator finds a key whose outcome is unknown, and resolves it.
 func resolveByHand(t *testing.T, program string) {
 	s := newService(t)
 	s.start(program, s.upstream.server.URL, routes)
@@ -149,7 +149,8 @@ func resolveByHand(t *testing.T, program string) {
 	require.Len(t, s.upstream.requests("order-1"), 1)
 }
 
-// SIGTERM lets what runs finish; what does not finish in time is left in doubt.
+// After SIGTERM, running requests may finish. Those that do not finish in time
+// are left in doubt.
 func stopCommand(t *testing.T, program string) {
 	for name, c := range map[string]struct {
 		within, outcome string
@@ -181,7 +182,7 @@ func stopCommand(t *testing.T, program string) {
 			}
 			c.want.check(t, 0, <-pending)
 			line := it.logged(t, "request")
-			for line["path"] != "/pay" { // one that only tried to connect may have come in time
+			for line["path"] != "/pay" { // skip requests that only tested the connection
 				line = it.logged(t, "request")
 			}
 			require.Equal(t, c.outcome, line["outcome"])
@@ -194,8 +195,8 @@ func stopCommand(t *testing.T, program string) {
 	}
 }
 
-// The program that reads the log may end, in `payonce proxy 2>&1 | logger`, and
-// payments go on.
+// Payments continue after the program that reads the log has exited, as in
+// `payonce proxy 2>&1 | logger`.
 func loseLog(t *testing.T, program string) {
 	s := newService(t)
 	it := s.start(program, s.upstream.server.URL, routes)

@@ -73,7 +73,7 @@ routes:
 	require.Equal(t, map[string]proxy.Action{"500": proxy.InDoubt}, config.Defaults.Ends)
 }
 
-// Each mistake is told with where it stands.
+// The error for each mistake says where in the file it is.
 func TestConfigMistakes(t *testing.T) {
 	t.Parallel()
 	for text, told := range map[string]string{

@@ -15,31 +15,34 @@ import (
 // is set. The method is POST, the path /pay, the key the case's name.
 type step struct {
 	method, path, body string
-	// header is sent besides; "Idempotency-Key" with no value sends no key.
+	// header has additional headers. An "Idempotency-Key" entry without a value
+	// sends no key.
 	header http.Header
 	// raw is sent to the socket instead; KEY in it stands for the case's name.
 	raw string
-	// done: after raw, the client sends no more.
+	// done means that the client stops sending after raw.
 	done bool
 
-	// background: the answer is looked at in the step that has collect.
+	// background sends the request without waiting. A later step with collect
+	// checks its response.
 	background, collect bool
-	// hangup: the client goes away when the upstream has the request.
+	// hangup makes the client disconnect once the upstream has the request.
 	hangup bool
-	// letGo lets the upstream go on.
+	// letGo releases the upstream's held response.
 	letGo bool
-	// operator does something to the key.
+	// operator names an operator's action on the key.
 	operator string
 
 	want want
 }
 
-// want is what has to come of a step.
+// want is the expected result of a step.
 type want struct {
 	status int
-	// code of the problem
+	// code is the expected problem code.
 	code string
-	// body, unless it is empty; none stands for the empty body.
+	// body is the expected body, and is not checked if it is empty. The constant
+	// none expects an empty body.
 	body     string
 	replayed bool
 	header   map[string]string
@@ -121,8 +124,8 @@ func (u *upstream) arrived(name string) chan struct{} {
 	return u.arrive[name]
 }
 
-// performed asks again, as clients do, while an earlier request is still running,
-// unless that is wanted.
+// performed retries a step, as clients do, while an earlier request is still
+// running, unless the step expects that conflict.
 func (s *setup) performed(ctx context.Context, name string, step step) (answer, error) {
 	got, err := s.perform(ctx, name, step)
 	for until := time.Now().Add(patience); got.code() == "key_in_progress" && step.want.code != "key_in_progress" &&
@@ -218,8 +221,8 @@ routes:
     ends: {"500": in_doubt, 4xx: release, "404": store, "503": store, cut: release, timeout: release}
 `
 
-// With traces, which the program of TestCommand has none of: neither
-// changes what passes through.
+// This runs with tracing on, and TestCommand with tracing off. Tracing must not
+// change what is forwarded.
 func TestConformance(t *testing.T) {
 	t.Parallel()
 	s := newService(t)

@@ -17,7 +17,7 @@ func manual(t *testing.T) string {
 	return string(page)
 }
 
-// The table of docs/proxy.md is the table that decides.
+// The table in docs/proxy.md matches the table in the code.
 func TestDocumentedEnds(t *testing.T) {
 	t.Parallel()
 	row := regexp.MustCompile("(?m)^\\| `([^|]+)` \\| (store|release|in_doubt) \\|")
@@ -37,7 +37,7 @@ func TestDocumentedEnds(t *testing.T) {
 	require.Equal(t, decides, documented)
 }
 
-// Every setting of a routes file is explained, and the example is one.
+// Every setting of a routes file is documented, and the example file is valid.
 func TestDocumentedRoutes(t *testing.T) {
 	t.Parallel()
 	content, err := os.ReadFile("../../deploy/proxy/routes.yaml")

@@ -43,7 +43,7 @@ type seen struct {
 type reaction struct {
 	// raw is written to the connection, byte for byte.
 	raw string
-	// cut closes the connection afterwards, without and with a reset.
+	// cut closes the connection afterwards. reset does so with a TCP reset.
 	cut, reset bool
 	// hold waits until the test lets go, before anything is written.
 	hold bool
@@ -133,7 +133,8 @@ func (u *upstream) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = conn.(*net.TCPConn).SetLinger(0)
 	case do.cut:
 	default:
-		// The peer hangs up first: it has the whole answer, or waits no longer.
+		// Wait for the peer to close first, which it does when it has the whole
+		// response or has given up.
 		_, _ = conn.Read(make([]byte, 1))
 	}
 }
@@ -150,11 +151,11 @@ type setup struct {
 	// handler is nil where the proxy is a process of its own.
 	handler *proxy.Proxy
 	tracing *tracing.Tracing // nil: none
-	// tune changes how the proxy reaches its database; nil: not at all.
+	// tune, if set, changes the configuration of the proxy's database pool.
 	tune func(*pgxpool.Config)
 }
 
-// newSetup has the handler in this process, which the race detector sees.
+// newSetup runs the proxy in this process, so that the race detector covers it.
 func newSetup(t *testing.T, routes string) *setup {
 	t.Helper()
 	s := newService(t)
@@ -199,8 +200,8 @@ func (s *setup) serve(upstreamURL, routes string, log *slog.Logger) {
 	s.url, s.address = server.URL, server.Listener.Addr().String()
 }
 
-// newClient does nothing on its own: it follows no redirect, unpacks no body,
-// and sends no request again, as net/http does on a connection used before.
+// newClient returns a client that follows no redirects, decompresses no bodies
+// and never resends a request, which net/http does on a reused connection.
 func newClient(t *testing.T) *http.Client {
 	t.Helper()
 	transport := &http.Transport{DisableCompression: true, DisableKeepAlives: true}
@@ -238,8 +239,8 @@ func readAll(response *http.Response) answer {
 	}
 }
 
-// rawRequest writes text to the proxy as it is, and reads the answers. A
-// client that is done sends no more.
+// rawRequest writes text to the proxy unchanged, and reads the responses. With
+// done, it then stops sending.
 func (s *setup) rawRequest(ctx context.Context, text, method string, done bool) (answer, error) {
 	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", s.address)
 	if err != nil {
@@ -311,7 +312,8 @@ func (s *setup) operate(name, what string) {
 	case "complete":
 		_, err = guard.Complete(ctx, s.owner, holder, guard.Response{Status: 201, Body: []byte("found out")})
 	case "outlast":
-		// Longer than the lease of /short: only its extension can keep the key.
+		// This is longer than the lease of /short, so only an extension can
+		// keep the key held.
 		time.Sleep(4 * time.Second)
 	case "lapse":
 		_, err = s.owner.Exec(ctx, `UPDATE guard.idempotency_keys SET lease_until = clock_timestamp() WHERE key = $1`, name)

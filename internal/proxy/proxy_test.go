@@ -53,7 +53,7 @@ func TestConnectionRefusedReleases(t *testing.T) {
 	t.Cleanup(func() { _ = service.Close() })
 	s.run(t, "refused", conformance{
 		upstream: []reaction{made}, runs: 1,
-		// Another body: nothing of the refused request is left.
+		// A different body is accepted, which shows that the refused request left nothing behind.
 		steps: []step{{body: "other", want: isMade}, {body: "other", want: isReplay}},
 	})
 }
@@ -71,9 +71,9 @@ func TestFailedHandshakeReleases(t *testing.T) {
 	require.Empty(t, s.upstream.requests("tls"))
 }
 
-// A connection that was kept may be closed by the upstream just when the next
-// request comes. Nobody knows whether that request was read, so it must not be
-// sent again, as net/http does with one that has an Idempotency-Key.
+// The upstream may close a reused connection just as the next request arrives. It is unknown whether that
+// request was read, so it must not be resent, which net/http would do for a request with an
+// Idempotency-Key.
 func TestNothingIsSentTwiceOnAKeptConnection(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
@@ -103,8 +103,8 @@ func TestNothingIsSentTwiceOnAKeptConnection(t *testing.T) {
 	}
 }
 
-// A service that hangs up after 2 seconds, as gunicorn does, has no request come
-// in that very moment: what became of one is not known.
+// Some services, such as gunicorn, close an idle connection after 2 seconds. The proxy must close it first,
+// because a request that is sent at that moment would have an unknown result.
 func TestIdleConnectionsEndBeforeTheServiceEndsThem(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
@@ -123,7 +123,7 @@ func TestIdleConnectionsEndBeforeTheServiceEndsThem(t *testing.T) {
 	require.NotEqual(t, connections[1], connections[2])
 }
 
-// FF-01.
+// FF-01: fifty concurrent requests with one key reach the upstream once.
 func TestFiftyAtOnceRunOnce(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, routes)
@@ -146,8 +146,8 @@ func TestFiftyAtOnceRunOnce(t *testing.T) {
 	require.Len(t, s.upstream.requests("fifty"), 1)
 }
 
-// FF-18: past the limit the answer goes on to the caller as it comes, and the
-// key has ended already.
+// FF-18: a response beyond the limit is streamed to the caller as it arrives, and the claim has already
+// ended by then.
 func TestLargeAnswerStreams(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
@@ -189,7 +189,7 @@ func TestUnguardedRequestsStream(t *testing.T) {
 	})
 }
 
-// A proxy that stops would wait for a stream in vain.
+// Halt must end open streams, or a stopping proxy would wait for them for ever.
 func TestHaltEndsStreams(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
@@ -324,7 +324,7 @@ func (l *logBook) Write(line []byte) (int, error) {
 	return l.text.Write(line)
 }
 
-// lines are those with one message, as soon as there are so many.
+// lines waits until count lines with this message have been logged, and returns them.
 func (l *logBook) lines(t *testing.T, message string, count int) []map[string]any {
 	t.Helper()
 	var found []map[string]any
@@ -347,8 +347,8 @@ func bookLog(book *logBook) *slog.Logger {
 	return slog.New(httpserver.LogHandler(slog.NewJSONHandler(book, &slog.HandlerOptions{Level: slog.LevelDebug})))
 }
 
-// Who is known by another header than Authorization gets no other caller's
-// answer, for all that both made up the same key.
+// Callers that are identified by a header other than Authorization never get each other's responses, even
+// if they use the same key.
 func TestCallersAreNotMixedUp(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, "")
@@ -402,7 +402,7 @@ func TestAccessLog(t *testing.T) {
 	require.NotContains(t, book.text.String(), "logged-key")
 }
 
-// Without a claim no work, and without work no claim.
+// Without a database, no request reaches the upstream, because it cannot be claimed.
 func TestDatabaseAway(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
@@ -432,7 +432,7 @@ func TestDatabaseAway(t *testing.T) {
 	require.Equal(t, http.StatusServiceUnavailable, s.probe("/readyz"))
 }
 
-// The caller gets an answer that could not be stored; its retry runs nothing.
+// The caller still gets a response that could not be stored, and its retry does not reach the upstream.
 func TestAnswerThatCannotBeStored(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, routes)
@@ -456,7 +456,7 @@ func TestAnswerThatCannotBeStored(t *testing.T) {
 	require.Len(t, s.upstream.requests("lost"), 1)
 }
 
-// FF-35: the upstream's time ends as the lease is extended.
+// FF-35: the upstream times out while the lease is being extended.
 func TestRetryAfterATimeoutDoesNotWaitForTheLease(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
@@ -473,8 +473,8 @@ func TestRetryAfterATimeoutDoesNotWaitForTheLease(t *testing.T) {
 	require.NotEmpty(t, slow.Waiting)
 }
 
-// forgetful is a connection to the database that breaks when an answer is due. While
-// it is being made it loses none: the pool makes some when it likes.
+// forgetful is a database connection that breaks when a response is due. It loses nothing while it is being
+// opened, because the pool may open connections at any time.
 type forgetful struct {
 	net.Conn
 	made atomic.Bool
@@ -498,7 +498,7 @@ func (f *forgetful) Read(into []byte) (int, error) {
 	return n, err
 }
 
-// newForgetful is newSetup with a database of which so many answers are lost.
+// newForgetful is like newSetup, but also returns a counter of the database responses to lose.
 func newForgetful(t *testing.T, target string) (*setup, *atomic.Int64) {
 	t.Helper()
 	s := newService(t)
@@ -519,8 +519,8 @@ func newForgetful(t *testing.T, target string) (*setup, *atomic.Int64) {
 	return s, &lose
 }
 
-// The database is away for longer than a client waits when the service has
-// answered: what it said is kept all the same.
+// After the upstream has responded, the database is unavailable for longer than a client waits. The
+// response is still stored in the end.
 func TestEndThatTheDatabaseHearsLate(t *testing.T) {
 	t.Parallel()
 	s, lose := newForgetful(t, "")
@@ -548,7 +548,7 @@ func TestEndThatTheDatabaseHearsLate(t *testing.T) {
 	}
 }
 
-// FF-36: the answer to a claim is lost, and nothing was sent to the upstream.
+// FF-36: the response to a claim is lost, and nothing was sent to the upstream.
 func TestRetryAfterALostClaimRuns(t *testing.T) {
 	t.Parallel()
 	s, lose := newForgetful(t, "POST /") // only a claim has the path
@@ -598,8 +598,8 @@ func TestProbes(t *testing.T) {
 	isMade.check(t, 0, got)
 }
 
-// After an upgrade of its packages a server may answer and be unable to load
-// PL/pgSQL, so that every claim fails.
+// After a package upgrade, PostgreSQL may respond but be unable to load PL/pgSQL, so that every claim
+// fails.
 func TestUnreadyWithoutPLpgSQL(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
@@ -656,7 +656,7 @@ func TestMetrics(t *testing.T) {
 	require.False(t, got.Has("outbox_undelivered"), "the proxy has no outbox")
 }
 
-// traced has the proxy, which is not there yet, send its spans to memory.
+// traced makes the proxy export its spans to memory. Call it before the proxy is started.
 func traced(t *testing.T, s *setup) *tracetest.InMemoryExporter {
 	t.Helper()
 	memory := tracetest.NewInMemoryExporter()
@@ -666,8 +666,8 @@ func traced(t *testing.T, s *setup) *tracetest.InMemoryExporter {
 	return memory
 }
 
-// A client's trace goes on through the claim to the service behind the proxy,
-// and tells nothing that a log may not.
+// A client's trace continues through the claim to the upstream, and contains nothing that the log may not
+// contain.
 func TestTrace(t *testing.T) {
 	t.Parallel()
 	s := newService(t)

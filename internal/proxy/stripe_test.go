@@ -35,8 +35,8 @@ func (c *chance) oneIn(n int) bool {
 	return c.source.IntN(n) == 0
 }
 
-// counted stands between proxy and service, counts what arrives by its key and
-// cuts some connections once the service has done its work.
+// counted sits between the proxy and the service. It counts the requests by
+// key, and cuts some connections once the service has done its work.
 type counted struct {
 	service http.Handler
 	chance  *chance
@@ -60,7 +60,7 @@ func (c *counted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // badNetwork is a TCP relay in front of the proxy that loses one connection in
-// four: half of them before the request gets through, half before the answer.
+// four: half of them before the request gets through, half before the response.
 func badNetwork(t *testing.T, target string, chance *chance) (address string, lost *atomic.Int64) {
 	t.Helper()
 	lost = &atomic.Int64{}
@@ -81,15 +81,15 @@ func badNetwork(t *testing.T, target string, chance *chance) (address string, lo
 	return network.Address(), lost
 }
 
-// Stripe's client and Stripe's fake, neither changed, with the proxy between
-// them, on a network that loses requests and answers: whatever the client
-// repeats by itself, each piece of work is done once.
+// Stripe's unmodified client talks to Stripe's unmodified mock through the
+// proxy, on a network that loses requests and responses. Whatever the client
+// retries, each operation is done once.
 func TestStripeClientThroughTheProxy(t *testing.T) {
 	t.Parallel()
 	const seed = 20261207
 	random := &chance{source: rand.New(rand.NewPCG(seed, 0))}
 	toMock := httputil.NewSingleHostReverseProxy(psptest.StartStripeMock(t, "../.."))
-	toMock.Transport = &http.Transport{} // of its own: no connection to what had the port before
+	toMock.Transport = &http.Transport{} // a new transport has no connections to an earlier user of the port
 	service := &counted{service: toMock, chance: random, work: map[string]int{}}
 	upstream := httptest.NewServer(service)
 	t.Cleanup(upstream.Close)

@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/config/textfile"
 )
 
-// Whatever the text, and however an editor saves it, it is read as it was.
+// Any text is decoded unchanged, whichever encoding an editor saved it in.
 func TestEveryText(t *testing.T) {
 	t.Parallel()
 	saved := map[string]encoding.Encoding{

@@ -21,7 +21,8 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg"
 )
 
-// TestMain lets the test binary be a program with a cluster, to be killed.
+// TestMain lets the test binary also run as a program that starts a cluster, so
+// that a test can kill it.
 func TestMain(m *testing.M) {
 	if dir := os.Getenv("CLUSTER_TEST_DIR"); dir != "" {
 		started, err := localpg.Start(context.Background(), localpg.Options{DataDir: dir})
@@ -35,7 +36,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// folder is one that PostgreSQL's account can pass through, as t.TempDir is not.
+// folder returns a temporary folder that PostgreSQL's OS user can traverse,
+// which t.TempDir does not allow.
 func folder(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "payonce-cluster-")
@@ -141,7 +143,8 @@ func TestStalePIDFileOfAnUnrelatedProcess(t *testing.T) {
 	content, err := os.ReadFile(pidFile)
 	require.NoError(t, err)
 	require.NoError(t, first.Stop(t.Context()))
-	// After a crash and a reboot the number may belong to anybody: to us, here.
+	// After a crash and a reboot, the process ID in the file may belong to any
+	// process. Here it is the test's parent.
 	stale := strings.Replace(string(content), strconv.Itoa(first.PID()), strconv.Itoa(os.Getppid()), 1)
 	require.NoError(t, os.WriteFile(pidFile, []byte(stale), 0o600))
 	second := start(t, localpg.Options{DataDir: dir})
@@ -159,8 +162,8 @@ func TestServerKilledAndRestarted(t *testing.T) {
 	require.Equal(t, "1", query(t, started.URL(), "SELECT n::text FROM kept"))
 }
 
-// A program that is killed takes its server down with it, and the next one
-// finds the folder in order.
+// When a program is killed, its PostgreSQL server stops too, and the next
+// program can use the folder.
 func TestProgramKilled(t *testing.T) {
 	t.Parallel()
 	dir := folder(t)
@@ -227,8 +230,8 @@ func TestClearErrors(t *testing.T) {
 	}
 }
 
-// A folder without room, or without the right to write, shows in the error and
-// not in a hang. Root may write everywhere, so it gets the full disk.
+// A full or read-only folder causes an error, not a hang. Root may write
+// anywhere, so the test uses a full disk when it runs as root.
 func TestFolderThatTakesNothing(t *testing.T) {
 	t.Parallel()
 	dir := folder(t)

@@ -50,8 +50,8 @@ func TestAlive(t *testing.T) {
 		require.NoError(t, client.Close())
 		require.False(t, alive(client))
 	})
-	// pgx reads in the background while it writes much, and may leave that read
-	// waiting: the peek must not wait for it.
+	// During a large write, pgx reads in the background, and may leave that
+	// read waiting. The check of the socket must not wait for it.
 	t.Run("while a read is waiting", func(t *testing.T) {
 		t.Parallel()
 		client, _ := pair(t)

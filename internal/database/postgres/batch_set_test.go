@@ -117,7 +117,8 @@ func TestManyLockedKeysLeaveConnectionsForOthers(t *testing.T) {
 	}
 }
 
-// A key that is being inserted cannot be skipped, so its first batch gives way. Its retries stay out of batches.
+// An uncommitted insert of a key cannot be skipped, so the first batch with that key times out. The key's
+// retries then run outside batches.
 func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	t.Parallel()
 	r := newBatchRig(t, pgtest.New(t))
@@ -135,7 +136,8 @@ func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	require.Equal(t, "55P03", guard.SQLState(err), err)
 }
 
-// Reruns queue for subjects that a starting batch holds, so the race detector sees both use its lane.
+// Calls that run again are queued for subjects that a starting batch holds, so the race detector sees
+// both access that batch's lane.
 func TestCallsForFewSubjectsKeepTheirResults(t *testing.T) {
 	t.Parallel()
 	queue := postgres.NewBatcher(newBatchRig(t, pgtest.New(t)).pool, 0).Queue(postgres.Finishing, time.Minute)

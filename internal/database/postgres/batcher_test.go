@@ -46,7 +46,7 @@ func newBatchRig(t *testing.T, db *pgtest.DB, configure ...func(*pgx.ConnConfig)
 	return &batchRig{Batcher: batcher, t: t, owner: db.Conn(t), pool: pool, queue: batcher.Queue(postgres.Finishing, time.Minute)}
 }
 
-// pausedScan holds its call's lane between two receives.
+// pausedScan keeps its call's lane busy until the test has received from it twice.
 type pausedScan chan struct{}
 
 func (p pausedScan) Scan(any) error {

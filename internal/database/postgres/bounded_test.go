@@ -43,7 +43,8 @@ func TestSlowNewConnectionRefusesACallOnlyIfNoneIsIdle(t *testing.T) {
 			held = append(held, conn)
 		}
 
-		// An idle connection must be taken during the wait. At its end, another call may be using it.
+		// The call must take an idle connection while it waits, not only when the wait ends, because
+		// another call may be using the connection by then.
 		wait := time.Hour
 		if released == 0 {
 			wait = 2 * time.Second

@@ -21,7 +21,7 @@ import (
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
 // wire counts what the client sends. A Sync (or simple Query) ends each round
-// trip of the PostgreSQL protocol: the client waits for the answer to it.
+// trip of the PostgreSQL protocol: the client then waits for the response.
 type wire struct {
 	net.Conn
 	counts *counts
@@ -127,7 +127,8 @@ func TestOneClaimIsOneRoundTrip(t *testing.T) {
 	claimOnce("after an idle time")
 }
 
-// The count above can fail: a pool as pgx makes it pings an idle connection.
+// This proves that the count in the test above can fail: a default pgx pool
+// does ping an idle connection.
 func TestCountSeesThePingOfAnIdleConnection(t *testing.T) {
 	t.Parallel()
 	config, sent := counted(t, pgtest.New(t).URL)

@@ -17,8 +17,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// FF-33: a commit whose wait for the standby was cancelled is a success with a
-// warning to PostgreSQL and an answer that was lost to us, on each way to commit.
+// FF-33: PostgreSQL reports a commit whose wait for the standby was cancelled as
+// a success with a warning. We must treat it like a lost response, however the
+// commit was made.
 func TestCommitThatTheStandbyMayLackIsAnError(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable(), pgtest.WithSetting("shared_preload_libraries", ""))
@@ -45,7 +46,7 @@ func TestCommitThatTheStandbyMayLackIsAnError(t *testing.T) {
 	}
 	exec("CREATE TABLE public.kept (n int)")
 	db.LoseStandby(t)
-	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // the database is dropped without it
+	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // stop waiting for the standby, so that the database can be dropped
 
 	const insert = "INSERT INTO public.kept VALUES (1)"
 	claim := func(db guard.DB, key string) error {

@@ -14,8 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// A call that waits for a migration may miss what the migration took away. It did
-// nothing, and is to be made again.
+// A call that was blocked by a migration may fail because the migration removed
+// something that it uses. The call had no effect, so it must be retryable.
 func TestCallsThatAMigrationOvertakes(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -74,7 +74,8 @@ func TestCallsThatAMigrationOvertakes(t *testing.T) {
 	}
 }
 
-// A standby may be asked before it knows the database or the role.
+// A refused connection is retryable, because a standby may not have the
+// database or the role yet.
 func TestRefusedConnectionIsNoFaultOfTheCall(t *testing.T) {
 	t.Parallel()
 	config, err := pgx.ParseConfig(pgtest.New(t).AppURL)

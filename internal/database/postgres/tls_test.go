@@ -53,8 +53,8 @@ func certificate(t *testing.T, dir, name string) (certFile, keyFile string) {
 	return certFile, keyFile
 }
 
-// The URL's sslmode and sslrootcert are kept to, by the pool and by one
-// connection: whoever shows another certificate gets nothing.
+// Both the pool and a single connection honour the URL's sslmode and
+// sslrootcert, and refuse a server with another certificate.
 func TestPostgreSQLOverTLS(t *testing.T) {
 	t.Parallel()
 	dir, err := os.MkdirTemp("", "payonce-tls-")

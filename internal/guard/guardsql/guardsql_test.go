@@ -212,8 +212,9 @@ func TestUpgradeInPlace(t *testing.T) {
 	require.Equal(t, dump(t, fresh), dump(t, db), "in the end an upgrade makes what a fresh install makes")
 }
 
-// next is the file of a later release: a column more, a function less, one with
-// another result and one with another body.
+// next returns the SQL file of a simulated later release. It adds a column,
+// removes a function, and changes the result of one function and the body of
+// another.
 func next(t *testing.T, version int) string {
 	t.Helper()
 	tables, functions := upgrade.Copy(migrations.Files), upgrade.Copy(sql.Files)
@@ -278,7 +279,7 @@ func install(t *testing.T, url, file string) {
 	require.Empty(t, output, "an install says nothing when all is well")
 }
 
-// psql runs a file as its readers do.
+// psql runs a file with psql, as a user would.
 func psql(t *testing.T, url, file string) (output string, err error) {
 	t.Helper()
 	command := exec.CommandContext(t.Context(), "psql", "-X", "-q", "-v", "ON_ERROR_STOP=1", "-d", url)
@@ -323,8 +324,8 @@ func exec1(t *testing.T, conn *pgx.Conn, sql string) {
 // role is a login role whose password is its name.
 type role struct{ name string }
 
-// newOwner makes a role that has no rights yet. Databases that are made later
-// are dropped before it.
+// newOwner makes a role that has no rights yet. Databases that the test creates
+// afterwards are dropped before the role is.
 func newOwner(t *testing.T) role {
 	t.Helper()
 	admin := pgtest.Empty(t).Conn(t)

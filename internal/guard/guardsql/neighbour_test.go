@@ -19,8 +19,8 @@ func printed(t *testing.T, options Options) string {
 	return out.String()
 }
 
-// TestFF52_SchemaOfSomebodyElse: where the name guard or payments is taken, nothing
-// is changed, and the guard can have another name.
+// If the name guard or payments belongs to another application's schema, the
+// install changes nothing. The guard can then be installed under another name.
 func TestFF52_SchemaOfSomebodyElse(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Empty(t)
@@ -66,8 +66,8 @@ func TestNamesThatCannotBe(t *testing.T) {
 	}
 }
 
-// TestInstallInsideAMigration: the file is one statement, part of whatever
-// transaction there is, and changes none of its settings.
+// The file is a single statement. It becomes part of any surrounding transaction,
+// and changes none of that transaction's settings.
 func TestInstallInsideAMigration(t *testing.T) {
 	t.Parallel()
 	file := printed(t, Options{NoTransaction: true})
@@ -93,8 +93,8 @@ func TestInstallInsideAMigration(t *testing.T) {
 	require.Equal(t, dump(t, migrated(t)), dump(t, db))
 }
 
-// TestDefaultPrivilegesOpenNothing: what ALTER DEFAULT PRIVILEGES gives to others
-// does not hold for the guard, while rights that somebody gave on purpose stay.
+// Privileges from ALTER DEFAULT PRIVILEGES do not apply to the guard's objects,
+// but privileges that were granted explicitly are kept.
 func TestDefaultPrivilegesOpenNothing(t *testing.T) {
 	t.Parallel()
 	reader := newOwner(t).name

@@ -13,7 +13,7 @@ SELECT is(lease_until, :'ended', 'does not bring the lease back') FROM guard.ide
 SELECT is(words(claim(p_body => 'other')), 'mismatch', 'another request cannot have it');
 SELECT is(words(claim()), 'claimed fence recovered', 'the same request takes over at once, in doubt');
 
--- FF-07: stale, whatever the next holder does.
+-- FF-07: a stale holder cannot abandon the key, whatever the next holder does.
 SELECT fence() AS next \gset
 SELECT everything() AS before \gset
 SELECT ok(NOT guard.abandon('scope', 'key', :mine), 'FF-07 stale: the new holder is at work');

@@ -13,7 +13,7 @@ SELECT results_eq(
               true, true, 4)$$,
     'it is held for 60 seconds and lives for 24 hours by default');
 
--- While it is held.
+-- The key is held by an earlier claim.
 SELECT everything() AS before \gset
 SELECT is(words(claim()), 'conflict retry', 'the same request: conflict');
 SELECT is((claim()).retry_after_ms, 1000, 'a long lease: ask again in a second');
@@ -39,7 +39,7 @@ SELECT results_eq(
     'lease and life count from the takeover, the key stays as old as it is');
 SELECT is(words(claim()), 'conflict retry', 'the new holder is at work');
 
--- Completed.
+-- The key is completed.
 SELECT is(words(complete(fence())), 'completed fence 201 {"Location": "/1"} done', 'completed');
 SELECT everything() AS before \gset
 SELECT is(words(claim()), 'replay 201 {"Location": "/1"} done', 'the same request: replay');
@@ -50,7 +50,7 @@ SELECT elapse('23 hours 59 minutes');
 SELECT is((claim()).outcome, 'replay', 'replay for the key''s life');
 SELECT is((claim(p_body => 'other')).outcome, 'mismatch', 'mismatch for the key''s life');
 
--- FF-31: past its life, and purge has not run.
+-- FF-31: the key's TTL has passed, and purge has not run.
 SELECT elapse('2 minutes');
 SELECT fence() AS stale \gset
 SELECT is(words(claim(p_body => 'other', p_path => 'POST /v1/refunds')), 'claimed fence',
@@ -68,20 +68,21 @@ SELECT elapse('25 hours');
 SELECT is(words(claim(p_body => 'other', p_path => 'POST /v1/refunds')), 'claimed fence',
           'expired: claimed anew, with the same body and path');
 
--- Past its life and never completed: its money may have moved.
+-- The key's TTL has passed and it was never completed, so its money may have
+-- moved.
 SELECT elapse('25 hours');
 SELECT is(words(claim()), 'claimed fence recovered', 'expired, never completed, another body: in doubt');
 SELECT ok(created_at > now(), 'a new life all the same') FROM guard.idempotency_keys;
 SELECT elapse('25 hours');
 SELECT is(words(claim()), 'claimed fence recovered', 'expired, never completed, the same body: in doubt');
 
--- Past its life and held: the holder is still at work.
+-- The key's TTL has passed, but its holder is still working.
 SELECT ok(guard.extend(p_scope => 'scope', p_key => 'key', p_fence => fence(), p_lease => '1 day'), 'extended');
 UPDATE guard.idempotency_keys SET expires_at = clock_timestamp() - interval '1 hour';
 SELECT is(words(claim()), 'conflict retry', 'expired while the lease runs: conflict');
 SELECT is(words(claim(p_body => 'other')), 'mismatch', 'with another body: mismatch');
 
--- Given back, or left in doubt.
+-- The key was released, or left in doubt.
 SELECT fence() AS last \gset
 SELECT ok(guard.release(p_scope => 'scope', p_key => 'key', p_fence => :last), 'released');
 SELECT is(words(claim(p_body => 'other')), 'claimed fence', 'a released key is a new one, not in doubt');
@@ -90,7 +91,7 @@ SELECT ok(guard.abandon(p_scope => 'scope', p_key => 'key', p_fence => fence()),
 SELECT is(words(claim()), 'mismatch', 'an abandoned key belongs to its request');
 SELECT is(words(claim(p_body => 'other')), 'claimed fence recovered', 'which takes it over at once, in doubt');
 
--- What a key is.
+-- A key is identified by its scope and its exact text.
 SELECT is(words(claim(p_scope => 'another')), 'claimed fence', 'another scope is another key');
 SELECT is(words(claim(p_key => e)), 'claimed fence', 'another key: ' || e)
   FROM unnest(ARRAY['KEY', 'key ', ' key', 'ｋｅｙ', '''; --']) AS e;

@@ -15,7 +15,8 @@ SELECT everything() AS before \gset
 SELECT is(words(complete(:mine, 'again')), 'replay 201 {"Location": "/1"} done', 'twice: the first response stands');
 SELECT is(everything(), :'before', 'and nothing changes');
 
--- FF-07: a stale holder, while the next one is at work, and after.
+-- FF-07: a stale holder tries to complete the key, while the next holder is
+-- working and afterwards.
 SELECT fence AS stale FROM claim('taken over') \gset
 SELECT elapse('61 seconds');
 SELECT fence AS next FROM claim('taken over') \gset
@@ -45,15 +46,16 @@ SELECT guard.purge_batch(p_batch => 100, p_from => '-infinity', p_in_doubt_grace
 SELECT is(words(complete(:mine, 'done', 'purged')), 'gone', 'purged: gone');
 SELECT is(count(*), 0::bigint, 'nothing is stored then') FROM guard.idempotency_keys;
 
--- Work that outlasted the key's life.
+-- The work took longer than the key's TTL.
 SELECT fence AS mine FROM claim('late') \gset
 SELECT elapse('30 hours');
 SELECT is((complete(:mine, 'late', 'late')).outcome, 'completed', 'past its life, nobody took over: completed');
 SELECT elapse('23 hours');
 SELECT is(words(claim('late')), 'replay 201 {"Location": "/1"} late', 'the response lives from its completion');
 
--- A response lives for hours, and not for the days of the session's time
--- zone: here the clocks change within its life, whatever today is.
+-- The TTL counts elapsed hours, not calendar days in the session's time zone.
+-- This time zone changes to daylight saving time within the TTL, whatever
+-- today's date is.
 SELECT set_config('TimeZone', format('AAA0BBB,J%s/0,J%s/0', (today + 10) % 365 + 1, (today + 200) % 365 + 1), true)
   FROM CAST(extract(doy FROM now()) AS int) AS today \g /dev/null
 SELECT fence AS mine FROM guard.claim('scope', 'clocks', 'POST /', sha256(''), p_ttl => '720 hours') \gset
@@ -63,7 +65,7 @@ SELECT is(expires_at - completed_at, interval '720 hours', 'lives for its full t
 SELECT cmp_ok(now() + interval '30 days', '<>', now() + interval '720 hours', 'they do change');
 SET LOCAL TimeZone = 'UTC';
 
--- FF-16, FF-32: bytes are bytes.
+-- FF-16, FF-32: a body is stored and replayed byte for byte.
 CREATE TEMP TABLE bodies (what text, body bytea);
 INSERT INTO bodies
 SELECT 'all 256 byte values', string_agg(set_byte('\x00', 0, b), '' ORDER BY b) FROM generate_series(0, 255) AS b

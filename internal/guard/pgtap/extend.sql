@@ -18,7 +18,7 @@ SELECT ok(NOT guard.is_held('scope', 'key'), 'the lease is over');
 SELECT ok(guard.extend('scope', 'key', :mine, '60 seconds'), 'nobody took over: the holder takes it up again');
 SELECT is(words(claim()), 'conflict retry', 'and holds it');
 
--- FF-07: stale, whatever the next holder does.
+-- FF-07: a stale holder cannot extend the lease, whatever the next holder does.
 SELECT elapse('61 seconds');
 SELECT fence AS next FROM claim() \gset
 SELECT everything() AS before \gset

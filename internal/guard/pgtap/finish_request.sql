@@ -2,7 +2,7 @@
 BEGIN;
 SELECT plan(28);
 
--- The outcome, and the key's state afterwards.
+-- Returns the outcome and the state of the key afterwards.
 CREATE FUNCTION respond(p_key text, p_fence bigint, p_status int, p_transaction text DEFAULT 'none', p_flag text DEFAULT '')
 RETURNS text LANGUAGE sql AS $$
     SELECT f.outcome || ' ' || coalesce((SELECT i.state FROM guard.inspect('scope', p_key) AS i), 'absent')

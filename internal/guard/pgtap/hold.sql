@@ -11,7 +11,7 @@ SELECT ok(guard.hold('scope', 'key', :mine), 'late, but nobody took over');
 SELECT ok(guard.abandon('scope', 'key', :mine), 'left in doubt');
 SELECT ok(guard.hold('scope', 'key', :mine), 'still the newest');
 
--- FF-07: stale, whatever the next holder does.
+-- FF-07: a stale holder cannot hold the key, whatever the next holder does.
 SELECT fence AS next FROM claim() \gset
 SELECT everything() AS before \gset
 SELECT ok(NOT guard.hold('scope', 'key', :mine), 'FF-07 stale: the new holder is at work');

@@ -12,7 +12,7 @@ SELECT everything() AS before \gset
 SELECT ok(NOT guard.release('scope', 'key', :mine), 'FF-07 the old fence is worth nothing');
 SELECT is(everything(), :'before', 'FF-07 and changes nothing');
 
--- FF-07: stale, whatever the next holder does.
+-- FF-07: a stale holder cannot release the key, whatever the next holder does.
 SELECT fence AS stale FROM claim('taken over') \gset
 SELECT elapse('61 seconds');
 SELECT fence AS next FROM claim('taken over') \gset
@@ -26,7 +26,8 @@ SELECT ok(NOT guard.release('scope', 'taken over', :stale), 'FF-07 stale: the ne
 SELECT ok(NOT guard.release('scope', 'taken over', :next), 'a completed key is not given back');
 SELECT is(everything(), :'before', 'nothing changes');
 
--- A lease that is over stops nobody who was not replaced.
+-- A holder whose lease has expired can still release the key, unless it was
+-- taken over.
 SELECT fence AS mine FROM claim('late') \gset
 SELECT elapse('30 hours');
 SELECT ok(guard.release('scope', 'late', :mine), 'late, but nobody took over');

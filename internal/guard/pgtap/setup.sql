@@ -1,5 +1,5 @@
--- What the tests of this folder share: short ways to call the functions, words
--- for what they answer, and a way to let time pass without waiting.
+-- Helpers for the tests in this folder: short forms of the guard's calls, text forms of their results,
+-- and a way to let time pass without waiting.
 CREATE SCHEMA test;
 CREATE EXTENSION pgtap SCHEMA test;
 SET search_path = test;
@@ -18,8 +18,8 @@ RETURNS guard.result LANGUAGE sql AS $$
                           p_headers => '{"Location": "/1"}', p_body => convert_to(p_response, 'UTF8'));
 $$;
 
--- An answer in words: every column that is not null, and retry when the wait
--- is one that may be asked for.
+-- Returns a result as text: every column that is not null, and the word retry if the retry delay is
+-- valid.
 CREATE FUNCTION words(p_answer guard.result) RETURNS text LANGUAGE sql AS $$
     SELECT concat_ws(' ',
         p_answer.outcome,
@@ -33,14 +33,14 @@ CREATE FUNCTION fence(p_key text DEFAULT 'key') RETURNS bigint LANGUAGE sql AS $
     SELECT k.fence FROM guard.idempotency_keys AS k WHERE k.key = p_key;
 $$;
 
--- Time passes: for every key, by moving its own times back.
+-- Lets time pass for every key, by moving its timestamps back.
 CREATE FUNCTION elapse(p_time interval) RETURNS void LANGUAGE sql AS $$
     UPDATE guard.idempotency_keys
        SET locked_at = locked_at - p_time, lease_until = lease_until - p_time, created_at = created_at - p_time,
            completed_at = completed_at - p_time, expires_at = expires_at - p_time;
 $$;
 
--- All rows, with their places in the table: equal only when nothing was written.
+-- Returns all rows with their ctids. Two results are equal only if nothing was written in between.
 CREATE FUNCTION everything() RETURNS text LANGUAGE sql AS $$
     SELECT string_agg(k.ctid || ' ' || k, E'\n' ORDER BY k.key) FROM guard.idempotency_keys AS k;
 $$;

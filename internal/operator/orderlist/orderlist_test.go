@@ -120,7 +120,8 @@ func TestAnAmbiguousFileGivesEveryReading(t *testing.T) {
 	}
 }
 
-// However a person writes the IDs down, the file is refused or none of them is missed.
+// However a person formats the IDs, the file is either refused or read without missing
+// any.
 func TestNoIDIsMissed(t *testing.T) {
 	t.Parallel()
 	accepted := 0
@@ -174,7 +175,7 @@ func writeRandomList(random *rand.Rand) (ids []string, content string) {
 	lines = []string{strings.Join(header, separator)}
 	for _, cell := range cells {
 		var row []string
-		drops := random.IntN(4) == 0 // or else it may have too many cells
+		drops := random.IntN(4) == 0 // if false, the row may have too many cells instead of too few
 		for i := range width {
 			switch {
 			case i == column && strings.Contains(cell, separator) && (drops || !slices.ContainsFunc(header, isOrderColumn)):

@@ -17,7 +17,8 @@ import (
 
 var english = i18n.Locale{Now: time.Date(2026, 12, 20, 0, 0, 0, 0, time.UTC)}
 
-// read is an order as payments.operator_order gives it; what all have in common is left out.
+// read parses an order in the form that payments.operator_order returns. Fields that all
+// test orders share may be omitted.
 func read(t *testing.T, order string) operator.Order {
 	t.Helper()
 	order = regexp.MustCompile(`"at"`).ReplaceAllString(order, `"source":"journal","at"`)
@@ -136,7 +137,7 @@ func TestMerchantWebhookIsListed(t *testing.T) {
 	require.Equal(t, "Your shop was notified.", lines[0].Text)
 }
 
-// Whatever the journal can hold of an order is told, or is known to be for technicians.
+// Every journal event of an order either has a text, or is listed here as technical.
 func TestEveryEventIsDescribed(t *testing.T) {
 	t.Parallel()
 	technical := map[string]bool{"notified": true, "charge_taken_over": true, "refund_taken_over": true}

@@ -56,7 +56,7 @@ func TestOffUnlessAnEndpointIsSet(t *testing.T) {
 
 type key struct{}
 
-// Off costs nothing: no handler, transport or tracer is put in between.
+// With tracing off, no handler, transport or tracer is wrapped.
 func TestOffIsFree(t *testing.T) {
 	var off *tracing.Tracing
 	handler, transport := http.NewServeMux(), &http.Transport{}
@@ -165,7 +165,7 @@ func TestSendsToTheCollector(t *testing.T) {
 	require.NotContains(t, received.names, "third")
 }
 
-// Whatever a library puts into a span, only what is listed leaves.
+// Only the allowed attributes are exported, whatever a library adds to a span.
 func TestOnlyWhatIsListedLeaves(t *testing.T) {
 	t.Parallel()
 	memory := tracetest.NewInMemoryExporter()

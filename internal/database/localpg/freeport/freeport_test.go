@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 )
 
-// Nobody answers there, even when servers are started on any port meanwhile.
+// Nothing listens on the returned address, even if other servers start on port 0 meanwhile.
 func TestAddress(t *testing.T) {
 	t.Parallel()
 	address, err := freeport.Address(t.Context())
@@ -28,7 +28,8 @@ func TestAddress(t *testing.T) {
 	require.NoError(t, listener.Close())
 }
 
-// Without a reservation, 600 ports out of 22,768 have a repeated one in all but 4 runs of 10,000.
+// Without reservations, 600 random ports out of 22,768 would include a duplicate in all but 4 of
+// 10,000 runs.
 func TestAddressIsNeverReturnedTwice(t *testing.T) {
 	t.Parallel()
 	seen := map[string]bool{}
