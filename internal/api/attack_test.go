@@ -130,8 +130,8 @@ func TestOldWebhooksMoveNothing(t *testing.T) {
 	}
 }
 
-// An unauthenticated request cannot make the server log more bytes than the
-// request itself has.
+// However large an unauthenticated request is, the log lines that it causes stay
+// short.
 func TestAnonymousClientsCannotFillTheLog(t *testing.T) {
 	t.Parallel()
 	o, logged := observed(t)

@@ -322,8 +322,8 @@ func (failingLater) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
 }
 
 // WeChat Pay holds a refund to a closed card until the merchant names another
-// destination. One case opens, whether a webhook or a status query reports that, and none
-// stays open once the money has arrived.
+// destination. One case opens, whether a webhook or a status query reports that, but none
+// opens if the money has already arrived.
 func TestRefundThatCannotReachTheBuyer(t *testing.T) {
 	t.Parallel()
 	told := func(event psp.Event, state string) psp.Notification {

@@ -296,8 +296,8 @@ func oldRuns(t *testing.T, super *pgx.Conn) {
 		       ) AS r (jobname, runid, status, message, at) ON r.jobname = j.jobname`)
 }
 
-// waitFor reads notifications until each of the wanted ones has come. A run
-// starts within a minute.
+// waitFor reads PostgreSQL notifications until each wanted one has arrived.
+// pg_cron starts a run within a minute.
 func waitFor(t *testing.T, listener *pgx.Conn, wanted ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)

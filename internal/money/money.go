@@ -16,8 +16,8 @@ type Money struct {
 	Currency string
 }
 
-// Exponent tells how many decimals the currency has (ISO 4217: CNY 2, JPY 0,
-// KWD 3). It fails on a code that ISO 4217 does not list.
+// Exponent returns how many decimals the currency has (ISO 4217: CNY 2, JPY 0, KWD 3). It fails on a code that
+// ISO 4217 does not list.
 func Exponent(code string) (int, error) {
 	if len(code) != 3 || code != strings.ToUpper(code) {
 		return 0, fmt.Errorf("currency %q is not a three-letter ISO 4217 code in capitals", code)

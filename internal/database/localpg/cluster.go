@@ -403,7 +403,7 @@ func (c *Cluster) Restart(ctx context.Context) error {
 	}
 	for {
 		err := c.launchOn(ctx)
-		// The dead server's children may still be going away.
+		// The killed server's child processes may still be exiting.
 		if err == nil || !strings.Contains(err.Error(), "shared memory block") {
 			return err
 		}

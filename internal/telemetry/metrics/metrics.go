@@ -137,7 +137,7 @@ func (m *Metrics) Request(route, method string, status int, took time.Duration) 
 	if route == "" {
 		route = "none"
 	}
-	answered := "none" // the connection was cut instead
+	answered := "none" // the connection was cut without a response
 	if status != 0 {
 		answered = strconv.Itoa(status)
 	}
