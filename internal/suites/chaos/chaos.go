@@ -1,10 +1,8 @@
-// Package chaos breaks everything that can break under payonce, at random and
-// for minutes, while clients buy: providers, servers, PostgreSQL and the
-// connections between them. Then it lets everything settle and judges by the
-// providers' ledger and the database whether anybody paid twice, or paid for
-// nothing, or was told something that is not so.
+// Package chaos injects random faults for several minutes while clients buy. The faults hit the providers, the servers,
+// PostgreSQL and the connections between them. It then waits for all work to finish, and compares the providers' ledger
+// with the database to find out whether anybody paid twice, paid for nothing, or got a false response.
 //
-// A seed repeats what is attempted and when. How it interleaves does not repeat.
+// The same seed gives the same actions at the same times, but not the same interleaving.
 package chaos
 
 import (
@@ -40,29 +38,30 @@ func (f Failover) places() int {
 	return 2
 }
 
-// Options say how a run goes.
+// Options configure a run.
 type Options struct {
 	Seed uint64
-	// Duration is how long clients buy and things break; settling comes on top.
+	// Duration is how long clients buy and faults are injected. Waiting for the remaining work afterwards takes extra
+	// time.
 	Duration time.Duration
 	Servers  int
 	Clients  int
 	Failover Failover
-	// Binary is the payonce program; empty: it is built.
+	// Binary is the path of the payonce program. If it is empty, the program is built.
 	Binary string
-	// Dir keeps logs and data; empty: a temporary folder that is removed.
+	// Dir is the folder for logs and data. If it is empty, a temporary folder is used and then removed.
 	Dir string
-	// Progress gets a line now and then.
+	// Progress receives occasional progress lines.
 	Progress io.Writer
-	// tamper changes the database, to see that the checker sees it.
+	// tamper is SQL that corrupts the database, to test that the checker notices.
 	tamper string
 }
 
-// lease is the shortest that a server takes, so that what a dead or paused
-// holder leaves is soon free to be asked about.
+// lease is the shortest lease that a server accepts, so that the keys of a dead or paused server can soon be taken
+// over.
 const lease = 12 * time.Second
 
-// stock is what there is to buy. The rare one runs out.
+// stock is the initial quantity of each item. The item "rare" sells out during a run.
 var stock = map[string]int64{"tea": 1_000_000, "cup": 1_000_000, "rare": 40}
 
 // world is everything that takes part in a run.
@@ -76,16 +75,16 @@ type world struct {
 
 	mu   sync.Mutex
 	paid []purchase
-	// wavered are orders whose buyer changed the way of paying or left: a charge that
-	// was begun may have no payment.
+	// wavered holds the orders whose buyer changed the payment method or left, so that a started charge may have no
+	// payment.
 	wavered map[string]bool
 }
 
 // purchase is an order that a client saw paid.
 type purchase struct{ provider, orderID string }
 
-// Run does one run and returns what the checker found. An error means that the
-// run itself did not work.
+// Run performs one chaos run and returns what the checker found. An error means that the run itself could not be
+// carried out.
 func Run(ctx context.Context, options Options) (report Report, err error) {
 	switch options.Failover {
 	case "":
@@ -172,13 +171,12 @@ func (w *world) close(ctx context.Context) error {
 	return w.database.close(ctx)
 }
 
-// listKeyedCalls leaves out the cancellations, which have no idempotency key.
+// listKeyedCalls returns the calls that had an idempotency key, which are all calls except cancellations.
 func (w *world) listKeyedCalls() []*apiclient.Call {
 	return slices.DeleteFunc(w.Calls(), func(call *apiclient.Call) bool { return call.Key == "" })
 }
 
-// run lets clients buy and things break until the time is over, and each
-// client finish what it is at.
+// run lets the clients buy and injects faults until the time is up, and then lets each client finish its current order.
 func (w *world) run(ctx context.Context) error {
 	ending, cancel := context.WithTimeout(ctx, w.options.Duration)
 	defer cancel()

@@ -12,10 +12,10 @@ import (
 	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
-// orderOf takes a charge's reference, which begins with its order ID.
+// orderOf returns the order ID with which a charge's merchant reference begins.
 func orderOf(reference string) string { return reference[:min(len(reference), len("c00order00000"))] }
 
-// check gives the evidence of the run to the checker, and counts it.
+// check passes the run's evidence to the checker, and counts the requests and results for the report.
 func (w *world) check(ctx context.Context) (Report, error) {
 	e := &ledger.Evidence{
 		Accounts: ledger.Group(w.Simulator.Trades(), func(t pspsim.Trade) string { return orderOf(t.OutTradeNo) }), OrderOf: orderOf,

@@ -15,16 +15,15 @@ import (
 
 const (
 	requestTimeout = 6 * time.Second
-	// finishWithin bounds how long a client goes on when the run is over; a
-	// key that is held by a dead server is free again after the lease.
+	// finishWithin is how long a client may keep retrying after the run has ended. It spans several leases, because a
+	// dead server's key becomes free only when its lease ends.
 	finishWithin = 4 * lease
 	pollPaid     = 250 * time.Millisecond
-	// waitPaid is how long a client looks whether its order is paid; then it
-	// goes on without.
+	// waitPaid is how long a client polls for its order to be paid before it moves on.
 	waitPaid = 4 * time.Second
 )
 
-// sale is what a client can buy with: two providers where they share a currency.
+// sale is a currency, with the providers through which a client can pay in it.
 type sale struct {
 	currency  string
 	providers []string
@@ -32,15 +31,14 @@ type sale struct {
 
 var sales = []sale{{"CNY", []string{"alipay", "wechat"}}, {"USD", []string{"stripe"}}, {"SGD", []string{"2c2p"}}}
 
-// client buys one order after the other, on a bad network and with little
-// patience. What it means to do follows from the seed.
+// client buys one order after another, with short timeouts on an unreliable network. The seed determines its actions.
 type client struct {
 	*world
 	name   string
 	random *rand.Rand
 	orders int
 	past   []*apiclient.Call
-	// background are clicks whose answer the client does not wait for.
+	// background tracks the duplicate requests whose responses the client does not wait for.
 	background sync.WaitGroup
 }
 
@@ -53,13 +51,13 @@ func newClient(w *world, number int) *client {
 
 func (c *client) chance(percent int) bool { return c.random.IntN(100) < percent }
 
-// shop buys until ending is over; what is begun then is finished.
+// shop buys until the context ending is done, and then finishes the order that is in progress.
 func (c *client) shop(ctx, ending context.Context) {
 	defer c.background.Wait()
 	for ending.Err() == nil {
 		c.buy(ctx)
 		if c.chance(20) && len(c.past) > 0 {
-			// Somebody presses the back button, minutes later.
+			// Resend an old request, like a buyer who presses the back button minutes later.
 			c.past[c.random.IntN(len(c.past))].Send(ctx, requestTimeout)
 		}
 		apiclient.Sleep(ending, time.Duration(c.random.Int64N(int64(1500*time.Millisecond))))
@@ -91,7 +89,7 @@ func (c *client) buy(ctx context.Context) {
 		provider := what.providers[c.random.IntN(len(what.providers))]
 		switch c.charge(ctx, orderID, what, provider, amount, try) {
 		case http.StatusCreated:
-			if c.chance(15) { // the buyer wants to pay otherwise, or the same way in a new window
+			if c.chance(15) { // the buyer switches to another payment method, or opens the same one in a new window
 				c.waver(orderID)
 				continue
 			}
@@ -110,7 +108,7 @@ func (c *client) buy(ctx context.Context) {
 	}
 }
 
-// cancel has the shop give up an order, whatever its buyer is at.
+// cancel cancels an order, whatever its buyer is doing at that moment.
 func (c *client) cancel(ctx context.Context, orderID string) {
 	c.waver(orderID)
 	call := c.NewCall("/v1/orders/"+orderID+"/cancel", "", orderID, 0, nil)
@@ -133,7 +131,7 @@ func (c *client) begin(path, key, orderID string, amount int64, request map[stri
 	return s
 }
 
-// charge pays an order in one of the ways in which people do.
+// charge pays an order, with a randomly chosen buyer behavior such as a double click or an early disconnect.
 func (c *client) charge(ctx context.Context, orderID string, what sale, provider string, amount int64, try int) int {
 	request := testenv.Charge(orderID, provider, amount, what.currency)
 	key := fmt.Sprintf("pay-%s-%d", orderID, try)
@@ -141,14 +139,14 @@ func (c *client) charge(ctx context.Context, orderID string, what sale, provider
 	switch way := c.random.IntN(100); {
 	case way < 20: // a double or triple click
 		c.clicks(ctx, s, 1+c.random.IntN(2))
-	case way < 40: // hangs up early
+	case way < 40: // the client disconnects early
 		s.Send(ctx, time.Duration(5+c.random.Int64N(600))*time.Millisecond)
-	case way < 47: // a second tab, with a key of its own and perhaps another way of paying
+	case way < 47: // a second tab, with its own key and perhaps another payment method
 		otherwise := what.providers[c.random.IntN(len(what.providers))]
 		c.waver(orderID)
 		other := c.begin("/v1/charges", key+"-tab", orderID, amount, testenv.Charge(orderID, otherwise, amount, what.currency))
 		c.clicks(ctx, other, 1)
-	case way < 50: // gives up: the reconciler has to end it
+	case way < 50: // the client gives up, so the reconciler must finish the charge
 		s.Send(ctx, time.Duration(5+c.random.Int64N(300))*time.Millisecond)
 		return 0
 	}
@@ -161,15 +159,14 @@ func (c *client) charge(ctx context.Context, orderID string, what sale, provider
 	return status
 }
 
-// clicks sends the same request a few more times, at once, and does not wait.
+// clicks sends duplicates of a request concurrently, without waiting for their responses.
 func (c *client) clicks(ctx context.Context, s *apiclient.Call, times int) {
 	for range times {
 		c.background.Go(func() { s.Send(ctx, requestTimeout) })
 	}
 }
 
-// refund gives some of an order back, or all of it, or tries to give back too
-// much.
+// refund sometimes refunds part or all of an order, or tries to refund more than was paid.
 func (c *client) refund(ctx context.Context, orderID string, amount int64) {
 	if !c.chance(35) {
 		return
@@ -178,7 +175,7 @@ func (c *client) refund(ctx context.Context, orderID string, amount int64) {
 	switch c.random.IntN(3) {
 	case 0:
 		parts = []int64{amount / 3}
-	case 1: // two at once that together are too much, once in a while
+	case 1: // two concurrent refunds, which sometimes exceed the amount together
 		parts = []int64{amount / 2, amount/2 + c.random.Int64N(2)*amount}
 	}
 	var refunds sync.WaitGroup
@@ -196,7 +193,7 @@ func (c *client) refund(ctx context.Context, orderID string, amount int64) {
 	refunds.Wait()
 }
 
-// awaitPaid looks until the order is paid, for a while.
+// awaitPaid polls the order until it is paid, for at most waitPaid.
 func (c *client) awaitPaid(ctx context.Context, orderID string) bool {
 	ctx, cancel := context.WithTimeout(ctx, waitPaid)
 	defer cancel()

@@ -29,20 +29,20 @@ const (
 	databaseName = "payonce"
 	standbyName  = "standby"
 
-	// appRole may do what payonce_app may and no more.
+	// appRole is a database role with only the privileges of payonce_app.
 	appRole     = "payonce_chaos"
 	appPassword = "payonce_chaos"
 
 	// replicationLag is how far an asynchronous standby is behind.
 	replicationLag = 2 * time.Second
 
-	// givenUp is longer than a server waits for a commit.
+	// givenUp is long enough for a server to time out while it waits for a commit.
 	givenUp = 3 * time.Second
 )
 
-// database is PostgreSQL as the servers reach it: each through proxies of its
-// own, that can be cut, slowed and silenced. With failover there are two places
-// for a PostgreSQL server, one of them the primary's.
+// database is the PostgreSQL setup of a run. Each payonce server connects through its own proxies, which can cut, delay
+// or silence its connections. With failover there are two slots ("places") for a PostgreSQL server: the primary's and
+// the standby's.
 type database struct {
 	dir      string
 	failover Failover
@@ -51,18 +51,18 @@ type database struct {
 	mu          sync.Mutex // held while the primary is killed, restarted or replaced
 	places      [2]*localpg.Cluster
 	primary     int
-	made        int // servers made so far, each with a folder of its own
+	made        int // the number of PostgreSQL servers created so far; each has its own folder
 	links       [][]*toxiproxy.Proxy
-	relays      [][]*relay.Relay // One stands in front of each link.
+	relays      [][]*relay.Relay // one relay in front of each proxy in links
 	replication *toxiproxy.Proxy
 	// copiedAt is when the standby's base backup began.
 	copiedAt time.Time
-	// outages are the crashes and failovers so far. In losses, commits may have been lost.
+	// outages are the periods of the crashes and failovers so far. losses are the periods whose commits may have been
+	// lost.
 	outages, losses []ledger.Period
 }
 
-// newDatabase starts a primary, with a standby where there is failover, and
-// proxies for so many servers.
+// newDatabase starts a primary, a standby if the run has failover, and proxies for the given number of payonce servers.
 func newDatabase(ctx context.Context, dir string, failover Failover, servers int) (*database, error) {
 	d := &database{
 		dir: dir, failover: failover,
@@ -85,7 +85,7 @@ func (d *database) open(ctx context.Context, servers int) error {
 	for range servers {
 		links := make([]*toxiproxy.Proxy, d.failover.places())
 		for place := range links {
-			// Nothing listens on port 1, which stands for a place without a server.
+			// Until a PostgreSQL server runs in this place, the proxy points to a closed port.
 			links[place] = toxiproxy.NewProxy(d.api, fmt.Sprintf("server %d to place %d", len(d.links), place), "127.0.0.1:0", freeport.Closed())
 		}
 		links[0].Upstream = d.places[0].Address()
@@ -112,8 +112,8 @@ func settings() map[string]string {
 	return map[string]string{"max_connections": "150"}
 }
 
-// folder makes the folder of the next server; PostgreSQL's account has to pass
-// through.
+// folder creates the folder for the next PostgreSQL server, with permissions that let PostgreSQL's system account enter
+// it.
 func (d *database) folder() (string, error) {
 	d.made++
 	folder := filepath.Join(d.dir, fmt.Sprintf("database-%d", d.made))
@@ -123,8 +123,8 @@ func (d *database) folder() (string, error) {
 	return folder, nil
 }
 
-// makeStandby makes a standby in the place that is free and lets the servers
-// find it there. The caller holds mu, or is alone.
+// makeStandby creates a standby in the free place, and points the servers' proxies to it. The caller holds mu, unless
+// nothing else is running yet.
 func (d *database) makeStandby(ctx context.Context) error {
 	place := 1 - d.primary
 	folder, err := d.folder()
@@ -165,7 +165,7 @@ func repoint(link *toxiproxy.Proxy, upstream string) error {
 	return startLink(link)
 }
 
-// startLink lets connections through, also where somebody else did already.
+// startLink starts a proxy. It is not an error if the proxy is already running.
 func startLink(link *toxiproxy.Proxy) error {
 	if err := link.Start(); err != nil && !errors.Is(err, toxiproxy.ErrProxyAlreadyStarted) {
 		return fmt.Errorf("start a proxy before PostgreSQL: %w", err)
@@ -173,7 +173,7 @@ func startLink(link *toxiproxy.Proxy) error {
 	return nil
 }
 
-// addToxic changes what a proxy does to its connections.
+// addToxic adds a Toxiproxy fault, such as latency, to a proxy's connections.
 func addToxic(link *toxiproxy.Proxy, kind, stream string, attributes map[string]int64) error {
 	toxic, err := json.Marshal(map[string]any{"name": kind + stream, "type": kind, "stream": stream, "attributes": attributes})
 	if err != nil {
@@ -185,10 +185,10 @@ func addToxic(link *toxiproxy.Proxy, kind, stream string, attributes map[string]
 	return nil
 }
 
-// ownerURL connects to the primary, past the proxies, as the schemas' owner.
+// ownerURL returns the URL for connecting directly to the primary, without proxies, as the owner of the schemas.
 func (d *database) ownerURL() string { return d.places[d.primary].URL() }
 
-// serverURL is what a server is given: every place by its proxy.
+// serverURL returns a payonce server's database URL, which lists that server's proxy for each place.
 func (d *database) serverURL(server int) string {
 	hosts := make([]string, 0, len(d.links[server]))
 	for _, front := range d.relays[server] {
@@ -203,7 +203,7 @@ func (d *database) serverURL(server int) string {
 	return u.String()
 }
 
-// owner runs do on a connection of the owner.
+// owner runs do on a direct connection as the owner of the schemas.
 func (d *database) owner(ctx context.Context, do func(*pgx.Conn) error) error {
 	conn, err := pgx.Connect(ctx, d.ownerURL())
 	if err != nil {
@@ -213,7 +213,7 @@ func (d *database) owner(ctx context.Context, do func(*pgx.Conn) error) error {
 	return do(conn)
 }
 
-// prepare makes the schema, the servers' role, the api key and the stock.
+// prepare creates the schema, the servers' role, the API key and the stock.
 func (d *database) prepare(ctx context.Context, tamper string) error {
 	return d.owner(ctx, func(conn *pgx.Conn) error {
 		if err := testenv.Prepare(ctx, conn, stock, tamper); err != nil {
@@ -236,8 +236,8 @@ func (d *database) crash(ctx context.Context, after time.Duration) error {
 	return d.places[d.primary].Restart(context.WithoutCancel(ctx))
 }
 
-// loseStandby kills the standby with -9, and starts it again after a while. What
-// waits for it meanwhile is given up, and stays committed on the primary alone.
+// loseStandby kills the standby with -9, and restarts it after a while. Meanwhile, commits that wait for the standby
+// time out, and exist only on the primary.
 func (d *database) loseStandby(ctx context.Context, after time.Duration) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -247,9 +247,8 @@ func (d *database) loseStandby(ctx context.Context, after time.Duration) error {
 	return standby.Restart(context.WithoutCancel(ctx))
 }
 
-// failOver kills the primary for good, promotes the standby, and makes a new
-// standby of the new primary. One that commits wait for was away before, so that the
-// primary takes with it what it alone had.
+// failOver kills the primary permanently, promotes the standby, and creates a new standby. A synchronous standby is
+// stopped shortly before, so that the commits which only the primary had are lost with it.
 func (d *database) failOver(ctx context.Context) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -267,7 +266,7 @@ func (d *database) failOver(ctx context.Context) error {
 	d.places[old].Kill()
 	killedAt := time.Now()
 	if d.replication != nil {
-		// What was still on its way to the standby is lost with the primary.
+		// Stop replication, so that WAL that is still in transit is lost with the primary.
 		d.replication.Stop()
 		d.replication = nil
 	}
@@ -292,20 +291,21 @@ func (d *database) recordOutage(from time.Time) {
 	d.outages = append(d.outages, ledger.Period{From: from, Until: time.Now()})
 }
 
-// recordLoss asks the promoted standby for the last commit that it has of the old primary. The caller holds mu.
+// recordLoss records the period of lost commits, starting from the last commit that the promoted standby received. The
+// caller holds mu.
 func (d *database) recordLoss(ctx context.Context, killedAt time.Time) error {
 	return d.owner(ctx, func(conn *pgx.Conn) error {
 		var kept time.Time
 		if err := conn.QueryRow(ctx, "SELECT coalesce(pg_last_xact_replay_timestamp(), $1)", d.copiedAt).Scan(&kept); err != nil {
 			return fmt.Errorf("read the time of the standby's last commit: %w", err)
 		}
-		// A lost transaction may have begun before that commit.
+		// Start the period earlier, because a lost transaction may have begun before that commit.
 		d.losses = append(d.losses, ledger.Period{From: kept.Add(-givenUp), Until: killedAt})
 		return nil
 	})
 }
 
-// heal undoes whatever was done to the connections.
+// heal removes all faults from the connections.
 func (d *database) heal(ctx context.Context) error {
 	for _, links := range d.links {
 		for _, link := range links {

@@ -13,12 +13,12 @@ import (
 	"github.com/payonce/payonce/internal/testkit/apiclient"
 )
 
-// monkey breaks things. What, when and for how long follows from the seed.
+// monkey injects the faults. The seed determines which faults occur, when, and for how long.
 type monkey struct {
 	*world
 	random  *rand.Rand
 	running sync.WaitGroup
-	// busy are the things that something is being done to.
+	// busy has one mutex for each server, which is held while a fault is applied to that server.
 	busy []*sync.Mutex
 
 	mu     sync.Mutex
@@ -35,7 +35,7 @@ func newMonkey(w *world) *monkey {
 	return m
 }
 
-// trouble is a kind of fault, with how often it comes in relation to the others.
+// trouble is a kind of fault, with its relative frequency.
 type trouble struct {
 	weight int
 	strike func(*monkey, context.Context)
@@ -56,7 +56,7 @@ var troubles = []trouble{
 	{1, (*monkey).abandonConnections},
 }
 
-// rage breaks things until ending is over, and mends them.
+// rage injects faults, and undoes them again, until the context ending is done.
 func (m *monkey) rage(ctx, ending context.Context) error {
 	total := 0
 	for _, t := range troubles {
@@ -131,9 +131,9 @@ var providerFaults = map[string][]string{
 	"refund": {"error_before", "error_after", "drop_after", "delay", "decline"},
 }
 
-// armProvider has the next calls of a provider fail. A delay may be longer than
-// the servers wait: the money then moves after they asked what became of it. It is
-// shorter than they hold that possible, which is twice their provider deadline.
+// armProvider makes a provider's next calls fail. An injected delay may exceed the servers' timeout, so that the money
+// moves after they have queried the status. It stays within the time for which the servers still expect that, which is
+// twice their provider deadline.
 func (m *monkey) armProvider(context.Context) {
 	op := []string{"charge", "charge", "charge", "query", "query", "refund"}[m.random.IntN(6)]
 	faults := providerFaults[op]
@@ -143,8 +143,7 @@ func (m *monkey) armProvider(context.Context) {
 	}))
 }
 
-// notifyAgain repeats what a provider told of one of the newest paid orders, or
-// tells something older.
+// notifyAgain resends a provider webhook for one of the most recently paid orders, possibly with an outdated status.
 func (m *monkey) notifyAgain(ctx context.Context) {
 	number, times := m.random.IntN(1<<20), 1+m.random.IntN(3)
 	event := []string{"paid", "paid", "closed", "failed", "waiting", "finished"}[m.random.IntN(6)]
@@ -154,11 +153,12 @@ func (m *monkey) notifyAgain(ctx context.Context) {
 	if len(newest) == 0 {
 		return
 	}
-	// The order's first reference may belong to a page that nobody paid, and no provider would report that as paid.
+	// Use only trades that moved money. The order's first reference may belong to a payment page that nobody paid,
+	// which no provider would report as paid.
 	bought := newest[number%len(newest)]
 	for _, t := range m.Simulator.Trades() {
 		if t.Provider == bought.provider && orderOf(t.OutTradeNo) == bought.orderID && len(t.Entries) > 0 {
-			m.running.Go(func() { _ = m.NotifyAgain(ctx, t.Provider, t.TradeNo, event, times) }) // not all have every event
+			m.running.Go(func() { _ = m.NotifyAgain(ctx, t.Provider, t.TradeNo, event, times) }) // not every provider has every event, so ignore the error
 			return
 		}
 	}
@@ -166,7 +166,7 @@ func (m *monkey) notifyAgain(ctx context.Context) {
 
 func (m *monkey) loseMails(context.Context) { m.LoseMails(1 + m.random.IntN(3)) }
 
-// on does something to one server, unless something is being done to it.
+// on applies a fault to a random server, unless another fault is being applied to that server.
 func (m *monkey) on(do func(server int) error) {
 	server := m.random.IntN(len(m.Servers))
 	if !m.busy[server].TryLock() {
@@ -205,7 +205,7 @@ func (m *monkey) killDatabase(ctx context.Context) {
 	m.running.Go(func() { m.fail(m.database.crash(ctx, down)) })
 }
 
-// loseStandby takes the standby away that commits wait for.
+// loseStandby temporarily kills the synchronous standby.
 func (m *monkey) loseStandby(ctx context.Context) {
 	away := m.between(time.Second, 2*givenUp)
 	if m.options.Failover != Synchronous || !m.database.mu.TryLock() {
@@ -226,7 +226,7 @@ func (m *monkey) failOver(ctx context.Context) {
 	})
 }
 
-// onLinks does something to a server's connections to the database.
+// onLinks applies a fault to a random server's database connections, and undoes it after the given time.
 func (m *monkey) onLinks(kind string, lasts time.Duration, do, undo func(*toxiproxy.Proxy) error) {
 	m.on(func(server int) error {
 		m.CountFault(kind)
@@ -255,9 +255,9 @@ func (m *monkey) slowConnections(ctx context.Context) {
 		func(link *toxiproxy.Proxy) error { link.Toxics.ResetToxics(ctx); return nil })
 }
 
-// silenceConnections lets nothing through any more, without closing anything:
-// answers only, so that statements take effect and nobody hears of it, or both
-// ways. Afterwards the connections are closed.
+// silenceConnections drops a server's database traffic without closing the connections. It drops either both
+// directions, or only the responses, so that statements take effect without the server knowing. Afterwards it closes
+// the connections.
 func (m *monkey) silenceConnections(ctx context.Context) {
 	kind, streams := "connections: half-open, responses lost", []string{"downstream"}
 	if m.random.IntN(2) == 0 {
@@ -275,8 +275,8 @@ func (m *monkey) silenceConnections(ctx context.Context) {
 		func(link *toxiproxy.Proxy) error { link.Toxics.ResetToxics(ctx); return nil })
 }
 
-// abandonConnections silences a server's open connections for ever, and lets new ones work. The server has to
-// notice that by itself, as it must when a primary loses power.
+// abandonConnections drops all traffic on a server's open connections permanently, while new connections work. The
+// server must detect that itself, as it would have to if the primary lost power.
 func (m *monkey) abandonConnections(context.Context) {
 	m.on(func(server int) error {
 		m.CountFault("connections: silent for ever")

@@ -11,17 +11,17 @@ import (
 	"strings"
 )
 
-// The figures of docs/reliability/README.md stand between these lines.
+// These marker lines enclose the generated figures in docs/reliability/README.md.
 const (
 	figuresBegin = "<!-- Written by `go run ./internal/suites/chaos/run render` from docs/reliability/*.json. -->\n"
 	figuresEnd   = "<!-- End of what is written. -->\n"
 )
 
-// failovers are the runs of the page, in its order.
+// failovers lists the runs that the page shows, in column order.
 var failovers = []Failover{NoFailover, Synchronous, Asynchronous}
 
-// Page puts the figures of the reports in dir, one for each kind of failover,
-// into a page that has a place for them.
+// Page returns page with the text between its markers replaced by the figures of the reports in dir, one for each kind
+// of failover.
 func Page(page, dir string) (string, error) {
 	before, rest, ok := strings.Cut(page, figuresBegin)
 	_, after, closed := strings.Cut(rest, figuresEnd)
@@ -43,7 +43,7 @@ func Page(page, dir string) (string, error) {
 	return before + figuresBegin + "\n" + figures(reports) + "\n" + figuresEnd + after, nil
 }
 
-// figures are the tables of the page: a column for each run.
+// figures renders the page's tables, with a column for each run.
 func figures(reports []Report) string {
 	var out strings.Builder
 	row := func(name string, cell func(Report) string) {
@@ -118,7 +118,7 @@ func (r Report) formatVerdict(promise string) string {
 	return ""
 }
 
-// union are the names that any of the reports has, sorted.
+// union returns the sorted names that occur in any of the reports.
 func union(reports []Report, of func(Report) map[string]int) []string {
 	all := map[string]int{}
 	for _, r := range reports {

@@ -12,7 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
-// Report is what a run was and what the checker found.
+// Report describes a run and what the checker found.
 type Report struct {
 	Seed     uint64   `json:"seed"`
 	Seconds  float64  `json:"seconds"`
@@ -20,8 +20,7 @@ type Report struct {
 	Clients  int      `json:"clients"`
 	Failover Failover `json:"failover"`
 
-	// Requests are those that moved or ordered something; Keys their different
-	// idempotency keys.
+	// Requests counts the requests that order something or move money. Keys counts their distinct idempotency keys.
 	Requests int            `json:"requests"`
 	Replays  int            `json:"replays"`
 	Keys     int            `json:"keys"`
@@ -31,16 +30,16 @@ type Report struct {
 	Mails    int            `json:"mails"`
 	Statuses map[string]int `json:"statuses"`
 	Faults   map[string]int `json:"faults"`
-	// Cases are what a person would have to look at, by kind.
+	// Cases counts the cases that need manual review, by kind.
 	Cases    map[string]int   `json:"cases"`
 	Verdicts []ledger.Verdict `json:"verdicts"`
 	// Exposed counts the orders that were active while commits were lost.
 	Exposed int `json:"exposed,omitempty"`
-	// Exemptions are all that the checker used. Nil means that it did not record them.
+	// Exemptions lists every exemption that the checker applied. Nil means that the run did not record them.
 	Exemptions []ledger.Exemption `json:"exemptions"`
 }
 
-// Broken says which promises did not hold, and where.
+// Broken lists the invariants that were violated, and where.
 func (r Report) Broken() []string {
 	var broken []string
 	for _, v := range r.Verdicts {
@@ -60,10 +59,10 @@ func (r Report) FaultCount() int {
 	return n
 }
 
-// shown is how many places of a broken promise are printed.
+// shown is the maximum number of violations that are printed for each invariant.
 const shown = 10
 
-// Print writes the report for people.
+// Print writes the report in a human-readable form.
 func (r Report) Print(out io.Writer) error {
 	var errs []error
 	line := func(format string, args ...any) {

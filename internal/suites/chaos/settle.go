@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	// settleWithin is above what a key takes that the last dead holder left: its
-	// lease, and the inquiries after it.
+	// settleWithin is the time allowed for all work to finish. It covers the lease of a key that a dead server held,
+	// and the status queries after that.
 	settleWithin = 5 * lease
-	// askers bounds the requests of askAgain at a time.
+	// askers is the number of concurrent requests in askAgain.
 	askers = 16
 )
 
-// makeDueSQL spares the run the reconciler's and the outbox's growing waits. It
-// leaves alone what a holder is at work on.
+// makeDueSQL makes all pending work due now, so that the run need not wait for the backoff of the reconciler and the
+// outbox. It skips rows that a server is working on.
 var makeDueSQL = []string{
 	testenv.UpdateUnlockedSQL("payments.movements", "due_at = now()", "due_at > now() AND status <> 'processing'"),
 	testenv.UpdateUnlockedSQL("payments.movements", "updated_at = updated_at - interval '1 minute'", `kind = 'refund' AND status IN ('pending', 'succeeded')
@@ -45,7 +45,7 @@ func (w *world) shortenLostRefundWait(ctx context.Context) error {
 	})
 }
 
-// shortenWindows runs until ctx ends. It ignores errors, since the database is often down.
+// shortenWindows runs endWindowsSQL repeatedly until ctx ends. It ignores errors, since the database is often down.
 func (w *world) shortenWindows(ctx context.Context) {
 	for apiclient.Sleep(ctx, 2*time.Second) {
 		w.database.mu.Lock()
@@ -58,8 +58,7 @@ func (w *world) shortenWindows(ctx context.Context) {
 	}
 }
 
-// settle waits until the servers have ended everything by themselves, or the
-// time in which they have to is over.
+// settle waits until the servers have finished all pending work by themselves, for at most settleWithin.
 func (w *world) settle(ctx context.Context) error {
 	for _, server := range w.Servers {
 		server.Continue()
@@ -93,8 +92,7 @@ func (w *world) settle(ctx context.Context) error {
 	}
 }
 
-// askAgain repeats every request that was ever made until it has an end, as a
-// client who was left without one may.
+// askAgain retries every request of the run until it gets a final response, as a client that never got one might.
 func (w *world) askAgain(ctx context.Context) {
 	waiting := make(chan *apiclient.Call)
 	var running sync.WaitGroup

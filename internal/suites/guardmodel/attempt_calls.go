@@ -10,7 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// The statements share their named arguments. An attempt's handle is its fencing token or its ticket.
+// These statements all use the same named arguments. The argument "handle" is the attempt's fencing token or its
+// ticket.
 var (
 	claimStatements = map[pair]string{
 		rowPair: `SELECT outcome, recovered, status, headers::jsonb, body, fence, downstream_key
@@ -55,7 +56,7 @@ func (a *attemptCalls) query(ctx context.Context, statements map[pair]string, e 
 	})
 }
 
-// claim commits a claim that is a row, and keeps the transaction of a lock open.
+// claim claims the key. If the claim is a row, it commits; if it is a lock, it leaves the transaction open.
 func (a *attemptCalls) claim(ctx context.Context) error {
 	var stored guard.Response
 	err := a.query(ctx, claimStatements, ending{}).
@@ -90,7 +91,7 @@ func (a *attemptCalls) commitEarly(ctx context.Context) error {
 	return err
 }
 
-// end reports the outcome "refused" for the error that keeps a transaction from committing.
+// end makes the attempt's closing call. If that raises the error that prevents the commit, the outcome is "refused".
 func (a *attemptCalls) end(ctx context.Context, e ending) error {
 	if err := a.query(ctx, endStatements, e).Scan(&a.outcome); guard.SQLState(err) == guard.NotStored {
 		a.outcome = "refused"

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// pair names the functions with which an attempt begins and ends.
+// pair names the two SQL functions with which an attempt begins and ends.
 type pair string
 
 const (
@@ -14,13 +14,13 @@ const (
 	earlierPair pair = "begin_request and finish_request"
 )
 
-// route is how an application calls a pair.
+// route is a pair of functions, with the options with which an application calls them.
 type route struct {
 	pair                    pair
 	recovers, transactional bool
 }
 
-// attemptState adds to a key what only the functions for requests know.
+// attemptState extends a key's state with what only the request functions, such as open_request, use.
 type attemptState struct {
 	state
 
@@ -29,17 +29,18 @@ type attemptState struct {
 	locked bool
 }
 
-// ending is what a handler reports.
+// ending is the result that a handler reports when it finishes.
 type ending struct {
 	result      string
 	status      int
 	transaction string
 }
 
-// prediction is the outcome of an ending, and the key as describeKey then names it. An empty key is not compared.
+// prediction is the expected outcome of an ending, and the expected result of describeKey afterwards. An empty key is
+// not compared.
 type prediction struct{ outcome, key string }
 
-// predictClaim is the model of the first function of each pair.
+// predictClaim returns the outcome that the model expects from the function that claims the key.
 func (r route) predictClaim(s attemptState, request int) (outcome string, recovered bool) {
 	respectsLocks := r.transactional || r.pair == earlierPair && r.recovers
 	switch isLive := s.exists && !s.expired(); {
@@ -78,7 +79,8 @@ func (e ending) classify() string {
 	}
 }
 
-// predictEnding is the model of the second function of each pair, for an attempt that still has its key.
+// predictEnding returns what the model expects from the function that ends an attempt, if the attempt still has its
+// key.
 func (r route) predictEnding(e ending, recovered, hasEffects bool) prediction {
 	meaning, isOpen := e.classify(), e.transaction == "open" || e.transaction == "committing"
 	mayStillRun := r.recovers && meaning == "error" && slices.Contains([]int{408, 503, 504}, e.status)
@@ -105,7 +107,7 @@ func (r route) predictEnding(e ending, recovered, hasEffects bool) prediction {
 	if hasEffects {
 		p.key += " with effects"
 	}
-	if meaning == "success" { // Its rows were rolled back.
+	if meaning == "success" { // A success whose rows were rolled back counts as failed.
 		p.outcome = "failed"
 	}
 	return p

@@ -31,7 +31,7 @@ func checkAttempts(ctx context.Context, target Target, cases []attemptCase, chan
 	return nil
 }
 
-// errSetup marks what is no finding.
+// errSetup marks a failure of the test's setup, as opposed to a bug that the check found.
 var errSetup = errors.New("set up the database")
 
 // attemptCase is one attempt at a request, from its claim to its ending.
@@ -45,7 +45,7 @@ type attemptCase struct {
 	ending *ending
 }
 
-// listAttemptCases has every pair of functions for requests, from every state of a key, with every request and every ending.
+// listAttemptCases returns every combination of a pair of request functions, an initial key state, a request and an ending.
 func listAttemptCases() (cases []attemptCase) {
 	states := initialStates()
 	for _, r := range []route{
@@ -128,7 +128,8 @@ func (c attemptCase) check(ctx context.Context, owner, app, other *pgx.Conn) err
 	return err
 }
 
-// install stores the state's row. If the state is locked, other holds the lock of request 1, with a lease that no route has.
+// install stores the state's row. If the state is locked, the connection other takes the lock for request 1, with a lease
+// length that differs from every route's.
 func (s attemptState) install(ctx context.Context, owner, other *pgx.Conn) error {
 	if s.locked {
 		request := requestOf(0, 1)
@@ -149,7 +150,8 @@ func (s attemptState) install(ctx context.Context, owner, other *pgx.Conn) error
 	return err
 }
 
-// describeKey names what a retry would find. A completed key must live for a whole TTL.
+// describeKey describes the state in which a retry would find the key. It also checks that a completed key has its full
+// TTL.
 func describeKey(ctx context.Context, owner *pgx.Conn) (key string, err error) {
 	err = owner.QueryRow(ctx, `
 		SELECT coalesce((

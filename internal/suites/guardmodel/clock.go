@@ -8,10 +8,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// steppedClock gives a database a clock that stands still but for one
-// microsecond at each reading, and that a test can set: a lease then ends at
-// exactly the moment that a claim reads. The functions under test differ from
-// the real ones in nothing but the name of the clock.
+// steppedClock installs a fake clock that a test can set, and that otherwise advances only by one microsecond per
+// reading. A lease can then end at exactly the moment at which a claim reads the clock. The functions under test differ
+// from the real ones only in the clock function that they call.
 const steppedClock = `
 CREATE SCHEMA proof;
 GRANT USAGE ON SCHEMA proof TO payonce_app;
@@ -36,18 +35,18 @@ END $$;`
 // epoch is hour 0 of the stepped clock.
 var epoch = time.Date(2030, time.January, 1, 0, 0, 0, 0, time.UTC)
 
-// clockReaders are the functions that decide by the clock.
+// clockReaders are the guard functions that read the clock.
 var clockReaders = []string{
 	"claim", "complete", "extend", "abandon", "purge_batch", "open_request", "close_request", "open_requests", "close_requests",
 	"begin_request", "enter_request", "store_request", "claim_ticket", "lock_key", "refuse_locked_key",
 }
 
-// cloneStepped is clone with the stepped clock.
+// cloneStepped clones the database and makes its guard functions use the stepped clock.
 func (t Target) cloneStepped(ctx context.Context, changes ...replacement) (Target, func(context.Context) error, error) {
 	for _, function := range clockReaders {
 		changes = append(changes, replacement{function, "clock_timestamp()", "proof.now()"})
 	}
-	// A schedule decides how long a call waits.
+	// Turn off the lock timeout, so that only the test's schedule decides how long a call waits.
 	for _, function := range []string{"open_request", "open_requests"} {
 		changes = append(changes, replacement{function, "'250ms'", "'0'"})
 	}
@@ -58,7 +57,7 @@ func (t Target) cloneStepped(ctx context.Context, changes ...replacement) (Targe
 	return copied, drop, execute(ctx, copied.Owner, steppedClock)
 }
 
-// begin sets the clock to hour 0 and lays the initial row of key 0.
+// begin sets the clock to hour 0 and inserts the initial row of key 0.
 func begin(ctx context.Context, owner *pgx.Conn, initial state) error {
 	batch := &pgx.Batch{}
 	batch.Queue(`SELECT proof.reset()`)

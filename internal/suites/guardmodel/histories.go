@@ -16,41 +16,40 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// historySize says how much happens in one random history: that many sessions
-// at once make that many transactions each on that many keys.
+// historySize is the size of one random history: the number of concurrent sessions, of transactions in each session,
+// and of keys.
 type historySize struct {
 	sessions, transactions, keys int
 	// mixed also sends claims and completions through the functions for requests.
 	mixed bool
 }
 
-// checkTimeout bounds the search for one explanation; an undecided history is
-// an error.
+// checkTimeout limits the linearizability check of one history. A check that times out is an error.
 const checkTimeout = 2 * time.Minute
 
-// history is what really happened, with the times at which it did.
+// history records the calls that were made, with their results and times.
 type history struct {
 	start      time.Time
 	mutex      sync.Mutex
 	operations []porcupine.Operation
-	// fences are the numbers that claims of each key were given, so that any
-	// session may use any other's, old and new.
+	// fences has the fencing tokens issued for each key, so that any session can use another session's token, current
+	// or stale.
 	fences    [][]int64
 	responses int
 }
 
-// historian has the sessions that make histories.
+// historian owns the sessions that generate histories.
 type historian struct {
 	size    historySize
 	clients []client
 }
 
-// client is one session, and beside it the owner's connection that lets time
-// pass and looks at rows.
+// client is one session, with a second connection as the schema's owner that simulates the passing of time and reads
+// rows.
 type client struct {
 	number     int
 	app, owner *pgx.Conn
-	// batcher, if set, carries the calls that a server would batch.
+	// batcher, if set, sends the calls that a real server would batch.
 	batcher *postgres.Batcher
 }
 
@@ -80,9 +79,8 @@ func (h *historian) close(ctx context.Context) {
 	}
 }
 
-// record lets the sessions run against each other without any control over
-// their order, checks the history key by key against the model, and tells how
-// many transactions it had.
+// record runs the sessions concurrently in no fixed order, checks each key's history against the model, and returns the
+// number of transactions.
 func (h *historian) record(ctx context.Context, seed uint64, level pgx.TxIsoLevel) (int, error) {
 	if _, err := h.clients[0].owner.Exec(ctx, `DELETE FROM guard.idempotency_keys`); err != nil {
 		return 0, fmt.Errorf("empty the table: %w", err)
@@ -131,7 +129,7 @@ func (h *history) run(ctx context.Context, by client, size historySize, random *
 	return nil
 }
 
-// draw picks a call. Time passes for a key by moving its row's timestamps.
+// draw picks a random call. The passing of time is simulated by moving the timestamps in the key's row.
 func (h *history) draw(random *rand.Rand, key int) call {
 	verbs := []verb{
 		claim, claim, claim, claim, claim, complete, complete, release, extend, abandon,
@@ -140,7 +138,7 @@ func (h *history) draw(random *rand.Rand, key int) call {
 	c := call{do: verbs[random.IntN(len(verbs))], key: key}
 	switch c.do {
 	case claim:
-		// Mostly the same request: two different ones only ever get a mismatch.
+		// Usually pick request 1, because a different request only ever gets a mismatch.
 		c.request = 1 + max(0, random.IntN(8)-7+requests-1)
 	case complete, release, extend, abandon:
 		c.fence, c.response = h.drawFence(random, key), h.newResponse()
@@ -149,7 +147,7 @@ func (h *history) draw(random *rand.Rand, key int) call {
 	return c
 }
 
-// drawFence prefers the newest number.
+// drawFence picks one of the key's fencing tokens, usually the newest.
 func (h *history) drawFence(random *rand.Rand, key int) int64 {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
@@ -170,8 +168,8 @@ func (h *history) newResponse() int {
 	return h.responses
 }
 
-// transact makes one call by itself or in an explicit transaction, which now
-// and then is rolled back, and where a claim may be completed.
+// transact makes one call, either alone or in an explicit transaction. That transaction may also complete a claim, and
+// is sometimes rolled back.
 func (h *history) transact(ctx context.Context, by client, c call, random *rand.Rand, level pgx.TxIsoLevel) error {
 	started := h.now()
 	if by.batcher != nil && c.do != purge {
@@ -213,7 +211,7 @@ func (h *history) transact(ctx context.Context, by client, c call, random *rand.
 	return nil
 }
 
-// lockNotAvailable is how open_request gives up on a busy machine.
+// lockNotAvailable is the SQLSTATE of open_request's lock timeout, which can occur on a busy machine.
 const lockNotAvailable = "55P03"
 
 // refused accepts a lock timeout, and a serialization failure above READ COMMITTED.
@@ -253,8 +251,8 @@ func (h *history) lookAt(ctx context.Context, by client, c call) error {
 
 func (h *history) now() int64 { return int64(time.Since(h.start)) }
 
-// add records a transaction. Which key a purge deletes it does not say, so
-// that it goes into the history of every key as one that may have.
+// add records a transaction. A purge does not report which keys it deleted, so it is added to every key's history as a
+// possible deletion.
 func (h *history) add(by client, started int64, done transaction, answers []answer) {
 	returned := h.now()
 	h.mutex.Lock()

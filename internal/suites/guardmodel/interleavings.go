@@ -18,15 +18,14 @@ import (
 // part is one transaction of a session.
 type part []call
 
-// program is what one session does: transactions one after the other, or one
-// step of the clock.
+// program is what one session does: a sequence of transactions, or one step of the clock.
 type program []part
 
 const (
-	// initialFence is the number of the claim that stands at the start.
+	// initialFence is the fencing token of the claim that exists at the start.
 	initialFence = 7
-	// ownFence in a program is the number that the session's own claim gets;
-	// when that claim gets none, the session stops there.
+	// ownFence is a placeholder for the fencing token that the session's own claim gets. If that claim fails, the
+	// session stops there.
 	ownFence = -1
 	// requests is how many different requests there are.
 	requests = 3
@@ -38,15 +37,13 @@ type plan struct {
 	initial  state
 	programs []program
 	level    pgx.TxIsoLevel
-	// snapshot: each transaction takes its snapshot in a step of its own,
-	// before its first call.
+	// snapshot means that each transaction takes its snapshot in a separate step, before its first call.
 	snapshot bool
-	// rollbacks: each transaction that wrote both commits and rolls back.
+	// rollbacks means that each transaction that writes is tried both with a commit and with a rollback.
 	rollbacks bool
 }
 
-// interleave runs plans in several copies of a database at once, and tells how
-// many schedules that were.
+// interleave runs plans in several copies of a database in parallel, and returns the number of schedules that it ran.
 func interleave(ctx context.Context, target Target, plans []plan, copies int) (explored int, err error) {
 	var total atomic.Int64
 	group, ctx := errgroup.WithContext(ctx)
@@ -94,8 +91,8 @@ func newWorker(ctx context.Context, target Target) (*worker, error) {
 	return &worker{stepper: s}, nil
 }
 
-// explore runs every schedule of a plan and checks each against the model.
-// The error of the first that the model cannot explain tells its steps.
+// explore runs every schedule of a plan and checks each against the model. At the first mismatch, it returns an error
+// that lists the schedule's steps.
 func (w *worker) explore(ctx context.Context, p plan) error {
 	choices := &chooser{}
 	for {
@@ -110,7 +107,7 @@ func (w *worker) explore(ctx context.Context, p plan) error {
 	}
 }
 
-// schedule is one order of steps, while it is played.
+// schedule is the state of one order of steps while it runs.
 type schedule struct {
 	*worker
 	plan
@@ -122,7 +119,7 @@ type schedule struct {
 	log      strings.Builder
 }
 
-// progress is how far a session has come.
+// progress is a session's position in its program.
 type progress struct {
 	program program
 	begun   bool
@@ -161,8 +158,8 @@ func (s *schedule) play(ctx context.Context) error {
 	return s.judge(ctx)
 }
 
-// ready lists the sessions that can take a step. Of two that run the same
-// program only the first may start: swapping them changes nothing.
+// ready lists the sessions that can take a step. If two sessions run the same program, only the first may start,
+// because the opposite order is equivalent.
 func (s *schedule) ready() []int {
 	var ready []int
 	for i, p := range s.progress {
@@ -223,7 +220,7 @@ func (s *schedule) takeSnapshot(ctx context.Context, i int) error {
 	return nil
 }
 
-// beginning begins a transaction with the round trip of its first call.
+// beginning is a connection that sends BEGIN in the same round trip as its first call.
 type beginning struct {
 	conn  *pgx.Conn
 	level pgx.TxIsoLevel
@@ -245,7 +242,7 @@ func (r begunRow) Scan(targets ...any) error {
 	return errors.Join(r.results.QueryRow().Scan(targets...), r.results.Close())
 }
 
-// takeAnswers looks at the calls that have returned since the last step.
+// takeAnswers processes the results of the calls that have returned since the last step.
 func (s *schedule) takeAnswers(ctx context.Context) error {
 	for again := true; again; {
 		again = false
@@ -276,8 +273,7 @@ func (s *schedule) takeAnswer(ctx context.Context, i int) error {
 	if p.calls[len(p.calls)-1].do == claim && last.answer.outcome != guard.Claimed {
 		p.program = []part{p.calls}
 	}
-	// A transaction that wrote nothing holds no lock: when it ends makes no
-	// difference to anybody, so that it ends now.
+	// A transaction that wrote nothing holds no lock, so the time of its end cannot affect other sessions. End it now.
 	if len(p.calls) == len(p.program[0]) && !p.wrote() {
 		return s.end(ctx, i, false)
 	}
@@ -312,8 +308,8 @@ func (s *schedule) end(ctx context.Context, i int, rollBack bool) error {
 	return s.settle(ctx)
 }
 
-// fail ends a session whose transaction the database refused, which it may do
-// only above READ COMMITTED. The transaction has then happened nowhere.
+// fail ends a session whose transaction failed. Only a serialization failure above READ COMMITTED is accepted, and the
+// transaction then counts as having had no effect.
 func (s *schedule) fail(ctx context.Context, i int, err error) error {
 	if s.level == pgx.ReadCommitted || guard.SQLState(err) != serializationFailure {
 		return err
@@ -333,9 +329,9 @@ func (s *schedule) record(client int, started int64, done transaction, answers [
 	})
 }
 
-// judge reads the row that remains and asks the model to explain it all.
+// judge reads the key's final row, and checks that the model allows the whole history.
 func (s *schedule) judge(ctx context.Context) error {
-	// A moment after every reading in this hour.
+	// This time is later than every clock reading in the current hour.
 	now := epoch.Add(time.Duration(s.hour)*time.Hour + time.Second)
 	left, err := readRow(ctx, s.observer, 0, &now)
 	if err != nil {
@@ -361,9 +357,8 @@ func (s *schedule) observe(ctx context.Context, sql string, arguments ...any) er
 
 func (s *schedule) note(i int, what string) { fmt.Fprintf(&s.log, "  session %d: %s\n", i, what) }
 
-// chooser walks through a tree of choices, one path a run, depth first. Two
-// sessions that wake at once may do so in either order, so that a run can have
-// fewer choices than the last one had at the same place.
+// chooser enumerates a tree of choices depth first, with one path per run. Two sessions that wake up together may
+// continue in either order, so a run may have fewer choices at some point than the previous run had.
 type chooser struct {
 	path  []choice
 	depth int
@@ -384,7 +379,7 @@ func (c *chooser) pick(of int) int {
 	return at.picked
 }
 
-// next goes to the next path; false when there is none.
+// next advances to the next path, and returns false if there is none.
 func (c *chooser) next() bool {
 	c.path = c.path[:c.depth]
 	c.depth = 0

@@ -8,8 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// machine holds a database and the model beside each other: after every call
-// the answer and the row must be what the model says.
+// machine runs the database and the model side by side. After every call, the result and the key's row must match the
+// model.
 type machine struct {
 	ctx        context.Context
 	app, owner *pgx.Conn
@@ -86,8 +86,8 @@ func (m *machine) holder(do verb) func(*rapid.T) {
 	}
 }
 
-// compare makes a call in the database and in the model. The errors name no
-// fence: rapid minimizes only what fails twice with the same words.
+// compare makes a call in both the database and the model. Its errors omit the fencing token, because rapid shrinks
+// only failures that repeat with the same message.
 func (m *machine) compare(t *rapid.T, c call) answer {
 	m.calls++
 	a, err := perform(m.ctx, m.app, c)
@@ -103,7 +103,7 @@ func (m *machine) compare(t *rapid.T, c call) answer {
 	return a
 }
 
-// purge: with nobody else at work, each key past its life goes.
+// purge checks that a purge deletes every expired key, since no other session holds a lock.
 func (m *machine) purge(t *rapid.T) {
 	m.calls++
 	a, err := perform(m.ctx, m.app, call{do: purge})

@@ -23,12 +23,12 @@ const (
 	// endLease and expireKey move one row's timestamps into the past.
 	endLease  verb = "end lease"
 	expireKey verb = "expire key"
-	// look reads the row itself.
+	// look reads the key's row directly from the table.
 	look verb = "look"
 )
 
-// Hours of the model's clock. A claim made at hour h is held until h+leaseHours
-// and lives until h+lifeHours.
+// Durations in hours of the model's clock. For a claim made at hour h, the lease ends at h+leaseHours and the key
+// expires at h+lifeHours.
 const (
 	leaseHours = 2
 	lifeHours  = 48
@@ -44,21 +44,20 @@ type call struct {
 	fence    int64
 	response int
 	hour     int
-	// since is the hour when the call began. A lease counts from the call and
-	// not from the end of its transaction, so that the call may have read the
-	// clock then, or last after it had waited.
+	// since is the hour at which the call began. A lease starts when the call reads the clock, not when its transaction
+	// ends. That reading may be from this hour, or from later if the call waited for a lock.
 	since int
 }
 
-// answer is what a call said. Fields that do not belong to its verb are zero.
+// answer is the result of a call. Fields that do not apply to its verb are zero.
 type answer struct {
 	outcome   guard.Outcome
 	fence     int64
 	recovered bool
 	response  int
-	// yes is what release, extend and abandon return.
+	// yes is the boolean result of release, extend and abandon.
 	yes bool
-	// deleted counts the rows of a purge; -1 is unknown.
+	// deleted is the number of rows that a purge deleted, or -1 if that is unknown.
 	deleted int
 	row     row
 }
@@ -73,15 +72,14 @@ type row struct {
 	expired   bool
 }
 
-// transaction is a group of calls on one key that takes effect at once, or
-// answers and takes no effect at all when it is rolled back.
+// transaction is a group of calls on one key that take effect atomically. If it is rolled back, the calls return
+// results but have no effect.
 type transaction struct {
 	calls      []call
 	rolledBack bool
 }
 
-// state is one key of the sequential model: the contract of schema guard,
-// written down a second time without SQL, locks or sessions.
+// state is one key in the sequential model, which restates the contract of schema guard without SQL, locks or sessions.
 type state struct {
 	now        int
 	exists     bool
@@ -95,18 +93,18 @@ type state struct {
 
 func (s state) leaseOver() bool { return s.leaseUntil <= s.now }
 
-// expired: past its life, and nobody is at work under it.
+// expired reports whether the key's TTL has passed and no attempt is still running under it.
 func (s state) expired() bool {
 	return s.expiresAt <= s.now && (s.response != 0 || s.leaseOver())
 }
 
-// holds: the fence is the newest, and its work is not completed.
+// holds reports whether fence is the key's current fencing token, and the key is not completed yet.
 func (s state) holds(fence int64) bool {
 	return s.exists && s.fence == fence && s.response == 0
 }
 
-// step tells every state that may follow when c answers a in state s; none
-// means that the answer breaks the contract.
+// step returns every state that may follow if call c returns a in state s. An empty result means that a violates the
+// contract.
 func step(s state, c call, a answer) []state {
 	switch c.do {
 	case claim:
@@ -192,8 +190,8 @@ func stepHolder(s state, c call, a answer) []state {
 	return only(s, a.yes)
 }
 
-// stepPurge: a purge without grace may delete what is past its life, and skips
-// what another transaction has locked.
+// stepPurge models a purge without a grace period. It may delete an expired key, or skip it because another transaction
+// has locked it.
 func stepPurge(s state, a answer) []state {
 	var next []state
 	if a.deleted != 1 {
@@ -205,8 +203,7 @@ func stepPurge(s state, a answer) []state {
 	return next
 }
 
-// atEachReading makes the states that follow for each time that the call may
-// have read.
+// atEachReading returns one next state for each time that the call may have read from the clock.
 func (c call) atEachReading(s state, explained bool, change func(next *state, now int)) []state {
 	if !explained {
 		return nil
@@ -241,7 +238,7 @@ func (s state) row() row {
 	}
 }
 
-// model makes the sequential model for porcupine, one key a history.
+// model builds the sequential model for porcupine, which checks each key's history separately.
 func model(initial state) porcupine.Model {
 	nondeterministic := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{initial} },
@@ -271,8 +268,8 @@ func stepTransaction(from state, t transaction, answers []answer) []state {
 	return states
 }
 
-// repeatedFence finds a fence that two claims of one key were given. Claims
-// that were rolled back never were.
+// repeatedFence returns an error if two claims of one key got the same fencing token. Claims that were rolled back do
+// not count.
 func repeatedFence(history []porcupine.Operation) error {
 	type number struct {
 		key   int

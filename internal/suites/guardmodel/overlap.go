@@ -12,21 +12,20 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// overlap plays transactions of three sessions, each on a key of its own, in
-// every order. Sessions on different keys may neither wait for nor fail each
-// other, whatever their isolation level.
+// overlap runs the transactions of three sessions in every order, each session on its own key. Sessions on different
+// keys must never block each other or make each other fail, at any isolation level.
 type overlap struct {
 	owner    *pgx.Conn
 	sessions []*pgx.Conn
 	level    pgx.TxIsoLevel
-	// large fills a table page with a few keys.
+	// large is a response so large that a few keys fill a table page.
 	large   guard.Response
 	rounds  int
 	request guard.Request
 }
 
 func newOverlap(ctx context.Context, target Target, level pgx.TxIsoLevel) (*overlap, error) {
-	// Random, so that it does not shrink when it is stored.
+	// The body is random, so that PostgreSQL cannot compress it.
 	body := make([]byte, 1500)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(body)
 	o := &overlap{
@@ -37,7 +36,7 @@ func newOverlap(ctx context.Context, target Target, level pgx.TxIsoLevel) (*over
 	if o.owner, err = pgx.ConnectConfig(ctx, target.Owner); err != nil {
 		return nil, fmt.Errorf("connect as owner: %w", err)
 	}
-	// Full pages make updates move rows, and so write to the index too.
+	// Fill pages completely, so that an update must move its row to another page, and so also writes to the index.
 	if _, err := o.owner.Exec(ctx, `ALTER TABLE guard.idempotency_keys SET (fillfactor = 100)`); err != nil {
 		return nil, fmt.Errorf("fill the pages: %w", err)
 	}
@@ -58,13 +57,13 @@ func (o *overlap) close(ctx context.Context) {
 	}
 }
 
-// ownKeyPrograms are all calls that write, by themselves and as a whole work.
-// All but the first two begin with a key that is held.
+// ownKeyPrograms returns the programs to run: a claim followed by its completion, and then each writing call alone. All
+// programs but the first two need a key that is already claimed.
 func ownKeyPrograms() [][]verb {
 	return [][]verb{{claim, complete}, {claim}, {complete}, {release}, {extend}, {abandon}}
 }
 
-// explore plays the programs, one a session, in every order of their steps.
+// explore runs one program in each session, in every order of their steps.
 func (o *overlap) explore(ctx context.Context, programs [][]verb) error {
 	choices := &chooser{}
 	for {
@@ -77,8 +76,7 @@ func (o *overlap) explore(ctx context.Context, programs [][]verb) error {
 	}
 }
 
-// play runs one order of steps: each session begins with its first call and
-// takes one more step to commit.
+// play runs one order of steps. A session's transaction begins with its first call, and its commit is a separate step.
 func (o *overlap) play(ctx context.Context, programs [][]verb, pick func(int) int) error {
 	o.rounds++
 	fences := make([]int64, len(programs))
@@ -164,13 +162,13 @@ func (o *overlap) requestFor(session int) guard.Request {
 	return request
 }
 
-// exploreWhole plays the whole work in one transaction, three times at once.
+// exploreWhole has all three sessions run the program that claims and completes a key in one transaction.
 func (o *overlap) exploreWhole(ctx context.Context) error {
 	return o.explore(ctx, slices.Repeat(ownKeyPrograms()[:1], len(o.sessions)))
 }
 
-// exploreAll plays every choice of programs for the sessions. The whole work,
-// which has the most steps, takes part as three of itself.
+// exploreAll runs every combination of the single-call programs. The claim-and-complete program has the most steps, so
+// it only runs against itself.
 func (o *overlap) exploreAll(ctx context.Context) error {
 	programs := ownKeyPrograms()
 	if err := o.exploreWhole(ctx); err != nil {

@@ -24,7 +24,7 @@ const (
 		p_batch => 1000, p_from => '-infinity', p_in_doubt_grace => interval '0')`
 	endLeaseSQL = `UPDATE guard.idempotency_keys SET lease_until = least(lease_until, clock_timestamp() - interval '1 hour')
 		WHERE scope = $1 AND key = $2`
-	// The life's beginning moves with its end: complete reckons with its length.
+	// Move locked_at together with expires_at, because complete derives the TTL from their difference.
 	expireKeySQL = `UPDATE guard.idempotency_keys AS k
 		SET expires_at = least(k.expires_at, past.moment),
 		    locked_at = k.locked_at - (k.expires_at - least(k.expires_at, past.moment))
@@ -35,8 +35,8 @@ const (
 		FROM guard.idempotency_keys WHERE scope = $1 AND key = $2`
 )
 
-// requestOf is request n. From the first, the second differs in nothing but its
-// path and the third in nothing but its body.
+// requestOf returns test request number n. Request 2 differs from request 1 only in its path, and request 3 only in its
+// body.
 func requestOf(key, n int) guard.Request {
 	hash := sha256.Sum256([]byte(strconv.Itoa((n - 1) / 2)))
 	return guard.Request{
@@ -55,8 +55,7 @@ func responseOf(n int) guard.Response {
 	}
 }
 
-// numberOf is the reverse of responseOf: an error is a response of which one
-// part belongs to another.
+// numberOf is the inverse of responseOf. It returns an error if the response mixes parts of different responses.
 func numberOf(response guard.Response) (int, error) {
 	if response.Status == 0 {
 		return 0, nil
@@ -121,14 +120,13 @@ func readYes(yes bool, err error) (answer, error) {
 	return answer{yes: yes}, err
 }
 
-// wrote tells that the call changed the key, and so holds its lock until its
-// transaction ends.
+// wrote reports whether the call changed the key, in which case it holds the row's lock until its transaction ends.
 func (a answer) wrote() bool {
 	return a.outcome == guard.Claimed || a.outcome == guard.Completed || a.yes || a.deleted > 0
 }
 
-// readRow reads a key past the guard, as the owner, with a moment to judge its
-// times by; nil: the database's own clock.
+// readRow reads a key's row directly, as the owner. Its timestamps are compared with now, or with the database's clock
+// if now is nil.
 func readRow(ctx context.Context, owner *pgx.Conn, key int, now *time.Time) (row, error) {
 	var (
 		r       = row{exists: true}

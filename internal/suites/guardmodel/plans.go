@@ -2,7 +2,7 @@ package guardmodel
 
 import "github.com/jackc/pgx/v5"
 
-// The places of initialStates.
+// The indexes of the states that initialStates returns.
 const (
 	absent = iota
 	held
@@ -13,8 +13,8 @@ const (
 	completedPastLife
 )
 
-// initialStates are the seven states of a key, all but the first with the claim
-// initialFence of request 1.
+// initialStates returns the seven states of a key. In all but the first, request 1 has claimed the key with the fencing
+// token initialFence.
 func initialStates() []state {
 	born := state{exists: true, fence: initialFence, request: 1, life: 30}
 	with := func(leaseUntil, expiresAt, response int) state {
@@ -33,9 +33,8 @@ func initialStates() []state {
 	}
 }
 
-// basicPrograms are all verbs, each in a transaction of its own. Hour 1 is
-// when the initial lease ends, hour 24 when the initial life does, both to the
-// microsecond.
+// basicPrograms returns one program for each verb, each a single transaction. The initial lease ends exactly at hour 1,
+// and the initial TTL exactly at hour 24.
 func basicPrograms() []program {
 	return []program{
 		{{{do: claim, request: 1}}},
@@ -50,8 +49,8 @@ func basicPrograms() []program {
 	}
 }
 
-// longPrograms are claims that go on: with a completion in a transaction of
-// its own, and with a completion or a release in the claim's transaction.
+// longPrograms returns claims that are followed by a second call: a completion in a separate transaction, or a
+// completion or a release in the same transaction.
 func longPrograms() []program {
 	return []program{
 		{{{do: claim, request: 1}}, {{do: complete, fence: ownFence, response: 12}}},
@@ -60,9 +59,9 @@ func longPrograms() []program {
 	}
 }
 
-// pairs are all schedules of two sessions. Above READ COMMITTED each
-// transaction takes its snapshot in a step of its own; in READ COMMITTED it
-// has none, and there each that wrote also rolls back.
+// pairs returns the plans for all pairs of programs. Above READ COMMITTED, each transaction takes its snapshot in a
+// separate step. In READ COMMITTED there is no such step, and each transaction that writes is also tried with a
+// rollback.
 func pairs(level pgx.TxIsoLevel, programs []program) []plan {
 	var plans []plan
 	for _, initial := range initialStates() {
@@ -78,8 +77,8 @@ func pairs(level pgx.TxIsoLevel, programs []program) []plan {
 	return plans
 }
 
-// triples are all schedules of three sessions that commit, from the states in
-// which most can happen.
+// triples returns the plans for three sessions that all commit. It starts only from the four initial states with the
+// most possible outcomes.
 func triples() []plan {
 	var plans []plan
 	programs := basicPrograms()

@@ -25,7 +25,7 @@ const (
 	viaSet
 )
 
-// performRequest makes a claim or a completion through guard.Attempt. A completion belongs to request 1.
+// performRequest makes a claim or a completion through guard.Attempt. A completion always uses request 1.
 func performRequest(ctx context.Context, db guard.DB, c call) (answer, error) {
 	db = requestDB{db, c.via}
 	attempt := guard.Attempt{Request: requestOf(c.key, max(c.request, 1)), Recovers: true, Lease: lease, TTL: life, Fence: c.fence}
@@ -60,7 +60,8 @@ type requestDB struct {
 
 // QueryRowInSet implements guard.SetQuerier.
 func (r requestDB) QueryRowInSet(ctx context.Context, set *postgres.SetStatement, sql string, args ...any) pgx.Row {
-	// Outside a transaction a late result claims the key again, under a fencing token that the model cannot see.
+	// Always report an open transaction. Without one, a late completion would claim the key again, under a fencing
+	// token that the model cannot see.
 	sql = strings.Replace(sql, "'none'", "'open'", 1)
 	if r.via == viaRequest {
 		return r.QueryRow(ctx, sql, args...)

@@ -8,19 +8,18 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// stepper runs calls in several sessions, one step at a time. A step is over
-// when its call has returned or waits for a lock that no running call can
-// release; so a schedule means the same on every run, without any sleep.
+// stepper runs calls in several sessions, one step at a time. A step ends when its call has returned, or is blocked on
+// a lock that no running call can release. A schedule therefore behaves the same on every run, without sleeping.
 type stepper struct {
 	observer *pgx.Conn
 	sessions []*session
 }
 
-// session is one connection and its call that has not returned, if any.
+// session is one connection, with its pending call if there is one.
 type session struct {
 	conn    *pgx.Conn
 	pending chan outcome
-	// last is what the last call that has returned said.
+	// last is the result of the most recent call that returned.
 	last outcome
 }
 
@@ -29,10 +28,10 @@ type outcome struct {
 	err    error
 }
 
-// quietTimeout is how long a step may take before something is surely wrong.
+// quietTimeout is the longest that a step may take before the test fails.
 const quietTimeout = 2 * time.Minute
 
-// patience saves asking the database about calls that are just returning.
+// patience is a short wait that lets fast calls return, which saves asking the database whether they are blocked.
 const patience = time.Millisecond
 
 func newStepper(ctx context.Context, target Target, sessions int) (*stepper, error) {
@@ -59,7 +58,7 @@ func (s *stepper) close(ctx context.Context) {
 	_ = s.observer.Close(ctx)
 }
 
-// start begins a call and waits until every session has returned or waits.
+// start begins a call, and waits until every session's call has either returned or blocked.
 func (s *stepper) start(ctx context.Context, i int, run func(context.Context, *pgx.Conn) (answer, error)) error {
 	session := s.sessions[i]
 	pending := make(chan outcome, 1)
@@ -74,7 +73,7 @@ func (s *stepper) start(ctx context.Context, i int, run func(context.Context, *p
 
 func (s *stepper) waits(i int) bool { return s.sessions[i].pending != nil }
 
-// settle waits until no call can go on by itself.
+// settle waits until every call has returned or is blocked on a lock.
 func (s *stepper) settle(ctx context.Context) error {
 	deadline := time.Now().Add(quietTimeout)
 	for {
@@ -96,7 +95,7 @@ func (s *stepper) settle(ctx context.Context) error {
 	}
 }
 
-// await takes in a call that returns soon, as most do.
+// await waits briefly for the pending call to return, as most calls do, and stores its result.
 func (s *session) await() {
 	select {
 	case s.last = <-s.pending:
@@ -105,7 +104,7 @@ func (s *session) await() {
 	}
 }
 
-// awaitAny gives the calls time before the database is asked again.
+// awaitAny gives the pending calls a moment to return before the database is asked again whether they are blocked.
 func (s *stepper) awaitAny() {
 	for _, session := range s.sessions {
 		if session.pending != nil {
@@ -115,8 +114,8 @@ func (s *stepper) awaitAny() {
 	}
 }
 
-// collect takes in the calls that have returned and tells the backends of the
-// others.
+// collect stores the results of the calls that have returned, and returns the backend process IDs of the calls still
+// running.
 func (s *stepper) collect() []int64 {
 	var running []int64
 	for _, session := range s.sessions {
@@ -133,8 +132,8 @@ func (s *stepper) collect() []int64 {
 	return running
 }
 
-// allStuck tells whether each of the running backends waits for a session that
-// was idle before the question, directly or through another that does.
+// allStuck reports whether every running backend is blocked by an idle session, either directly or through other
+// blocked backends.
 func (s *stepper) allStuck(ctx context.Context, running []int64) (bool, error) {
 	blockers := map[int64][]int64{}
 	rows, err := s.observer.Query(ctx, `SELECT pid, pg_blocking_pids(pid) FROM unnest($1::int[]) AS pid`, running)

@@ -16,8 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// Run holds a target against the guard's contract: the same tests for every
-// version of PostgreSQL, pooler and query exec mode.
+// Run tests a target against the guard's contract. The same tests run for every PostgreSQL version, pooler and query
+// exec mode.
 func Run(t *testing.T, target Target) {
 	t.Run("histories", func(t *testing.T) { runHistories(t, target, pgx.ReadCommitted, 10) })
 	t.Run("state machine", func(t *testing.T) { checkMachine(t.Context(), t, target) })
@@ -48,7 +48,7 @@ func Run(t *testing.T, target Target) {
 	}
 }
 
-// Interleave plays every order of the steps of two sessions.
+// Interleave runs every order of the steps of two sessions.
 func Interleave(t *testing.T, target Target) {
 	t.Helper()
 	explored, err := interleave(t.Context(), target, pairs(pgx.ReadCommitted, basicPrograms()), 2)
@@ -70,8 +70,8 @@ func runHistories(t *testing.T, target Target, level pgx.TxIsoLevel, count int) 
 	t.Logf("%s: %d histories of %d transactions, all linearizable", level, count, made)
 }
 
-// usualSize is small enough to search for an explanation in milliseconds, and
-// crowded enough that most transactions meet another.
+// usualSize is small enough to check a history in milliseconds, yet has enough contention that most transactions
+// overlap with another.
 var usualSize = historySize{sessions: 5, transactions: 14, keys: 3}
 
 // desk is one test's key and connections.
@@ -106,7 +106,7 @@ func (d desk) connect(config *pgx.ConnConfig) *pgx.Conn {
 	return conn
 }
 
-// other is the same key claimed for another body.
+// other returns the same key with a different request body.
 func (d desk) other() desk {
 	d.request.Hash = sum("other body")
 	return d
@@ -141,7 +141,7 @@ func extendByHour(ctx context.Context, db guard.DB, holder guard.Holder) (bool, 
 	return guard.Extend(ctx, db, holder, time.Hour)
 }
 
-// move makes time pass for the key.
+// move runs a statement that shifts the key's timestamps, to simulate the passing of time.
 func (d desk) move(statement string) {
 	d.Helper()
 	tag, err := d.owner.Exec(d.Context(), statement, d.request.Scope, d.request.Key)
@@ -177,8 +177,7 @@ func everyOutcome(d desk) {
 	require.Equal(d, guard.Claimed, d.claim(d.app).Outcome, "another scope is another key")
 }
 
-// manySessions lets sessions loose on one key at the same moment, again and
-// again.
+// manySessions has many sessions claim the same key at the same moment, over several rounds.
 func manySessions(d desk) {
 	const sessions, rounds = 50, 4
 	conns := make([]*pgx.Conn, sessions)
@@ -314,8 +313,8 @@ func abandonedKey(d desk) {
 	require.False(d, d.yes(guard.Abandon, first))
 }
 
-// begin opens a transaction and tells its backend, which behind a pooler is
-// another one each time.
+// begin opens a transaction and returns its backend's process ID, which behind a pooler may differ for each
+// transaction.
 func (d desk) begin(options pgx.TxOptions) (pgx.Tx, int32) {
 	d.Helper()
 	tx, err := d.connect(d.target.App).BeginTx(d.Context(), options)
@@ -326,7 +325,7 @@ func (d desk) begin(options pgx.TxOptions) (pgx.Tx, int32) {
 	return tx, pid
 }
 
-// waiting starts a claim and comes back when it waits for a lock.
+// waiting starts a claim in the background, and returns once that claim is blocked on a lock.
 func (d desk) waiting(tx pgx.Tx, pid int32) <-chan claimed {
 	d.Helper()
 	results := make(chan claimed, 1)

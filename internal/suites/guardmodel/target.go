@@ -9,13 +9,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Target is a database in which the guard is installed, and two ways to it.
+// Target is a database in which the guard is installed, with two ways to connect to it.
 type Target struct {
-	// App reaches it the way services do: any pooler and query exec mode,
-	// with a role that has no more than payonce_app's rights.
+	// App connects as a service would: through any pooler and query exec mode, with only the privileges of payonce_app.
 	App *pgx.ConnConfig
-	// Owner reaches it directly, with the rights of the guard's owner and to
-	// create databases.
+	// Owner connects directly, as the guard's owner, with the privilege to create databases.
 	Owner *pgx.ConnConfig
 }
 
@@ -27,9 +25,8 @@ type replacement struct {
 
 var databases atomic.Int64
 
-// clone makes a throw-away copy of the target's database, to which nobody may
-// be connected, and with it some replacements. App connections to a copy are
-// direct ones.
+// clone creates a temporary copy of the target's database and applies the replacements to it. Nobody may be connected
+// to the original meanwhile. In the copy, App connects directly, without a pooler.
 func (t Target) clone(ctx context.Context, changes ...replacement) (Target, func(context.Context) error, error) {
 	name := fmt.Sprintf("%s_%d", t.Owner.Database, databases.Add(1))
 	admin := withDatabase(t.Owner, "postgres")
@@ -63,7 +60,7 @@ func (t Target) install(ctx context.Context, changes []replacement) error {
 	return nil
 }
 
-// install fails when the text that it replaces is not there.
+// install applies the replacement to the installed function. It fails if the text to replace is not found.
 func (r replacement) install(ctx context.Context, conn *pgx.Conn) error {
 	var definition string
 	if err := conn.QueryRow(ctx, `SELECT pg_get_functiondef(oid) FROM pg_proc

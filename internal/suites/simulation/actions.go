@@ -10,7 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// actionKinds has the weights from which a history picks one for each kind of action.
+// actionKinds lists each kind of action with its possible weights. Each history picks one of those weights for the
+// kind.
 var actionKinds = []struct {
 	name    string
 	weights []int
@@ -53,7 +54,8 @@ func (a actions) addIf(possible bool, kind, target string, do func(*rand.Rand)) 
 	}
 }
 
-// choose picks an action and stores the choice, or repeats a stored choice as closely as it can.
+// choose picks an action and stores it in c. If c already holds a choice, it picks the closest action that is possible
+// now.
 func (w *world) choose(c *choice, r *rand.Rand) func(*rand.Rand) {
 	possible := w.listActions()
 	if c.kind == "" {
@@ -133,15 +135,15 @@ func (w *world) addShopActions(a actions) {
 	}
 }
 
-// jumps lie just past the deadlines that matter: leases, in-flight windows, code and
-// order expiry, key TTL, webhook retries and event TTL.
+// jumps are the amounts by which time can advance. Each is just past a deadline that matters: leases, in-flight
+// windows, code and order expiry, key TTL, webhook retries and event TTL.
 var jumps = []time.Duration{
 	2 * time.Second, 5 * time.Second, 20 * time.Second, 65 * time.Second, 65 * time.Second, 65 * time.Second, 3 * time.Minute,
 	3 * time.Minute, 11 * time.Minute, 11 * time.Minute, 45 * time.Minute, 90 * time.Minute, 5 * time.Hour, 25 * time.Hour,
 	25 * time.Hour, 4 * day, 35 * day,
 }
 
-// longestHistory keeps refunds within the providers' time limits.
+// longestHistory limits a history's simulated duration, so that refunds stay within the providers' time limits.
 const longestHistory = 80 * day
 
 func (w *world) passTime(r *rand.Rand) {

@@ -24,10 +24,12 @@ func (w *world) checkOpenAdvice() {
 	}
 }
 
-// checkAdvice returns the harm that obeying a case would do, if any. That is a violation if payonce has been told everything.
+// checkAdvice returns the harm that following a case's advice would do, if any. Harmful advice is a violation only if payonce
+// has been notified of everything that happened to the payment.
 func (w *world) checkAdvice(k task) string {
 	t, harm := k.trade, w.findHarm(k)
-	// No portal shows a transfer, so the advice must ask for it.
+	// A bank transfer does not appear in the provider's portal, so if its record was lost, the advice must tell the
+	// operator to check for it.
 	if k.action == casetext.RefundAgain && slices.ContainsFunc(w.listLostTransfers(t), func(made *bankTransfer) bool { return made.Amount == k.amount }) {
 		w.violateOrderf(t.order, "harmful_advice/lost_transfer", "case %s says %s, but %d was repaid in lost commits", k.Kind, k.action, k.amount)
 	}
@@ -38,11 +40,11 @@ func (w *world) checkAdvice(k task) string {
 	return harm
 }
 
-// findHarm compares an action with the provider's ledger.
+// findHarm returns the harm that the advised action would do according to the provider's ledger, or "".
 func (w *world) findHarm(k task) string {
 	t, i := k.trade, w.findRefund(k.trade.order, k.amount)
 	isRefunded := t.Paid-t.Disputed > t.left()
-	// A statement's second payment has no charge, so payonce hears of none of its refunds.
+	// Exclude paid_twice: a second payment found in a statement has no charge, so payonce never learns of its refunds.
 	refundsTheRest := k.Kind != "paid_twice" && slices.Contains([]casetext.Action{
 		casetext.RefundExtra, casetext.RefundAtProvider, casetext.ComparePayments, casetext.DeliverOrRefund,
 	}, k.action)

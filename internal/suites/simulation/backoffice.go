@@ -12,7 +12,8 @@ import (
 var backOfficeKinds = []string{"take a voucher", "start a refund in dashboard", "replace a refund in dashboard"}
 
 // withBackOffice turns a setup into one in which orders get paid, refunds hang and fail, buyers dispute and take vouchers,
-// and staff act. It has dice of its own, so that the same seed without a back office keeps its history.
+// and staff act. It uses a separate random generator, so that it does not change the history that the same seed has
+// without a back office.
 func (s setup) withBackOffice(seed uint64) setup {
 	r := newRandom(seed, "back office setup")
 	s.backOffice, s.providers, s.methods = true, pickSome(r, pick(r, 1, 1, 2), stripe, stripe, stripe, stripe, twoctwop, wechat), nil
@@ -64,7 +65,8 @@ func (w *world) startRefundInDashboard(t *trade, amount int64) bool {
 	return true
 }
 
-// replaceRefund pays a failed refund in the dashboard, after the buyer has complained. Its client leaves it alone from then on.
+// replaceRefund pays out a failed refund through the provider's dashboard, after the buyer has complained. The shop's client
+// stops retrying that refund.
 func (w *world) replaceRefund(i *intent, t *trade, hangs bool) {
 	w.logf("finance replaces %s", i.name)
 	switch {
@@ -80,7 +82,7 @@ func (i *intent) isPaid(t *trade) bool {
 	return i.moved > 0 || slices.Contains(t.PendingRefunds, i.amount)
 }
 
-// left is what the buyer has neither got back nor is about to get.
+// left returns the part of the payment that has not been returned to the buyer, and is not about to be.
 func (t *trade) left() int64 {
 	left := t.Kept() - t.transferred
 	for _, amount := range t.PendingRefunds {

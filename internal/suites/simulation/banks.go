@@ -34,7 +34,7 @@ func (w *world) canEndRefund(t *trade) bool {
 	})
 }
 
-// endRefund completes or fails a pending refund. At Stripe a successful one can fail too.
+// endRefund completes or fails a pending refund. At Stripe, a refund that has succeeded can still fail later.
 func (w *world) endRefund(t *trade, succeeds bool) bool {
 	action, status := "refund_fails", "CLOSED"
 	if succeeds {

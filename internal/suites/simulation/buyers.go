@@ -13,12 +13,13 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// offer is a code, link or form that a buyer received. The buyer keeps it for ever.
+// offer is a QR code, link or form that a buyer received for paying. The buyer may still try to use it at any later
+// time.
 type offer struct {
 	name   string
 	intent *intent
 	next   map[string]string
-	// opened is the trade that a signed link led to.
+	// opened is the trade that was created when the buyer opened the signed link.
 	opened *trade
 	dead   bool
 }
@@ -54,7 +55,7 @@ func (w *world) addBuyerActions(a actions) {
 		m := o.intent.method
 		a.addIf(true, "pay", o.name, func(*rand.Rand) { o.dead = !w.useOffer(o, t, "pay") })
 		a.addIf(true, "hesitate", o.name, func(r *rand.Rand) {
-			// A card that fails authentication leaves the buyer no form to try again on.
+			// After a card fails authentication, the buyer cannot try again on the same form.
 			declined := w.useOffer(o, t, pick(r, "decline", "decline", "issuer_declines", "cancel"))
 			for _, same := range w.offers {
 				same.dead = same.dead || declined && m.direct && w.tradeBehind(same.next) == t
@@ -88,7 +89,7 @@ func (w *world) useOffer(o *offer, t *trade, action string) bool {
 	return w.act("buyer", t, action)
 }
 
-// act reports whether the state of the trade allowed the action.
+// act performs an action on a trade at the provider, and reports whether the trade's state allowed it.
 func (w *world) act(actor string, t *trade, action string) bool {
 	if w.psp.Act(t.Provider, t.TradeNo, action) != nil {
 		return false
@@ -98,7 +99,7 @@ func (w *world) act(actor string, t *trade, action string) bool {
 		t.debiting, t.submittedAt, t.order.mayBlock = true, clock.Now(), true
 	case "voucher", "transfer":
 		t.hasVoucher, t.order.hadVoucher = true, true
-		if t.Provider == stripe { // Only Stripe reports when the buyer submitted it, and only its pages block a direct debit.
+		if t.Provider == stripe { // Only Stripe reports when the buyer took the voucher, and only an open Stripe voucher blocks a direct debit.
 			t.submittedAt, t.order.mayBlock = clock.Now(), true
 		}
 	case "dispute_lost":

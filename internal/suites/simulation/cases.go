@@ -32,7 +32,8 @@ func (w *world) orderOfCase(in *installation, c ledger.Case) *order {
 	return w.findOrder(in.shopOfCase(c), c.OrderID)
 }
 
-// shopOfCase gives a case without a merchant to the unlisted shop.
+// shopOfCase returns the shop that a case belongs to. A case without a merchant belongs to the installation's default
+// shop.
 func (in *installation) shopOfCase(c ledger.Case) *shop {
 	return in.shops[max(0, slices.IndexFunc(in.shops, func(s *shop) bool { return s.name == c.Merchant }))]
 }
@@ -49,7 +50,7 @@ func (w *world) checkCases(in *installation) {
 	}
 	for _, c := range cases {
 		w.count("case", c.Kind)
-		// Without prefixes, these kinds are how another program's trade is meant to show up.
+		// Without reference prefixes, a trade of the other installation is expected to cause cases of these kinds.
 		if w.neighbor && !w.prefixes && (strings.HasPrefix(c.Kind, "unknown_") || c.Kind == "earlier_payment" ||
 			c.Kind == "unverified_payment" && w.walletRules.OmitPassback && !w.lostAt.IsZero()) {
 			continue
@@ -71,7 +72,8 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 	case "earlier_payment":
 		return len(paid) > 0 && w.walletRules.OmitPassback && !w.lostAt.IsZero()
 	case "unverified_payment":
-		// While a loss is possible, one of two payments may have been refunded already. A reopened case goes by the first.
+		// If commits may have been lost, the case is justified even if one of two payments is already refunded. For a
+		// reopened case, the time of its first opening counts.
 		first := cases[slices.IndexFunc(cases, func(other ledger.Case) bool { return other.Kind == c.Kind && other.Detail.TradeNo == c.Detail.TradeNo })]
 		return len(paid) > 0 && w.walletRules.OmitPassback || len(paid) > 1 && w.wasLossPossible(first.OpenedAt)
 	case "refunded_at_provider":
@@ -83,7 +85,8 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		if c.Detail.Excess != 0 {
 			return w.isTrueExcess(c)
 		}
-		// A transfer and a dashboard refund seem to exceed the payment while the failure of another refund is unreported.
+		// While payonce has not been told that another refund failed, a transfer and a dashboard refund can appear to
+		// exceed the payment.
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
 			some(func(t *trade) bool { return slices.Contains(t.seemRepeated, c.Detail.Amount) }) ||
 			some(func(t *trade) bool { return t.repaidEarly || t.transferred > 0 && t.staffRefunded && t.Bounced })
@@ -106,7 +109,7 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 	return false
 }
 
-// excess is how much more than the payment a lost dispute and the repayments have returned.
+// excess returns the amount by which a lost dispute and the repayments together exceed the payment.
 func (t *trade) excess() int64 {
 	if !t.disputeLost {
 		return 0
@@ -114,8 +117,9 @@ func (t *trade) excess() int64 {
 	return max(t.transferred-t.Kept(), 0)
 }
 
-// isTrueExcess requires the ledger's present excess of an open case. If the case is closed or a report is outstanding, the
-// dispute must have been lost, and the excess must be a sum of repayments that were really made. Disputes take the whole payment.
+// isTrueExcess checks the excess that a case reports after a lost dispute, which always takes the whole payment. For an open
+// case, it must equal the ledger's current excess. If the case is closed, or payonce lacks a webhook, it need only be a sum of
+// repayments that were really made.
 func (w *world) isTrueExcess(c ledger.Case) bool {
 	t := w.findTrade(c.Detail.TradeNo)
 	if t == nil || !t.everLost {
@@ -132,7 +136,7 @@ func isSumOfSome(total int64, amounts []int64) bool {
 	return total == 0 || len(amounts) > 0 && (isSumOfSome(total, amounts[1:]) || isSumOfSome(total-amounts[0], amounts[1:]))
 }
 
-// resolveBlockingCases resolves the cases whose attempt waits for a person.
+// resolveBlockingCases resolves the cases that keep an attempt waiting for manual review.
 func (w *world) resolveBlockingCases(in *installation) {
 	for _, c := range listCases(in) {
 		if c.Kind == "earlier_payment" && c.ResolvedAt == nil {

@@ -52,19 +52,20 @@ func (r response) String() string {
 	return fmt.Sprint(r.code, " ", cmp.Or(r.Problem, fmt.Sprint(r.Status)))
 }
 
-// deniesMovement reports whether docs/problems.md says "no money moved" of the response.
+// deniesMovement reports whether the response is one that docs/problems.md documents as "no money moved".
 func (r response) deniesMovement() bool {
 	return r.code == http.StatusPaymentRequired || r.Problem == "provider_unavailable" || r.Problem == "provider_rejected" || r.refusesField()
 }
 
-// refusesField reports the injected rejections that blame a field of the request.
+// refusesField reports whether the response is one of the injected provider rejections that blame a field of the
+// request.
 func (r response) refusesField() bool {
 	return r.Problem == "field_invalid" && (r.ProviderCode == "9010" || r.ProviderCode == "amount_too_large" || r.ProviderCode == "charge_exceeds_transaction_limit")
 }
 
 func (r response) wantsSameKey() bool { return r.code == 0 || r.Retry == "same_key" }
 
-// call sends one API request. The handler has its own goroutine, which a crash freezes.
+// call sends one API request. The handler runs in its own goroutine, so that a simulated crash can freeze it.
 func (w *world) call(s *shop, verb, path, key string, body map[string]any) response {
 	encoded, err := json.Marshal(body)
 	require.NoError(w.t, err)
@@ -79,7 +80,7 @@ func (w *world) call(s *shop, verb, path, key string, body map[string]any) respo
 		})
 		returned = <-w.returned
 	}
-	if verb == http.MethodPost { // Only the checker reads.
+	if verb == http.MethodPost { // GET requests come only from the checker, so they get no faults.
 		struck = w.exposeToFaults(s.installation, handle)
 	} else {
 		handle()
@@ -103,12 +104,12 @@ func (w *world) get(s *shop, collection, id string) response {
 	return w.call(s, http.MethodGet, "/v1/"+collection+"/"+url.PathEscape(id), "", nil)
 }
 
-// intent is one thing that a shop wants, a charge or a refund, across all its retries.
+// intent is one charge or refund that a shop wants to make, across all its retries.
 type intent struct {
 	name, op string
 	order    *order
-	method   method // of a charge
-	// amount differs between the refunds of an order, which identifies them in the ledger.
+	method   method // only for a charge
+	// amount is different for each refund of an order, so that it identifies the refund in the ledger.
 	amount int64
 	body   map[string]any
 
@@ -117,18 +118,21 @@ type intent struct {
 	requests         []*request
 	last             response
 
-	// moved is how often the ledger has this money, less reversals. overdue is the
-	// part that moved after its in-flight window.
+	// moved counts how many times this money has moved in the ledger, minus reversals. overdue counts those movements
+	// that came after the in-flight window.
 	moved, overdue int
-	// movedOn are the payments on which its money has moved.
+	// movedOn lists the payments on which the intent's money has moved.
 	movedOn []*trade
 	// bounced means that the provider failed a refund of the order after accepting this one.
 	bounced bool
-	// handedOver means that finance has replaced this refund in the dashboard, and transferred that the operator has repaid it.
+	// handedOver means that finance staff have replaced this refund in the provider's dashboard. transferred means that the
+	// operator has repaid it by bank transfer.
 	handedOver, transferred bool
-	// repaidEarly means that the transfer was made while it was pending, so that only a case can report a second payout.
+	// repaidEarly means that the bank transfer was made while the refund was still pending. payonce then cannot prevent
+	// a second payout, and can only report it in a case.
 	repaidEarly bool
-	// startedOver means that it has a new refund_id, or a new key and no refund_id, under which no request was accepted yet.
+	// startedOver means that the intent now uses a new refund_id (or a new key without a refund_id), and that no request
+	// was accepted under it yet.
 	startedOver bool
 }
 
@@ -137,9 +141,9 @@ type request struct {
 	intent *intent
 	// denied means that this or a later response said that no money moved.
 	denied bool
-	// during is the bank debit in progress when it was sent.
+	// during is the bank debit that was in progress when the request was sent.
 	during *trade
-	// calls counts its provider calls, and faulted says that one of them met a fault.
+	// calls counts the request's provider calls. faulted means that a fault hit one of them.
 	calls   int
 	faulted bool
 }
@@ -251,12 +255,12 @@ func (w *world) send(i *intent) {
 	w.obeyRefusal(i)
 }
 
-// keyTTL is how long a client may rely on its key, less a margin.
+// keyTTL is how long a client may rely on its key: the documented 24 hours, minus a margin.
 const keyTTL = 23 * time.Hour
 
 // canRetry reports whether the documentation lets the client send the intent again.
 func (i *intent) canRetry() bool {
-	// A new key without a refund_id asks for another refund.
+	// Without a refund_id, a retry under a new key would request a second refund.
 	if i.handedOver || i.transferred && i.body["refund_id"] == nil && !i.last.wantsSameKey() {
 		return false
 	}

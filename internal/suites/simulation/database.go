@@ -49,7 +49,8 @@ var substitutes = map[string]*regexp.Regexp{
 	"simulation.time()":    regexp.MustCompile(`(pg_catalog\.)?\b(clock_timestamp|statement_timestamp|transaction_timestamp|now)\(\)`),
 	"simulation.uuid()":    regexp.MustCompile(`(pg_catalog\.)?\bgen_random_uuid\(\)`),
 	"simulation.started()": regexp.MustCompile(`\bpg_postmaster_start_time\(\)`),
-	// The test server's settings are not durable, but no real crash happens to it.
+	// Make the functions see durable settings. The test server has them off, which is safe because it never really
+	// crashes.
 	"'on'::text":  regexp.MustCompile(`\bcurrent_setting\('(fsync|synchronous_commit)'\)`),
 	"0.5::float8": regexp.MustCompile(`(pg_catalog\.)?\brandom\(\)`),
 }
@@ -57,17 +58,17 @@ var substitutes = map[string]*regexp.Regexp{
 // vacuumEvery is the number of histories after which dead rows are removed.
 const vacuumEvery = 50
 
-// database has the shipped schema on the simulated clock. Histories reuse it.
+// database is a database with the shipped schema, changed to use the simulated clock. It is reused between histories.
 type database struct {
 	t                     *testing.T
 	owner                 *pgx.Conn
 	pool                  *pgxpool.Pool // with the rights of payonce_app
 	link                  link          // between the pool and the database
 	desk                  *operator.Desk
-	tables                []string // those that the migrations leave empty
+	tables                []string // the tables that are empty after the migrations
 	backupSQL, restoreSQL string
 	resets                int
-	logged                bool // guard.continuity survives a crash
+	logged                bool // whether guard.continuity survives a crash
 	now                   time.Time
 }
 
@@ -96,7 +97,7 @@ func newDatabase(t *testing.T) *database {
 	return d
 }
 
-// openPool opens a pool of one connection, whose backend keeps all plans warm.
+// openPool opens a pool with a single connection, so that one backend keeps all query plans cached.
 func openPool(t *testing.T, url string, configure func(*pgx.ConnConfig)) *pgxpool.Pool {
 	t.Helper()
 	config, err := pgxpool.ParseConfig(url)
@@ -122,7 +123,7 @@ func (d *database) rewrite(edit func(definition string) string) (originals []str
 	return originals
 }
 
-// reset deletes the previous history. TRUNCATE would discard every cached plan.
+// reset deletes the previous history's rows. It avoids TRUNCATE, which would discard every cached plan.
 func (d *database) reset() {
 	d.exec("BEGIN; SET LOCAL session_replication_role = replica; DELETE FROM " + strings.Join(d.tables, "; DELETE FROM ") + "; COMMIT")
 	d.now = time.Time{}
@@ -152,7 +153,8 @@ func (d *database) promote() {
 	d.exec("SELECT nextval('simulation.starts'); UPDATE guard.continuity SET lineage = 'the old primary'")
 }
 
-// prepareBackups creates a copy of each table. With crash, its restore is that of a disk snapshot, which is the hardest to detect.
+// prepareBackups creates a backup table for each table. Restoring these and calling crash simulates the restore of a disk
+// snapshot, which is the kind of loss that is hardest to detect.
 func (d *database) prepareBackups() {
 	d.restoreSQL = "BEGIN; SET LOCAL session_replication_role = replica;"
 	for _, table := range append([]string{"payments.installation"}, d.tables...) {

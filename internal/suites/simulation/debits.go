@@ -10,7 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// directDebits are Stripe's renewals and WeChat Pay's payment code. A renewal names the test card that is saved for it.
+// directDebits are the methods with which the shop's request itself debits the buyer: Stripe renewals and WeChat Pay's
+// payment code. A renewal names the test card that is saved for it.
 var directDebits = []method{
 	{stripe, "renewal", true, map[string]any{"payment_method": "pm_card_visa", "off_session": true}},
 	{stripe, "renewal that needs its buyer", true, map[string]any{"payment_method": "pm_card_authenticationRequired", "off_session": true}},
@@ -20,7 +21,8 @@ var directDebits = []method{
 
 var allMethods = slices.Concat(methods, directDebits)
 
-// withDirectDebits turns a setup into that of a renewal job or a till. Its buyers also have one other way to pay at each provider.
+// withDirectDebits turns a setup into one for a renewal job or a point-of-sale terminal. Its buyers also have one other way to pay
+// at each provider.
 func (s setup) withDirectDebits(seed uint64) setup {
 	r := newRandom(seed, "direct debit setup")
 	s.providers, s.methods = pickSome(r, pick(r, 1, 1, 2), stripe, stripe, wechat, wechat, wechat), nil

@@ -9,7 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// exemptions are the limits that the manual states. Each covers only the orders that it applies to.
+// exemptions are the documented limits of payonce's guarantees. Each excuses certain violations, but only for the
+// orders that it applies to.
 var exemptions = []struct {
 	name    string
 	covers  func(signature string) bool
@@ -17,13 +18,14 @@ var exemptions = []struct {
 }{
 	{"lost commits", notPromisedAfterLoss.MatchString, (*world).hasLostCommits},
 	{"shared Alipay reference without mark", func(signature string) bool { return !promisedUnmarked.MatchString(signature) }, (*world).hasUnmarkedCollision},
-	// A close can name an unscanned code only by its reference, which another installation may take before the request arrives.
+	// An unscanned Alipay code can be closed only by its merchant reference. Another installation may start using that
+	// reference before the close request arrives.
 	{"shared Alipay reference", func(signature string) bool { return signature == "foreign_trade_closed_late/alipay" }, (*world).sharesAlipayReference},
 	{"a late second payout failed", func(signature string) bool { return signature == failedRepeat }, (*world).hasOverdueRefund},
 }
 
-// failedRepeat means that a shop's total is too high by exactly the second payouts of refunds that have failed since their
-// case. No event reports such a failure, because the refund itself still stands.
+// failedRepeat is the signature for a shop whose refund total is too high by exactly the duplicate payouts that a case
+// reported and that failed afterwards. No event reports such a failure, because the refund itself has still succeeded.
 const failedRepeat = "shop_state/failed_repeat"
 
 // hasOverdueRefund reports whether the provider has applied a refund of the order after its in-flight window.
@@ -31,14 +33,14 @@ func (w *world) hasOverdueRefund(o *order) bool {
 	return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.op == opRefund && i.overdue > 0 })
 }
 
-// notPromisedAfterLoss are the violations that docs/failover.md allows after lost commits, because no
-// provider knows of cancels, responses, delivered webhooks or requests still in flight.
-// A second debit must still be refunded or have a case, a retry must not cause one, and two Stripe cards are never both debited.
+// notPromisedAfterLoss matches the violations that docs/failover.md allows after lost commits. They are unavoidable because no
+// provider has a record of cancellations, responses, delivered webhooks or requests in flight. Three guarantees remain: a second
+// debit is refunded or has a case, a retry never causes one, and two Stripe cards are never both debited.
 var notPromisedAfterLoss = regexp.MustCompile(
 	`^(confirmed_after_cancel|double_debit/(payment_code|bank_debit)|false_denial/charge|shop_state|refund_lost|false_case/(unknown_|paid_after_close))`)
 
-// promisedUnmarked are the violations that count even in an unmarked collision. The rest cannot be
-// avoided there: the other installation's payment looks exactly like our own with a lost webhook.
+// promisedUnmarked matches the violations that still count when hasUnmarkedCollision is true. All others are
+// unavoidable then, because the other installation's payment looks exactly like our own payment whose webhook was lost.
 var promisedUnmarked = regexp.MustCompile(`^foreign_payment_|/(wechat|stripe|2c2p)`)
 
 // touch notes that something happened to an order.
@@ -49,8 +51,8 @@ func (w *world) hasLostCommits(o *order) bool {
 	return o.shop.installation == w.installations[0] && slices.ContainsFunc(o.touchedAt, w.wasLost)
 }
 
-// hasUnmarkedCollision reports whether the order shares its reference with another installation's, at an
-// Alipay whose status queries do not say whose trade it is. docs/orders.md states this limit.
+// hasUnmarkedCollision reports whether another installation uses the order's merchant reference, while Alipay's status
+// queries omit the passback metadata that shows whose trade it is. docs/orders.md states this limit.
 func (w *world) hasUnmarkedCollision(o *order) bool {
 	return w.walletRules.OmitPassback && w.sharesAlipayReference(o)
 }

@@ -32,7 +32,7 @@ func (s setup) withFailovers(seed uint64) setup {
 	}
 	if s.losses == 0 || chance(r, 0.2) {
 		s.weights["fail over"], s.weights["end recovery"] = 6, pick(r, 2, 60)
-		s.prefixes = true // Without them, a collision with the second installation would be exempt.
+		s.prefixes = true // Without prefixes, an exemption would excuse collisions with the second installation.
 	}
 	return s
 }
@@ -40,11 +40,12 @@ func (s setup) withFailovers(seed uint64) setup {
 // failover is the promotion of a synchronous standby, which loses nothing. No exemption applies to it.
 type failover struct {
 	at, endedAt time.Time
-	// ended means that the operator has run `recover --end`, and harmless that payonce has accepted that nothing was lost.
+	// ended means that the operator has run `recover --end`. harmless means that payonce has concluded that nothing was
+	// lost.
 	ended, harmless bool
 }
 
-// addFailoverActions lets the first installation's database fail over once, when no other window is open.
+// addFailoverActions lets the first installation's database fail over once, when no recovery window is open.
 func (w *world) addFailoverActions(a actions) {
 	in := w.installations[0]
 	calm := w.weights["fail over"] > 0 && w.failover.at.IsZero() && clock.Now().Sub(w.lostAt) > 2*day
@@ -70,7 +71,7 @@ func (w *world) hasOpenWindow(in *installation) bool {
 	return queryAll[bool](in.db, "SELECT EXISTS (SELECT FROM payments.recoveries WHERE ended_at IS NULL)")[0]
 }
 
-// canEndRecovery reports whether the operator knows that the open window has lost nothing.
+// canEndRecovery reports whether a recovery window is open after a failover that the operator knows lost no commits.
 func (w *world) canEndRecovery() bool {
 	return !w.failover.at.IsZero() && !w.failover.ended && w.lostAt.Before(w.failover.at) && w.hasOpenWindow(w.installations[0])
 }
@@ -85,7 +86,8 @@ func (w *world) endRecovery() {
 	w.notef("verdict: %s", verdict)
 	w.count("verdict after a harmless failover:", string(verdict))
 	w.failover.ended, w.failover.endedAt, w.failover.harmless = true, clock.Now(), verdict == operator.Harmless
-	// payonce cannot tell a refund in a provider's dashboard from a lost one, unless a webhook reported it before the period in question.
+	// A refund made in the provider's dashboard looks to payonce like a refund whose record was lost, unless a webhook reported it
+	// before the period that recovery checks.
 	looksLost := verdict == operator.Adopted && slices.ContainsFunc(w.trades, func(t *trade) bool {
 		return t.staffRefunded && t.order.shop.installation == in && (!w.isReported(t) || !t.reportedAt.Before(since))
 	})
@@ -103,7 +105,7 @@ func (w *world) wasLossPossible(at time.Time) bool {
 	return len(w.lost) > 0 && !at.Before(w.lost[0].to) || !f.at.IsZero() && !at.Before(f.at) && (!f.ended || !at.After(f.endedAt))
 }
 
-// suspectsLoss reports whether payonce has to assume that commits were lost, which lets it make clients wait.
+// suspectsLoss reports whether payonce has to assume that commits were lost, in which case it may make clients wait.
 func (w *world) suspectsLoss() bool {
 	return !w.lostAt.IsZero() || !w.failover.at.IsZero() && !w.failover.harmless
 }

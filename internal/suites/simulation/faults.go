@@ -41,15 +41,15 @@ var (
 // trouble is what goes wrong during one step.
 type trouble struct {
 	fault string
-	// The fault spares the first skip calls and then hits times calls.
+	// The fault leaves the first `skip` calls alone, and then hits the next `times` calls.
 	skip, times int
-	// aimed makes a fault of pspsim count calls in the same way, whatever their operation.
+	// aimed applies skip and times to a pspsim fault too, counting all provider calls whatever their operation.
 	aimed bool
 	// holds allows webhooks to be delayed.
 	holds bool
 	// lateness is when a request takes effect, as a fraction of its in-flight window.
 	lateness float64
-	// window belongs to the request that is about to be postponed.
+	// window is the in-flight window of the request that is about to be postponed.
 	window time.Duration
 }
 
@@ -82,7 +82,7 @@ func (w *world) disarmFaults() {
 	w.psp.Disarm()
 }
 
-// isDue counts a call that the fault could strike, and reports whether it does.
+// isDue counts a call that the fault could hit, and reports whether the fault hits this one.
 func (t *trouble) isDue() bool {
 	if t.skip--; t.skip >= 0 || t.times == 0 {
 		return false

@@ -43,11 +43,13 @@ func (d dice) steps() (n int) {
 type history struct {
 	seed uint64
 	dice dice
-	// chosen is filled in by the first run. It keeps the meaning of a step when others are removed.
+	// chosen records the action of each step in the first run, so that a step keeps its action when shrinking removes
+	// other steps.
 	chosen *[stepsPerHistory]choice
 	// stopAt is the signature of a violation that ends the history.
 	stopAt string
-	// A history that checks progress also has faults of the database.
+	// ending is what the clients do after the faults stop. Histories whose ending checks progress also get database
+	// faults.
 	ending ending
 	theme  theme
 }
@@ -63,8 +65,8 @@ const (
 	transferTheme   theme = "transfers"
 )
 
-// newHistory gives four seeds in ten a back office, and a quarter of the others each direct debits and failovers. Half
-// of the rest have renewals or transfers.
+// newHistory picks the seed's theme. 40% of the seeds get a back office. Of the others, a quarter get direct debits and
+// a quarter get failovers. Half of the remaining seeds get renewals or transfers.
 func newHistory(seed uint64) history {
 	h := newPlainHistory(seed)
 	if h.theme = pick(newRandom(seed, "theme"), "", "", debitTheme, failoverTheme); chance(newRandom(seed, "back office"), 0.4) {
@@ -214,7 +216,7 @@ func (l *lab) shrink(h history, signature string) history {
 		for n := range candidate.dice {
 			step, original := &candidate.dice[n], h.dice[n]
 			if step.action != 0 && step.action != original.action || step.faults != 0 && step.faults != original.faults {
-				return // a different history, not a shorter one
+				return // reject this candidate: it is a different history, not a shorter one
 			}
 			if step.action == 0 {
 				step.faults = original.faults

@@ -43,10 +43,10 @@ type installation struct {
 	sender     *outbox.Sender
 	merchants  merchants.Set
 
-	// calls counts the provider calls of the running reconciler round, which stop ends.
+	// calls counts the provider calls of the current reconciler round. stop ends that round.
 	calls int
 	stop  context.CancelFunc
-	// halt ends the work that outlives a round, which must not reach the next history.
+	// halt stops the background work that outlives a reconciler round, so that it cannot affect the next history.
 	halt   func()
 	paused map[string]pause
 	// restartedAt is when the server last crashed.
@@ -123,7 +123,7 @@ func (l serverLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// These queries find at least what the reconciler and the outbox would.
+// These queries detect due work. They may find more than the reconciler and the outbox would, but never less.
 const (
 	dueWorkSQL = `SELECT EXISTS (SELECT FROM payments.movements WHERE due_at <= $1) OR EXISTS (SELECT FROM payments.orders WHERE due_at <= $1)
     OR EXISTS (SELECT FROM payments.cases WHERE resolved_at IS NULL AND kind LIKE 'unknown%')`
@@ -136,7 +136,8 @@ func (d *database) hasWork(sql string) bool {
 
 // reconcile runs one round of the reconciler and returns the number of provider calls.
 func (w *world) reconcile(in *installation) int {
-	// The end of a history has many rounds without work. Each would cost eight calls to the database.
+	// Skip a round that has no due work. The end of a history has many such rounds, and each would cost eight database
+	// calls.
 	if w.aborted || w.losses == 0 && !w.hasRecovered() && !w.databaseFailed && !in.db.hasWork(dueWorkSQL) {
 		return 0
 	}

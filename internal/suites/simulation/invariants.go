@@ -37,7 +37,8 @@ func (w *world) checkDebit(t *trade) {
 func (w *world) checkMovement(t *trade, i *intent, by *request, overdue bool) {
 	isOtherPayment := !slices.Contains(i.movedOn, t)
 	i.movedOn = append(i.movedOn, t)
-	// After a loss, the buyer's other payment may pay the order. The extra one is owed in full, and its refund is a part of that.
+	// After lost commits, a different payment may have become the one that pays the order. The first payment is then owed back
+	// in full, so the earlier refund on it is not a duplicate.
 	if i.op == opRefund && i.moved > 0 && isOtherPayment && !w.lostAt.IsZero() {
 		return
 	}
@@ -59,7 +60,8 @@ func (w *world) checkResponse(i *intent) {
 		for _, sent := range i.requests {
 			sent.denied = true
 		}
-		// A response is about the request's own attempts, and may be older than the operator's transfer.
+		// Money that only the operator's transfer moved does not contradict the response, which covers only the
+		// request's own attempts and may predate the transfer.
 		onlyTransferred := i.transferred && i.moved == i.overdue+1
 		if i.moved > i.overdue && !onlyTransferred && !w.refundedOnlyExtraPayment(i) {
 			w.violateOrderf(i.order, "false_denial/"+i.op+"/"+i.provider(), "%s got %s after its money had moved", i.name, i.last)
@@ -71,7 +73,7 @@ func (w *world) checkResponse(i *intent) {
 	if (i.last.Problem == "order_mismatch" || i.last.Problem == "order_closed") && i.order.view.confirmed {
 		w.violateOrderf(i.order, "harmful_advice/payment_unreported", "%s got %s, although its order is paid", i.name, i.last)
 	}
-	// Even after a harmless failover, a refund needs its provider's response to a query first.
+	// Even after a harmless failover, a refund may have to wait if its status query to the provider failed.
 	if i.last.Problem == "recovery_in_progress" && !w.suspectsLoss() && (i.op != opRefund || !w.metFault(i)) {
 		w.violateOrderf(i.order, "needless_block/recovery", "%s has to wait, although the operator has declared that nothing was lost", i.name)
 	}
@@ -84,7 +86,8 @@ func (w *world) checkResponse(i *intent) {
 	}
 }
 
-// mayMeetBankDebit reports whether the last request would debit the buyer beside a Stripe page that payonce could not close.
+// mayMeetBankDebit reports whether the last request is a direct debit for an order that also has a Stripe payment page which
+// payonce could not close.
 func (w *world) mayMeetBankDebit(i *intent) bool {
 	return i.method.direct && (i.requests[len(i.requests)-1].calls == 0 || w.metFault(i)) &&
 		slices.ContainsFunc(i.order.trades, func(t *trade) bool { return t.Provider == stripe && t.debit == nil })
@@ -95,8 +98,8 @@ func (w *world) metFault(i *intent) bool {
 	return i.requests[len(i.requests)-1].faulted || clock.Now().Sub(w.rateLimitedAt) < rateLimitPause
 }
 
-// wouldDebitAgain reports whether i is a direct debit of a buyer who has paid at that provider already, while an
-// open case asks a person whose payment that is.
+// wouldDebitAgain reports whether i is a direct debit of a buyer who has paid at that provider already, while an open
+// case asks an operator to find out who made that payment.
 func (w *world) wouldDebitAgain(i *intent) bool {
 	return i.method.direct && w.suspectsLoss() && slices.ContainsFunc(i.order.payments(), func(t *trade) bool {
 		return t.Provider == i.provider() && slices.ContainsFunc(listCases(i.order.shop.installation), func(c ledger.Case) bool {
@@ -169,14 +172,16 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 		return found
 	}
 	returnedByStaff := t.Bounced && t.staffRefunded // after payonce's own refund had failed
-	// After a loss, the extra payment may have been found first.
+	// After lost commits, recovery may have found the extra payment first, and opened unverified_payment instead.
 	reported := final.HasOpenCase("refunded_at_provider") || !w.lostAt.IsZero() && final.HasOpenCase("unverified_payment")
-	// No case excuses the reversal of a WeChat Pay payment code that payonce had a record of.
+	// If payonce had a record of a WeChat Pay payment code, reversing that payment is a violation even if a case
+	// reports it.
 	reported = reported && (t.Provider != wechat || t.debit == nil || t.reversedLate || w.hasLostCommits(o))
 	if t.reversed && t.Refunded == t.Paid && o.view.confirmed && !returnedByStaff && !reported {
 		add("payment_returned/"+t.Provider, "payonce returned %s, which pays the order", t.name)
 	}
-	// A lost dispute resolves the case of a failed refund. If only a statement shows that it was won after all, that case says to repay.
+	// Losing a dispute resolves the case of a failed refund. If the dispute is later won and only a statement shows that, the open
+	// case "disputed" is what tells the operator to repay.
 	wonUnreported := t.everLost && !t.disputeLost && recorded.Disputed > 0 && final.HasOpenCase("disputed")
 	for _, i := range w.intents {
 		lacksCase := func(kinds ...string) bool {
@@ -200,7 +205,8 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 
 // checkFinalState runs after the faults have stopped and all deadlines have passed.
 func (w *world) checkFinalState(in *installation) {
-	// An order's total is capped at its amount, so it can hide a failed refund that the shop has booked.
+	// Also read the statements if a shop has booked more refunds than the price. The order's refund total is capped at
+	// its amount, so it can hide a refund that failed.
 	overbooked := slices.ContainsFunc(w.orders, func(o *order) bool { return sum(o.view.refunds) > price })
 	imports := w.readStatements || overbooked || len(w.findUnexplained(in)) > 0
 	if imports {
@@ -209,7 +215,7 @@ func (w *world) checkFinalState(in *installation) {
 		}
 		w.wait(time.Minute)
 		w.wait(time.Hour)
-		in.db.syncClock() // An hour without due work has not moved it.
+		in.db.syncClock() // The database's clock was not advanced during the hour without due work.
 		for _, s := range in.shops {
 			require.NoError(w.t, s.books().Review(w.t.Context()))
 		}
@@ -244,7 +250,8 @@ func (w *world) checkFinalState(in *installation) {
 	}
 }
 
-// awaitRechecks gives a charge whose result a statement has just overturned the time for its three planned queries.
+// awaitRechecks waits for the three status queries that payonce schedules for a charge after a statement has
+// contradicted its result.
 func (w *world) awaitRechecks(in *installation) {
 	for range 3 {
 		if queryAll[bool](in.db, "SELECT EXISTS (SELECT FROM payments.movements WHERE kind = 'charge' AND status = 'succeeded' AND rechecks > 0)")[0] {
@@ -285,7 +292,8 @@ func (w *world) checkBackoff() {
 		}
 		return false
 	}
-	// Card payments wait for their account's event list, so each is tried every 15 seconds. Several can fill all those rounds.
+	// During recovery, each card payment is retried every 15 seconds until its account's event list is read. With several
+	// such payments, every round may have a call.
 	unread := queryAll[int](w.installations[0].db, "SELECT count(*) FROM payments.recovery_lists WHERE required AND NOT is_read")[0]
 	if !rests(10*time.Second) && (unread < 2 || !rests(15*time.Second/time.Duration(unread+2))) {
 		w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds", rounds)

@@ -20,17 +20,20 @@ type order struct {
 	created     bool
 	cancelledAt time.Time
 	trades      []*trade
-	// mayBlock is set by a direct debit, a bank debit, or a request that may still be running.
+	// mayBlock means that the order may rightly refuse a new charge, because of a direct debit, a bank debit, or a
+	// request that may still be running.
 	mayBlock bool
 	// debitUnknown means that a fault may have hidden the result of a direct debit.
 	debitUnknown bool
-	// debitUnwritten means that only its server's memory may hold that result.
+	// debitUnwritten means that the direct debit's result may exist only in the server's memory, and not yet in the
+	// database.
 	debitUnwritten bool
-	// claimUnwritten means that only its server's memory can end the claim of a request before its lease does.
+	// claimUnwritten means that a request's claim stays in the database until its lease ends, unless the server writes
+	// what it still has in memory.
 	claimUnwritten bool
 	touchedAt      []time.Time
 	hadVoucher     bool
-	// replacement is the order that the shop made for the same purchase, and isReplacement marks that one.
+	// replacement is the new order that the shop created for the same purchase. isReplacement is set on that new order.
 	replacement   *order
 	isReplacement bool
 	// view is what the shop has concluded from its webhooks.
@@ -39,7 +42,8 @@ type order struct {
 
 func (o *order) String() string { return o.shop.name + "/" + o.id }
 
-// subject reaches the provider unchanged, and so tells the checker whose trade it is.
+// subject returns the order's subject. It reaches the provider unchanged, so the checker can use it to match a trade to
+// its order.
 func (o *order) subject() string { return "Tea " + o.shop.name + " " + o.id }
 
 func (o *order) payments() []*trade {
@@ -52,7 +56,7 @@ type trade struct {
 
 	name  string
 	order *order
-	// debit is the request that started it, if it is a direct debit.
+	// debit is the request that started the trade, if the trade is a direct debit.
 	debit   *request
 	overdue bool
 	// debiting means that a bank debit is in progress, since submittedAt.
@@ -62,24 +66,26 @@ type trade struct {
 	hasVoucher bool
 	// transferred is what the operator has repaid outside the provider.
 	transferred int64
-	// repaidEarly means that a transfer was recorded while payonce could not link it to a refund: that was pending, or
-	// commits were lost.
+	// repaidEarly means that a bank transfer was recorded when payonce could not link it to a refund, because the
+	// refund was still pending or commits had been lost.
 	repaidEarly bool
 	// seemRepeated has the amount of each transfer that replaced a payout whose failure had not been reported yet.
 	seemRepeated []int64
-	// reportedAt is when payonce last got a new webhook about it.
+	// reportedAt is when payonce last received a new webhook about the trade.
 	reportedAt time.Time
 	// repayments has the amount of every transfer and successful refund, also of those that failed later.
 	repayments []int64
-	// disputeLost holds until the bank reverses its decision, and everLost after that too.
+	// disputeLost is true from the loss of a dispute until the bank reverses its decision. everLost stays true after
+	// that.
 	disputeLost, everLost bool
 
 	// reversed means that payonce returned the payment without a shop's request.
 	reversed      bool
 	staffRefunded bool
-	// reversedLate means that the provider applied that after its in-flight window.
+	// reversedLate means that the provider applied payonce's reversal only after its in-flight window.
 	reversedLate bool
-	// returnedByOperator means that a case asked for its refund, as one does if the time of a payment is unknown.
+	// returnedByOperator means that the operator refunded the payment because a case advised it, as happens if the time
+	// of the payment is unknown.
 	returnedByOperator bool
 }
 
@@ -92,7 +98,7 @@ func (w *world) findTrade(tradeNo string) *trade {
 	return nil
 }
 
-// readLedger attributes all changes at the providers to the current cause.
+// readLedger reads the providers' ledger, and attributes every new change to the current cause, w.cause.
 func (w *world) readLedger() {
 	for n, current := range w.psp.Trades() {
 		if n == len(w.trades) {
@@ -100,7 +106,7 @@ func (w *world) readLedger() {
 		}
 		t := w.trades[n]
 		entries, ended := current.Entries[len(t.Entries):], t.Payable && !current.Payable
-		if current.Processing && !t.Processing && t.debit != nil { // a slow card
+		if current.Processing && !t.Processing && t.debit != nil { // a card payment that takes time to process
 			t.debiting, t.submittedAt = true, clock.Now()
 			w.noteDebit(t)
 		}

@@ -22,8 +22,9 @@ func (w *world) wasLost(at time.Time) bool {
 	return slices.ContainsFunc(w.lost, func(p period) bool { return !at.Before(p.from) && !at.After(p.to) })
 }
 
-// addLossActions lets the first installation's database lose all steps since a backup. A second loss goes back to
-// a newer backup, or to the same one, which also loses the record of the first loss.
+// addLossActions adds the actions that back up the first installation's database and restore it, losing all steps in
+// between. A second loss restores either a newer backup or the same one; the latter also loses the record of the first
+// loss.
 func (w *world) addLossActions(a actions) {
 	if w.losses == 0 {
 		return
@@ -42,7 +43,7 @@ func (w *world) addLossActions(a actions) {
 		if chance(r, 0.5) {
 			w.startServer(in)
 		}
-		if w.transfersFreely { // Staff see the cases that are open again, at once and after the window has become final.
+		if w.transfersFreely { // The restore has reopened cases. Check their advice now, and again after the recovery window is final.
 			in.shops[0].inbox = slices.Clone(in.shops[0].announced)
 			w.checkOpenAdvice()
 			w.checkIn(in)
@@ -50,7 +51,8 @@ func (w *world) addLossActions(a actions) {
 			w.checkIn(in)
 		}
 	})
-	// The shop is told to repeat its requests of that time with the same keys, except a refund that finance has replaced.
+	// The shop resends its requests from the lost period with the same keys, except for refunds that finance staff have
+	// replaced.
 	for _, i := range w.intents {
 		lost := i.order.shop.installation == in && w.wasLost(i.sentAt) && !i.handedOver
 		a.addIf(lost && clock.Now().Sub(i.keySince) < keyTTL, "retry", i.name, func(*rand.Rand) { w.send(i) })
@@ -65,13 +67,14 @@ func (w *world) backUp() {
 	w.backedUpAt = clock.Now()
 }
 
-// checkIn stands for the check-in that a real server makes every second.
+// checkIn simulates the check-in with the database that a real server makes every second.
 func (w *world) checkIn(in *installation) {
 	in.db.syncClock()
 	require.NoError(w.t, in.recovery.CheckIn(w.t.Context()))
 }
 
-// checkInMeanwhile lets the server check in while an operator's command waits, which takes less than a step.
+// checkInMeanwhile makes the server check in whenever an operator's command sleeps, since the whole command runs within
+// one step.
 func (w *world) checkInMeanwhile(in *installation) (stop func()) {
 	clock.OnSleep = func(time.Duration) { w.checkIn(in) }
 	return func() { clock.OnSleep = w.sleep }
@@ -81,11 +84,12 @@ func (w *world) countWindows(in *installation) int {
 	return queryAll[int](in.db, "SELECT count(*) FROM payments.recoveries")[0]
 }
 
-// crashHarmlessly sometimes restarts a database that keeps all its commits, which must open no window. It has
-// dice of its own, so that it does not change the steps of a seed.
+// crashHarmlessly sometimes restarts a database without losing commits, which must not open a recovery window. It uses
+// a separate random generator, so that it does not change the steps of a seed.
 func (w *world) crashHarmlessly(r *rand.Rand) {
 	in := pick(r, w.installations...)
-	// A server that has just died still counts as running, and cannot testify.
+	// Skip this soon after a restart: a server that has just died still counts as running, but cannot confirm that
+	// nothing was lost.
 	if !chance(r, 0.08) || clock.Now().Sub(in.restartedAt) < time.Minute || clock.Now().Sub(w.lostAt) < time.Minute || clock.Now().Sub(w.failover.at) < time.Minute {
 		return
 	}
@@ -115,13 +119,13 @@ func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 		for _, s := range in.shops {
 			w.importStatements(s)
 		}
-		w.readStatements = true // the later days must follow
+		w.readStatements = true // the statements of the later days must then be read too
 	}
 	return min(clock.Now().Sub(start), wait)
 }
 
-// refundedOnlyExtraPayment reports whether a lost refund went to a payment that no longer pays its order. That payment is
-// owed in full, so the refund has taken nothing from the order's payment, and a response may say so.
+// refundedOnlyExtraPayment reports whether a refund whose record was lost went to a payment that no longer pays its
+// order. That extra payment is owed back in full anyway, so a response may correctly say that the order was not refunded.
 func (w *world) refundedOnlyExtraPayment(i *intent) bool {
 	if i.op != opRefund || w.lostAt.IsZero() || !w.hasLostCommits(i.order) {
 		return false
@@ -130,7 +134,8 @@ func (w *world) refundedOnlyExtraPayment(i *intent) bool {
 	return i.order.view.payment != nil && !slices.Contains(i.movedOn, i.order.view.payment)
 }
 
-// followPayingTrade notes that, after a loss, another of its buyer's payments may pay an order.
+// followPayingTrade updates which payment pays the order, because after lost commits it may be a different payment of
+// the same buyer.
 func (w *world) followPayingTrade(o *order) {
 	if w.lostAt.IsZero() || o.view.payment == nil {
 		return

@@ -181,7 +181,8 @@ func (w *world) perform(kind string) {
 	}
 }
 
-// needsBackup reports whether the move with index n is the first that the path loses.
+// needsBackup reports whether move n is the first move whose commits the path will lose, so that a backup must precede
+// it.
 func (p path) needsBackup(n int) bool {
 	return n == 0 && p.count(loseAll) > 0 || n+1 < len(p.moves) && p.moves[n+1].kind == loseLast
 }

@@ -45,7 +45,8 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 		in.stop()
 		in.halt()
 	}
-	w.recordCall(call{provider: "provider", name: "list", isAboutOrder: true}) // Observe names the calls that can meet a fault of pspsim.
+	// Record the call as "list" for now. Observe renames it if it is an operation that pspsim can fault.
+	w.recordCall(call{provider: "provider", name: "list", isAboutOrder: true})
 	w.calling = r.URL.Path
 	defer func() { w.calling = "" }()
 	if w.strikes(unreachable) {
@@ -54,7 +55,8 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 	if w.strikes(unavailable) {
 		return servertest.Serve(http.HandlerFunc(respondUnavailable), r)
 	}
-	// Recovery calls providers from goroutines that a crash would not freeze.
+	// Do not simulate a crash once recovery has run, because recovery calls providers from goroutines that the crash
+	// would not freeze.
 	canCrash := w.cause.request != nil && !w.hasRecovered()
 	if canCrash && w.strikes(crashBefore) {
 		w.crash()
@@ -63,7 +65,7 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 	w.runAs(cause{shop: s, request: w.cause.request}, func() { response, err = servertest.Serve(w.pspHandler, r) }) //nolint:bodyclose // the caller closes it
 	disarm()
 	w.checkRetryAfter(s, r, response)
-	// In a recovery window, a refund is not queued, and so can meet WeChat Pay's own limit.
+	// In a recovery window, refunds are not queued, so WeChat Pay may rate-limit one. That justifies a delay.
 	w.leased = w.leased || w.hasRecovered() && response != nil && response.StatusCode == http.StatusTooManyRequests
 	if canCrash && w.strikes(crashAfter) {
 		w.crash()
@@ -74,14 +76,15 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 	return response, err
 }
 
-// respondUnavailable is a provider's gateway that did not pass the request on. Only Stripe's adapter can read the body.
+// respondUnavailable simulates a provider's gateway that fails without forwarding the request. The error body is in
+// Stripe's format, which the other adapters cannot parse.
 func respondUnavailable(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusServiceUnavailable)
 	_, _ = io.WriteString(w, `{"error": {"type": "api_error", "message": "Service unavailable"}}`)
 }
 
-// checkRetryAfter checks that the reconciler repeats no request before the time that the provider stated.
+// checkRetryAfter checks that the reconciler does not retry a request before the time in the provider's Retry-After.
 func (w *world) checkRetryAfter(s *shop, r *http.Request, response *http.Response) {
 	in := s.installation
 	if in.stop == nil {
@@ -114,7 +117,7 @@ type webhook struct {
 
 	name    string
 	created time.Time
-	// held webhooks wait until a step delivers them.
+	// held means that the webhook is delayed until a later step delivers it.
 	held, acknowledged bool
 }
 
@@ -132,7 +135,7 @@ func (w *world) Enqueue(event pspsim.Webhook) {
 	w.webhooks = append(w.webhooks, h)
 }
 
-// flushWebhooks delivers the webhooks that are not held, including those that this causes.
+// flushWebhooks delivers the webhooks that are not held, including any new ones that those deliveries cause.
 func (w *world) flushWebhooks() {
 	for {
 		i := slices.IndexFunc(w.webhooks, func(h *webhook) bool { return !h.held })

@@ -29,7 +29,7 @@ type task struct {
 
 func (k task) desk() *operator.Desk { return k.shop.installation.db.desk }
 
-// readTask returns false if the case is no longer open.
+// readTask reads a reported case's current state and advice. It returns false if the case is no longer open.
 func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 	db := s.installation.db
 	db.syncClock()
@@ -51,7 +51,7 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 			k.trade = o.view.payment
 		}
 	}
-	// Both of these go on like refund_again, and can do the same harm.
+	// These two kinds of advice also end in repaying the buyer, so they are handled and checked like refund_again.
 	k.isFinal = k.action == casetext.RepayOutside && k.Kind == "refund_failed" && k.State.Disputed == 0
 	if k.isFinal || k.action == casetext.CheckTransfers && (k.trade == nil || len(w.listLostTransfers(k.trade)) == 0) {
 		k.action = casetext.RefundAgain
@@ -59,7 +59,8 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 	return k, true
 }
 
-// followAdvice opens a case that the shop was told of, at any later time, and does what it says then.
+// followAdvice has the operator look at a case some time after the shop was notified of it, and follow the advice that
+// it shows at that time.
 func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
 	k, open := w.readTask(s, reported)
 	if !open {
@@ -74,7 +75,8 @@ func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
 	if k.trade == nil {
 		return
 	}
-	// Where payonce has not been told, only the look at the provider's portal, which the advice asks for, prevents the harm.
+	// If payonce lacks a webhook, its advice can be wrong. The advice says to check the provider's portal first, so the
+	// operator notices and does nothing.
 	if harm := w.checkAdvice(k); harm != "" {
 		w.notef("the portal shows that the advice is wrong: %s", harm)
 		w.count("advice corrected by the portal:", harm)
@@ -136,14 +138,16 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 	}
 }
 
-// isSeparateRefund reports whether payonce cannot know that a repayment was meant for i, so that the shop has to stop its retries.
-// If i still reads failed, the repayment should have replaced it: the shop goes on, and a second payout is a violation.
+// isSeparateRefund reports whether payonce cannot link a repayment to refund i, in which case the shop must stop retrying i. If i
+// still has the status failed, the repayment should have replaced it. The shop then keeps retrying, and a second payout is a
+// violation.
 func (w *world) isSeparateRefund(i *intent, replacedID string) bool {
 	id, hasID := i.body["refund_id"].(string)
 	return i.startedOver || hasID && id != replacedID && w.get(i.order.shop, "refunds", id).Status != "failed"
 }
 
-// refundExtra returns a payment that pays nothing. The order's own refunds are never meant to undo it.
+// refundExtra refunds a payment that does not pay for any order. Such a payment is never returned through the order's
+// own refunds.
 func (w *world) refundExtra(k task) {
 	t := k.trade
 	if t.order.shop != k.shop || t == t.order.view.payment {
@@ -169,7 +173,8 @@ func (w *world) refundOrder(k task, r *rand.Rand) {
 	}
 }
 
-// endCharge first makes sure that the provider can be reached. If the case still says so, it ends the unpaid charge.
+// endCharge first lets payonce try to reach the provider again. If the case then still advises it, the operator ends
+// the unpaid charge.
 func (w *world) endCharge(k task, reported *reportedCase) {
 	charges := queryAll[string](k.shop.installation.db, "SELECT charge_id FROM payments.cases WHERE case_id = $1", k.ID)
 	w.disarmFaults()
@@ -189,7 +194,8 @@ func (w *world) endCharge(k task, reported *reportedCase) {
 	}
 }
 
-// workOffCases has the operator read every case once the faults have stopped, also after vouchers have waited for days.
+// workOffCases has the operator handle every case after the faults have stopped. If a voucher or a bank debit is still
+// outstanding, it first lets up to three days pass.
 func (w *world) workOffCases() {
 	w.wait(2 * time.Minute)
 	for range 3 {

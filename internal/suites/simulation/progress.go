@@ -17,7 +17,8 @@ import (
 type ending int
 
 const (
-	// refundsRetried has no check of progress, so that open charges can still expire or be paid late.
+	// refundsRetried retries only the refunds. It skips the progress check, so that open charges can still expire or be
+	// paid late.
 	refundsRetried ending = iota
 	// clientsRetry repeats each unfinished request with its key.
 	clientsRetry
@@ -31,20 +32,21 @@ const (
 	afterLease  = 90 * time.Second
 	afterWindow = 15 * time.Minute
 	refundsSent = 6 * time.Minute
-	// refundTurn is WeChat Pay's interval between two refunds of a payment, and a margin.
+	// refundTurn is the minimum interval that WeChat Pay requires between two refunds of one payment, plus a margin.
 	refundTurn = 65 * time.Second
 	maxBackoff = time.Hour
 )
 
-// rateLimitPause is how long payonce makes no call of a kind that a simulated provider has rate-limited.
+// rateLimitPause is how long payonce stops making a kind of call after a simulated provider has rate-limited it.
 const rateLimitPause = 30 * time.Second
 
-// delays is what has happened that may rightly make somebody wait.
+// delays records the events that justify making a client wait.
 type delays struct {
 	firstFaultAt, rateLimitedAt time.Time
-	// leased means that a holder has gone without ending its claim, or that a provider has asked for a pause.
+	// leased means that a server has died without ending its claim, or that a provider has asked for a pause.
 	leased bool
-	// databaseFailed means that a server may have leftovers to write.
+	// databaseFailed means that a database call failed, so a server may hold results in memory that it has yet to
+	// write.
 	databaseFailed bool
 	// storedError means that Stripe may repeat the error of a refund until its in-flight window ends.
 	storedError bool
@@ -60,15 +62,16 @@ func (w *world) noteFault(fault string) {
 	w.databaseFailed = w.databaseFailed || inDatabase
 	w.leased = w.leased || isCrash(fault) || fault == "rate_limit" || inDatabase && sent == nil
 	if sent != nil && inDatabase {
-		sent.intent.order.mayBlock = true // Its claim may stand until the reconciler's next round.
+		sent.intent.order.mayBlock = true // The request's claim may block the order until the reconciler's next round.
 		sent.intent.order.claimUnwritten = true
 		sent.intent.order.debitUnwritten = sent.intent.order.debitUnwritten || sent.intent.method.direct
 	}
 	if sent != nil && sent.intent.method.direct && (!inDatabase || isCrash(fault)) && fault != responseLost {
 		sent.intent.order.debitUnknown = true
 	}
-	// Only the reconciler's confirmed reversal ends an unpaid WeChat Pay payment code, and it backs off after a fault.
-	// That must have struck a call to WeChat Pay about this very payment, or be its rate limit, which pauses all calls.
+	// An unpaid WeChat Pay payment code ends only when the reconciler has reversed it, and the reconciler backs off
+	// after a fault. A fault justifies that delay only if it hit a call about this payment, or was WeChat Pay's rate
+	// limit, which pauses all calls.
 	isPaused := fault == "rate_limit" && strings.Contains(w.calling, "/v3/")
 	for _, t := range w.trades {
 		if sent == nil && t.Provider == wechat && t.debit != nil && t.Paid == 0 && (isPaused || strings.Contains(w.calling, t.OutTradeNo)) {
@@ -77,7 +80,8 @@ func (w *world) noteFault(fault string) {
 	}
 }
 
-// endLeftovers notes that a server has written what it remembered of interrupted requests, or has died with it.
+// endLeftovers records that a server no longer holds unwritten results of interrupted requests, because it has written
+// them or has died.
 func (w *world) endLeftovers(in *installation, died bool) {
 	for _, o := range w.orders {
 		if o.shop.installation == in && o.claimUnwritten {
@@ -93,7 +97,7 @@ func (w *world) checkProgress() {
 	if !w.firstFaultAt.IsZero() {
 		backoff = min(start.Sub(w.firstFaultAt), maxBackoff)
 	}
-	// The reconciler runs all the time. Here it runs whenever the time that has passed has grown by half.
+	// A real reconciler runs continuously. Here it runs each time the elapsed time has grown by 50%.
 	waitUntil := func(limit time.Duration) {
 		for passed := clock.Now().Sub(start); passed < limit && !w.aborted; passed = clock.Now().Sub(start) {
 			w.wait(min(max(passed/2, promptly/2).Round(time.Second), limit-passed))
@@ -171,7 +175,8 @@ func (w *world) checkBuyerCanPay(o *order, passed time.Duration) {
 	}
 }
 
-// wasAccepted reports whether the client was told that the refund is made, or that payonce will find out.
+// wasAccepted reports whether the response said that the refund was created, or that its outcome is unknown and payonce
+// will resolve it.
 func (i *intent) wasAccepted() bool {
 	return i.last.code == http.StatusCreated || i.last.Problem == "outcome_unknown"
 }
@@ -185,12 +190,14 @@ func (w *world) canRefund(i *intent) bool {
 	return t != nil && t.Kept()-t.transferred >= i.amount && !t.EverDisputed && !t.staffRefunded && (t.Provider != stripe || !w.storedError)
 }
 
-// isRefundOwed reports whether payonce must send the refund by itself. After a transfer it only queries, and reports a failure.
+// isRefundOwed reports whether payonce must send the refund by itself. After a bank transfer, payonce no longer sends the
+// refund; it only queries its status and reports a failure.
 func (w *world) isRefundOwed(i *intent) bool {
 	return w.canRefund(i) && i.order.view.payment.transferred == 0 && i.wasAccepted() && !i.bounced && !i.order.view.failed[i.amount] && !w.suspectsLoss()
 }
 
-// countQueuedRefunds returns the most refunds that one WeChat Pay payment still owes. They can only go out one after another.
+// countQueuedRefunds returns the largest number of refunds that are outstanding on any one WeChat Pay payment. Those can only
+// be sent one after another.
 func (w *world) countQueuedRefunds() (longest int) {
 	owed := map[*order]int{}
 	for _, i := range w.intents {
@@ -205,7 +212,8 @@ func (w *world) countQueuedRefunds() (longest int) {
 func (w *world) checkRefundRetries() {
 	for _, i := range w.intents {
 		if w.canRefund(i) && i.last.wantsSameKey() && i.canRetry() {
-			// Another refund in doubt is reported under its own name.
+			// Ignore refund_in_progress: it means that another refund is in doubt, and that refund is checked
+			// separately.
 			if w.send(i); i.last.wantsSameKey() && i.last.Problem != "refund_in_progress" && w.canRefund(i) {
 				w.violateOrderf(i.order, "refund_blocked/"+i.provider(), "the retry of %s still gets %s", i.name, i.last)
 			}
@@ -213,7 +221,7 @@ func (w *world) checkRefundRetries() {
 	}
 }
 
-// repeatRefundsLate is a shop that repeats the refunds of the lost period when their keys have expired.
+// repeatRefundsLate has the shop resend the refunds from the lost period after their idempotency keys have expired.
 func (w *world) repeatRefundsLate() {
 	var repeated []*intent
 	for _, i := range w.intents {
@@ -229,7 +237,8 @@ func (w *world) repeatRefundsLate() {
 	}
 }
 
-// watchReservation returns a check for after a request: a buyer who changes the payment method keeps the items (invariant 7).
+// watchReservation returns a check to run after a request. It verifies that a buyer who changes the payment method keeps the
+// reserved items (invariant 7).
 func (w *world) watchReservation(i *intent) (check func()) {
 	o := i.order
 	var shown *offer

@@ -40,7 +40,8 @@ func (s setup) withRenewals(seed uint64) setup {
 	return s
 }
 
-// addRenewalActions lets a job run again after its subscription has changed, with the key of its last attempt.
+// addRenewalActions adds actions in which the subscription's price or card changes, and the renewal job then runs again
+// with its last key.
 func (w *world) addRenewalActions(a actions) {
 	for _, o := range w.orders {
 		last := w.lastCharge(o)
@@ -63,7 +64,8 @@ func (w *world) addRenewalActions(a actions) {
 	}
 }
 
-// obeyRefusal does what the text of a charge's refusal says. It reads no code, and knows only what the API returns.
+// obeyRefusal has the shop follow the instructions in the text of a refused charge. It ignores the error code, and uses
+// only what the API returns.
 func (w *world) obeyRefusal(i *intent) {
 	o := i.order
 	switch says := func(words string) bool { return strings.Contains(strings.ToLower(i.last.Detail), words) }; {
@@ -102,11 +104,12 @@ func (w *world) checkReplacement(o *order, cases []ledger.Case) {
 	}
 }
 
-// buyerVisit restates docs/orders.md: for so long, an off-session charge leaves a buyer's own charge open.
+// buyerVisit is how long an off-session charge must leave a buyer's own charge open, as docs/orders.md states.
 const buyerVisit = time.Hour
 
-// mustWait reports whether a charge rightly waits for another that cannot debit by itself: an order that is over has yet to
-// close, a voucher is awaited, or a job meets the buyer's own payment.
+// mustWait reports whether it is correct for a charge to wait although no direct debit is in progress. That is so if an
+// expired or cancelled order is not closed yet, a voucher is outstanding, or an off-session charge finds the buyer's own
+// payment open.
 func (w *world) mustWait(i *intent) bool {
 	o, now := i.order, clock.Now()
 	others := slices.DeleteFunc(slices.Clone(w.intents), func(other *intent) bool { return other.order != o || other.op != opCharge })

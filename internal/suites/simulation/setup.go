@@ -21,11 +21,12 @@ const (
 
 	day = 24 * time.Hour
 
-	// Every order costs the same, so that an amount never hides a mix-up.
+	// Every order has the same price, so that a mix-up of two orders cannot be caught merely by a different amount.
 	price    = 5000
 	currency = "CNY"
 
-	// longestListLag is a little shorter than what the manual assumes of Alipay and Stripe.
+	// longestListLag is slightly shorter than the delay that the manual assumes before Alipay and Stripe list a new
+	// entry.
 	longestListLag = 24 * time.Second
 )
 
@@ -39,7 +40,8 @@ type method struct {
 
 const passwordCode = "payment code with password"
 
-// methods are those of every history. A new method belongs in directDebits, so that the regression seeds keep their histories.
+// methods are available in every history. Add a new method to directDebits instead, because changing this list would change
+// the histories of the regression seeds.
 var methods = []method{
 	{alipay, "QR code", false, nil},
 	{alipay, "page", false, map[string]any{"method": "page"}},
@@ -57,8 +59,8 @@ func listMethods(provider string, from []method) []method {
 	return slices.DeleteFunc(slices.Clone(from), func(m method) bool { return m.provider != provider })
 }
 
-// inFlightWindow is how long a request without a definite response may still take
-// effect. It restates docs/orders.md, so that a shorter window in an adapter is found.
+// inFlightWindow is how long a request without a definite response may still take effect. The values come from
+// docs/orders.md and not from the adapters, so that an adapter with too short a window is caught.
 func inFlightWindow(provider, op string) time.Duration {
 	if provider == stripe && op == opRefund {
 		return day
@@ -66,8 +68,8 @@ func inFlightWindow(provider, op string) time.Duration {
 	return 10 * time.Minute
 }
 
-// setup is what stays fixed during a history. Each history enables only a few
-// providers, faults and actions, which makes long sequences of those likely.
+// setup is what stays fixed during a history. Each history enables only a few providers, faults and actions, which
+// makes long sequences of the same few more likely.
 type setup struct {
 	start     time.Time
 	providers []string
@@ -82,7 +84,7 @@ type setup struct {
 	autoRefund          bool
 	// losses is how often the database may lose commits.
 	losses int
-	// listLag is how long the providers' lists lack a new entry.
+	// listLag is how long a new entry takes to appear in the providers' lists.
 	listLag time.Duration
 	// backOffice is set by withBackOffice.
 	backOffice bool
@@ -124,7 +126,7 @@ func newSetup(seed uint64) setup {
 		offered := listMethods(provider, methods)
 		s.methods = append(s.methods, pick(r, offered...), pick(r, offered...))
 	}
-	// These two start the longest sequences, so they get histories of their own.
+	// These two faults lead to the longest chains of events, so some histories concentrate on them.
 	if focus := pick(r, "", "", "", "", "pending", "error_then_apply"); focus != "" {
 		s.faults, s.faultRate = append(s.faults[:1], focus, focus), 0.6
 	}

@@ -45,7 +45,8 @@ func (s *shop) notifyURL(provider string) string {
 
 func (s *shop) sku() string { return "tea-" + s.name }
 
-// newRefundID counts from 1 in every shop if prefixes keep the shops apart.
+// newRefundID returns a new refund ID. If prefixes keep the shops apart, all shops use the same IDs; otherwise the ID
+// includes the shop's name.
 func (s *shop) newRefundID(prefixes bool) string {
 	s.refunds++
 	if prefixes {
@@ -88,7 +89,7 @@ func (e event) String() string {
 // view is an order as its shop knows it from webhooks alone.
 type view struct {
 	confirmed, closed bool
-	// repeated has the amount of each refunded_twice case that says that the shop's books lack it.
+	// repeated has the amount of each duplicate payout that a refunded_twice case told the shop to add to its books.
 	repeated []int64
 	// status is that of the event with the highest sequence.
 	status            string
@@ -193,7 +194,7 @@ func (w *world) applyEvent(s *shop, e event) {
 	}
 }
 
-// findOrder also accepts a merchant reference, which is all that some cases have.
+// findOrder finds an order by its ID, or by a merchant reference, because some cases have only the reference.
 func (w *world) findOrder(s *shop, id string) *order {
 	for _, o := range w.orders {
 		if o.shop == s && strings.Contains(id, o.id) {
@@ -228,7 +229,7 @@ func (w *world) checkShop(o *order, recorded response) {
 	}
 	agrees := func(booked int64) bool {
 		if t != nil && booked-t.transferred <= price {
-			booked = min(booked, price) // The provider knows of no transfer and may refund that money too, but the order's total is capped.
+			booked = min(booked, price) // The provider does not know of a bank transfer and may refund that money again, but the order's total is capped at its price.
 		}
 		return recorded.Refunded == booked
 	}
@@ -244,7 +245,8 @@ func (w *world) checkShop(o *order, recorded response) {
 	}
 }
 
-// sumFailedRepeats adds up the second payouts that cases have reported and that, by the provider's ledger, have failed since.
+// sumFailedRepeats adds up the duplicate payouts that cases reported, and that have since failed according to the provider's
+// ledger.
 func (t *trade) sumFailedRepeats(reported []int64) (total int64) {
 	cases, payouts, failures := map[int64]int64{}, map[int64]int64{}, map[int64]int64{}
 	for _, amount := range reported {

@@ -16,7 +16,8 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// The faults of a database call. A stall lasts until the server gives up. A crash is a stall whose server then starts anew.
+// The faults of a database call. A stall lasts until the server gives up. A crash is a stall after which the server
+// restarts.
 const (
 	commitUnconfirmed = "database_response_lost"
 	stallBefore       = "database_stall_before_commit"
@@ -57,7 +58,8 @@ func (l *link) attach(config *pgx.ConnConfig) {
 
 var calledFunction = regexp.MustCompile(`payments\.(\w+)\(`)
 
-// TraceQueryStart spares the check of an API key, whose cache expires by the real clock.
+// TraceQueryStart chooses the fault for a call. It never faults the API key check, whose cache expires by the real
+// clock and so would make histories unrepeatable.
 func (l *link) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
 	if l.intercept == nil {
 		return ctx
@@ -124,7 +126,8 @@ func (c *linkedConn) Read(into []byte) (int, error) {
 
 // exposeToFaults lets the step's database fault strike during do. It returns the fault if one did.
 func (w *world) exposeToFaults(in *installation, do func()) (struck string) {
-	// Recovery calls the database from several goroutines, in no fixed order.
+	// Inject no database faults once recovery has run, because recovery calls the database from several goroutines in
+	// no fixed order.
 	if in.db.link.intercept != nil || w.hasRecovered() || !w.recording && !slices.Contains(databaseFaults, w.trouble.fault) {
 		do()
 		return ""

@@ -45,11 +45,11 @@ func (i injection) String() string {
 // search selects a part of the systematic search.
 type search struct {
 	methods, faults *regexp.Regexp
-	// Of all injections, those are made whose number leaves the remainder part when divided by parts.
+	// part and parts split the search: only the injections whose number modulo parts equals part are run.
 	part, parts int
 }
 
-// walk makes a path's moves. The last one meets the trouble, and before returns what is needed of the state before it.
+// walk makes a path's moves, with the fault last armed during the final move. It calls before just ahead of that move.
 func (l *lab) walk(p path, last trouble, before func(*world)) *world {
 	w := l.newWorld(1, p.setup())
 	for n := range p.moves {
@@ -144,7 +144,8 @@ func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
 				}
 			}
 		}
-		// Most pairs of methods differ in nothing that a later move would show.
+		// Extend a path that ends in a second charge only if it had new faults to try, because most pairs of methods
+		// behave alike in later moves.
 		isWorthExtending := p.count(opCharge) == 1 || len(injections) > 0 || !p.endsWith(opCharge)
 		if isWorthExtending && isNew(w.describeState(), p.losesWebhooks, p.count(waitDay), p.count(loseAll, loseLast), p.count(failOver)) {
 			for _, m := range w.listMoves(p, allowed) {
@@ -169,7 +170,7 @@ func countCalls(calls []call, matches func(call) bool) (n int) {
 	return n
 }
 
-// fact is a part of a world's state. Only a provider's own calls depend on its detail.
+// fact is one part of a world's state. Its detail matters only for calls to its own provider.
 type fact struct{ provider, text, detail string }
 
 const factsSQL = `
@@ -188,7 +189,8 @@ func (w *world) describeState() (facts []fact) {
 	return facts
 }
 
-// describeSituation names what can make a fault at this call end differently than at another.
+// describeSituation summarizes everything that can affect the result of a fault at this call, so that equivalent calls
+// are tried only once.
 func describeSituation(p path, state []fact, c call) string {
 	if !c.isAboutOrder {
 		return c.name
@@ -217,10 +219,10 @@ func (w *world) listFaults(p path, c call) []string {
 	}
 	faults := []string{unreachable, unavailable}
 	if c.name != opQuery && p.endsWith(opCharge, opRefund) {
-		faults = append(faults, crashAfter, webhookFirst) // A crash before a call is that after the commit before it.
+		faults = append(faults, crashAfter, webhookFirst) // A crash before this call needs no test, because it equals a crash after the preceding commit.
 	}
 	for _, fault := range append([]string{"stale"}, providerFaults...) {
-		// It makes no difference whether a query that failed was applied.
+		// A query changes nothing, so a fault after it was applied is the same as a fault before.
 		isRedundant := c.name == opQuery && (strings.HasSuffix(fault, "_after") || strings.HasSuffix(fault, "_then_apply"))
 		if !isRedundant && w.psp.Arm(pspsim.Fault{Provider: c.provider, Op: c.name, Fault: fault}) == nil {
 			faults = append(faults, fault)

@@ -17,7 +17,8 @@ import (
 // transferKinds are the actions that only histories with free transfers have.
 var transferKinds = []string{"transfer beside a refund"}
 
-// withTransfers is a back office whose staff also repay by bank transfer while a refund hangs, and although commits may be lost.
+// withTransfers turns a setup into one with a back office whose staff also repay by bank transfer, even while a refund is
+// pending or commits may be lost.
 func (s setup) withTransfers(seed uint64) setup {
 	r := newRandom(seed, "transfer setup")
 	s = s.withBackOffice(seed)
@@ -27,7 +28,7 @@ func (s setup) withTransfers(seed uint64) setup {
 	return s
 }
 
-// bankTransfer is a line of the merchant's own bank statement, which no loss of commits removes.
+// bankTransfer is an entry in the merchant's own bank statement. It survives any loss of commits.
 type bankTransfer struct {
 	operator.Repayment
 
@@ -35,7 +36,8 @@ type bankTransfer struct {
 	recordedAt time.Time
 }
 
-// addTransferActions lets staff give in to a buyer who complains of a refund that the API shows as pending.
+// addTransferActions lets staff repay a complaining buyer by bank transfer while the API still shows the refund as
+// pending.
 func (w *world) addTransferActions(a actions) {
 	for _, i := range w.intents {
 		t := i.order.view.payment
@@ -52,7 +54,7 @@ func (w *world) addTransferActions(a actions) {
 
 // transfer repays the buyer by bank transfer, and records that twice, as after a lost response. i may be nil.
 func (w *world) transfer(t *trade, amount int64, i *intent) {
-	if w.losses > 0 && w.backedUpAt.IsZero() { // A backup at a random time would seldom lack only the transfer.
+	if w.losses > 0 && w.backedUpAt.IsZero() { // Back up now. A backup at a random time would rarely lose only the transfer's record.
 		w.backUp()
 	}
 	made := &bankTransfer{trade: t, Repayment: operator.Repayment{Reference: w.newName("transfer"), Amount: amount, Actor: "operator", Reason: "card closed"}}
@@ -69,7 +71,7 @@ func (w *world) transfer(t *trade, amount int64, i *intent) {
 	t.transferred += amount
 	t.repayments = append(t.repayments, amount)
 	if i != nil {
-		// Where the record can be lost, only the shop's stopping its retries is safe.
+		// If the transfer's record may be lost, the only safe course is for the shop to stop retrying the refund.
 		i.movedOn = append(i.movedOn, t)
 		i.moved, i.transferred, i.handedOver = i.moved+1, true, i.handedOver || w.losses > 0 || w.isSeparateRefund(i, result.RefundID)
 	}
@@ -98,8 +100,8 @@ func (w *world) listLostTransfers(t *trade) []*bankTransfer {
 	})
 }
 
-// recordLostTransfers is the step of the runbook, and of a case's advice, that records the bank's transfers again.
-// A nil payment means all payments.
+// recordLostTransfers records again the bank transfers whose records were lost, as the runbook and a case's advice tell
+// the operator to. A nil payment means all payments.
 func (w *world) recordLostTransfers(t *trade) {
 	for _, made := range w.listLostTransfers(t) {
 		if w.countWindows(made.trade.order.shop.installation) == 0 {

@@ -61,7 +61,8 @@ type world struct {
 	timers        []timer
 	transfers     []*bankTransfer
 
-	// returned reports whether a handler responded or crashed; over releases the crashed ones.
+	// returned receives true when a handler has responded, and false when it has crashed. Closing over releases the
+	// goroutines of crashed handlers.
 	returned chan bool
 	over     chan struct{}
 	handlers sync.WaitGroup
@@ -76,7 +77,8 @@ type world struct {
 	cause              cause
 	// calling is the path of the provider call in progress.
 	calling string
-	// aborted ends a history at stopAt, or if payonce does not stop calling a provider.
+	// aborted means that the history has ended early, because the violation stopAt occurred or payonce kept calling a
+	// provider without end.
 	aborted bool
 	stopAt  string
 	ending  ending
@@ -91,7 +93,8 @@ type cause struct {
 	shop    *shop
 	request *request
 	staff   bool
-	// postponed marks a request that takes effect later, overdue one that does so after its in-flight window.
+	// postponed marks a request that the provider applies later. overdue marks one that it applies only after its
+	// in-flight window.
 	postponed, overdue bool
 	// earlierTrades is how many trades existed when a postponed request was sent.
 	earlierTrades int
@@ -195,7 +198,8 @@ func (w *world) advance(d time.Duration) {
 	w.readLedger()
 }
 
-// sleep passes a server's pause. It rounds up to a second, so that jitter does not change the history.
+// sleep advances the clock for a server's pause. It rounds up to a whole second, so that random jitter does not change
+// the history.
 func (w *world) sleep(d time.Duration) {
 	w.advance(d.Truncate(time.Second) + time.Second)
 	for _, in := range w.installations {

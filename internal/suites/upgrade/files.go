@@ -1,5 +1,5 @@
-// Package upgrade shows that an upgrade keeps what was promised: the data of a
-// released version, and the programs that were written against it.
+// Package upgrade tests backward compatibility: after an upgrade, the data of a released version must still be
+// readable, and programs written against that version must still work.
 package upgrade
 
 import (

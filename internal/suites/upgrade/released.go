@@ -93,7 +93,7 @@ func (r Release) Build(ctx context.Context) (string, error) {
 		err = os.Rename(building, dir)
 	}
 	if _, there := os.Stat(dir); there == nil {
-		err = nil // another process was faster
+		err = nil // another process finished the same build first
 	}
 	return dir, errors.Join(err, os.RemoveAll(building))
 }

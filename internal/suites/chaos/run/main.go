@@ -1,5 +1,4 @@
-// Command run is `make chaos`: it breaks everything under payonce for minutes
-// and judges.
+// Command run implements `make chaos`: it injects faults into payonce for several minutes and checks the invariants.
 package main
 
 import (
