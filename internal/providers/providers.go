@@ -38,8 +38,9 @@ func Names() []string {
 	return names
 }
 
-// Describe finds a provider by name. One that is not registered has only its name and
-// UTC, so that its stored data can still be shown.
+// Describe finds a provider by name. For an unregistered provider it returns a
+// descriptor with only the name and the time zone UTC, so that its stored data can
+// still be shown.
 func Describe(name string) psp.Descriptor {
 	for _, d := range registry {
 		if d.Name == name {
@@ -58,7 +59,7 @@ func StatementReader() statements.Reader {
 	return reader
 }
 
-// Environment reads a variable; os.Getenv is one.
+// Environment reads an environment variable, as os.Getenv does.
 type Environment func(name string) string
 
 // Variable is the environment variable of a provider's setting.
@@ -67,8 +68,9 @@ func Variable(provider, key string) string { return strings.ToUpper("payonce_" +
 // ErrNoneConfigured means that the environment enables no provider.
 var ErrNoneConfigured = errors.New("no payment provider is configured")
 
-// Configured builds the providers that the environment enables, at least one. They call
-// through client, or http.DefaultClient if it is nil.
+// Configured builds the providers that the environment enables, and fails if there are
+// none. They make their calls through client, or through http.DefaultClient if client
+// is nil.
 func Configured(env Environment, client *http.Client) ([]psp.Provider, error) {
 	var configured []psp.Provider
 	var variables []string

@@ -27,8 +27,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// configurations are the settings that each provider needs, and none that it
-// does not.
+// configurations returns the minimal valid settings of each provider.
 func configurations(t *testing.T) map[string]map[string]string {
 	t.Helper()
 	keys := psptest.Keys(t)
@@ -131,7 +130,7 @@ func TestEverySecretOfAProviderTakesAFile(t *testing.T) {
 	require.Equal(t, 10, tried)
 }
 
-// What a configuration lacks is named, and the file besides the variable.
+// The error names each missing setting, with both its variable and its _FILE variable.
 func TestConfiguredNamesWhatIsMissing(t *testing.T) {
 	t.Parallel()
 	for says, variables := range map[string]map[string]string{
@@ -145,8 +144,8 @@ func TestConfiguredNamesWhatIsMissing(t *testing.T) {
 	}
 }
 
-// A portal shows the merchant's own public key beside the provider's. With the
-// wrong one the money would move, and every answer be in doubt.
+// A portal shows the merchant's own public key beside the provider's. With the wrong key
+// configured, money would move but every response would be in doubt.
 func TestTheMerchantsOwnPublicKeyIsRefused(t *testing.T) {
 	t.Parallel()
 	tried := 0
@@ -170,11 +169,12 @@ func TestTheMerchantsOwnPublicKeyIsRefused(t *testing.T) {
 	require.Equal(t, 3, tried)
 }
 
-// A provider that cannot call back says nothing about it.
+// An invalid notify URL is rejected at startup, because a provider that cannot deliver its
+// webhooks does not report that.
 func TestNotifyURLsAreAddresses(t *testing.T) {
 	t.Parallel()
 	for name, complete := range configurations(t) {
-		if name == "stripe" { // has it in its dashboard
+		if name == "stripe" { // Stripe's URL is set in its dashboard
 			continue
 		}
 		complete["PAYONCE_"+strings.ToUpper(name)+"_NOTIFY_URL"] = "pay.example.com/webhooks/" + name
@@ -197,8 +197,8 @@ func TestSimulatedProvidersAreAllThereAre(t *testing.T) {
 	require.Len(t, names, len(folders), "a folder beside this test is not registered")
 }
 
-// Whoever stands between us and a provider, without a certificate for its name,
-// is told nothing and believed nothing: the money is in doubt at most.
+// A man in the middle without a valid certificate for the provider's name receives no
+// request, and no response from it is trusted. At worst, the result is in doubt.
 func TestAStrangersCertificateIsRefused(t *testing.T) {
 	t.Parallel()
 	var reached atomic.Int64
@@ -226,8 +226,8 @@ func TestAStrangersCertificateIsRefused(t *testing.T) {
 	require.Zero(t, reached.Load())
 }
 
-// An application at Alipay that signs with certificates has three files and no key of
-// Alipay's.
+// An Alipay application in certificate mode needs three certificate files and no Alipay
+// public key.
 func TestAlipayWithCertificates(t *testing.T) {
 	t.Parallel()
 	keys := psptest.Keys(t)
@@ -246,7 +246,8 @@ func TestAlipayWithCertificates(t *testing.T) {
 	require.ErrorContains(t, err, "root certificate of Alipay is missing")
 }
 
-// A merchant who has no public key of WeChat Pay's yet says so; leaving it out is a mistake.
+// A merchant without a WeChat Pay public key must say so explicitly. Simply omitting the key
+// is an error.
 func TestWeChatWithCertificatesOnly(t *testing.T) {
 	t.Parallel()
 	settings := configurations(t)["wechat"]

@@ -16,7 +16,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// Each provider's statement says what its ledger holds, once it is published.
+// Once a provider's statement is published, it matches the provider's ledger.
 func TestStatements(t *testing.T) {
 	t.Parallel()
 	simulator, server := psptest.Simulate(t, pspsim.Options{Keys: psptest.Keys(t), Quiet: true})
@@ -31,7 +31,7 @@ func TestStatements(t *testing.T) {
 				Provider: provider.Name(), OutTradeNo: number, Amount: 10_000, Currency: currencies[provider.Name()], At: noon,
 			})
 			require.NoError(t, err)
-			if difference == "" || difference == "disputed" && currencies[provider.Name()] == "CNY" { // wallets know no disputes
+			if difference == "" || difference == "disputed" && currencies[provider.Name()] == "CNY" { // the wallets have no disputes
 				continue
 			}
 			require.NoError(t, simulator.Differ(pspsim.Difference{Provider: provider.Name(), OutTradeNo: number, Difference: difference}))
@@ -39,7 +39,7 @@ func TestStatements(t *testing.T) {
 	}
 
 	for _, provider := range configured {
-		if source, downloads := provider.(psp.Statements); downloads && provider.Name() != "stripe" { // which never closes its books
+		if source, downloads := provider.(psp.Statements); downloads && provider.Name() != "stripe" { // Stripe's list is available at any time
 			require.ErrorIs(t, source.Statement(t.Context(), source.StatementReports()[0], noon, io.Discard), psp.ErrStatementLater)
 		}
 	}

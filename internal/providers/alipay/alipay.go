@@ -101,8 +101,8 @@ func New(config Config) (*Provider, error) {
 	if config.QRProductCode != "" && !slices.Contains(qrProducts, config.QRProductCode) {
 		return nil, errors.New("alipay: the QR product code must be empty, " + strings.Join(qrProducts, " or "))
 	}
-	// In production mode, the SDK downloads any certificate that a webhook names and trusts it without
-	// verification.
+	// The SDK's production mode stays off, because in that mode the SDK downloads any certificate that a
+	// webhook names and trusts it without verification.
 	const production = false
 	httpClient := psp.NewClient(config.Client)
 	httpClient.Transport = headerRecorder{charsetFixer{httpClient.Transport}}
@@ -156,8 +156,9 @@ func privateKey(text string) (*rsa.PrivateKey, error) {
 	return key, err
 }
 
-// isKeyPair detects a common mistake: the platform shows the application's public key beside Alipay's. With
-// the wrong one, money moves but no response can be verified.
+// isKeyPair reports whether the public key belongs to the private key. This detects a common mistake: the
+// platform shows the application's public key beside Alipay's, and with the wrong one configured, money
+// moves but no response can be verified.
 func isKeyPair(private, public string) bool {
 	key, err := privateKey(private)
 	other, errPublic := ncrypto.DecodePublicKey([]byte(public)).PKIX().RSAPublicKey()

@@ -21,7 +21,7 @@ import (
 	sdk "github.com/smartwalle/alipay/v3"
 )
 
-// certificates are those of an application that signs with certificates
+// certificates holds the certificates of an application that uses Alipay's certificate mode
 // (docs.open.alipay.com/291/twngcd).
 type certificates struct {
 	client *sdk.Client
@@ -101,7 +101,8 @@ func certificateSN(certificate *x509.Certificate) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// ensureLoaded downloads an unknown certificate for the SDK. Alipay switches to a new one every few years.
+// ensureLoaded downloads Alipay's certificate with this SN and passes it to the SDK, unless it is already
+// known. Alipay switches to a new certificate every few years.
 func (c *certificates) ensureLoaded(ctx context.Context, number string) error {
 	c.mu.Lock()
 	known := number == "" || c.known[number]
@@ -133,15 +134,15 @@ func (c *certificates) ensureLoaded(ctx context.Context, number string) error {
 }
 
 // check accepts a downloaded certificate only if it is the requested one and either has the key that is
-// already trusted, or names Alipay and has an issuer that the root certificates signed. The same roots cover
-// every merchant's certificate, and a merchant could sign a further one. That is why the name and the length
-// of the chain are checked.
+// already trusted, or names Alipay and has an issuer that the root certificates signed. The name and the
+// length of the chain are checked because the same roots also cover every merchant's certificate, with which
+// a merchant could sign another certificate.
 func (c *certificates) check(chain []*x509.Certificate, number string, now time.Time) error {
 	switch {
 	case len(chain) == 0 || !isRSA(chain[0]) || certificateSN(chain[0]) != number:
 		return fmt.Errorf("alipay: the download for certificate %.40q is another one", number)
 	case c.configured.PublicKey.(*rsa.PublicKey).Equal(chain[0].PublicKey):
-		return nil // the usual renewal
+		return nil // a renewal usually keeps the key
 	case chain[0].Subject.CommonName != c.configured.Subject.CommonName:
 		return fmt.Errorf("alipay: the new certificate is for %q, not for %q", chain[0].Subject.CommonName, c.configured.Subject.CommonName)
 	}
@@ -189,7 +190,7 @@ type certificateError string
 
 func (e certificateError) Error() string { return string(e) }
 
-// downloading marks the calls whose responses need no certificate.
+// downloading is the context key that marks a certificate download, whose response needs no certificate.
 type downloading struct{}
 
 // prepared loads the certificate that a response names before the SDK verifies it, because the SDK's own

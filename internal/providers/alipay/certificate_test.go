@@ -55,7 +55,7 @@ func TestCertificates(t *testing.T) {
 	require.Equal(t, psp.Succeeded, provider.Refund(t.Context(), refundOf("r1", 300)).Verdict)
 }
 
-// A new certificate counts only where it is Alipay's and its root vouches for it.
+// A new certificate is accepted only if it names Alipay and chains to Alipay's root.
 func TestNewCertificateThatNobodyVouchesFor(t *testing.T) {
 	t.Parallel()
 	provider, _, files := withCertificates(t, nil)
@@ -70,7 +70,7 @@ func TestNewCertificateThatNobodyVouchesFor(t *testing.T) {
 	}
 }
 
-// unreachable takes the downloads of certificates off the network.
+// unreachable is a transport on which certificate downloads fail to connect.
 type unreachable struct{ asked atomic.Int64 }
 
 func (u *unreachable) RoundTrip(request *http.Request) (*http.Response, error) {
@@ -86,8 +86,8 @@ func (u *unreachable) RoundTrip(request *http.Request) (*http.Response, error) {
 	return http.DefaultTransport.RoundTrip(request)
 }
 
-// A charge that was answered was sent, also when the certificate to verify the answer with
-// cannot be had.
+// A charge that got a response must not count as unsent, even if the certificate for
+// verifying that response cannot be downloaded.
 func TestCertificateThatCannotBeDownloaded(t *testing.T) {
 	t.Parallel()
 	transport := &unreachable{}
@@ -97,7 +97,8 @@ func TestCertificateThatCannotBeDownloaded(t *testing.T) {
 	require.Equal(t, psp.InDoubt, charged.Verdict, "%+v", charged)
 	require.Len(t, simulator.Ledger(), 1)
 
-	// Anybody can name a certificate in a notification.
+	// Anybody can send a webhook that names an unknown certificate, so such downloads must
+	// be limited.
 	before := transport.asked.Load()
 	for number := range 5 {
 		_, err := provider.ParseNotification(t.Context(), nil, []byte(fmt.Sprintf("alipay_cert_sn=%d&sign=AA", number)))
@@ -136,8 +137,8 @@ func TestCertificateSettings(t *testing.T) {
 	}
 }
 
-// The certificates of a sandbox, as Alipay hands them out, are in the SDK's folder. Its root
-// file has one that Go cannot read.
+// The SDK's folder has real sandbox certificates from Alipay. Their root file includes a
+// certificate that Go cannot parse.
 func TestRealCertificates(t *testing.T) {
 	t.Parallel()
 	folder, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", "github.com/smartwalle/alipay/v3").Output()

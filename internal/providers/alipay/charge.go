@@ -51,8 +51,8 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (resul
 	return result.Blame(blamedField(result.Code, request))
 }
 
-// queryAfterRejection queries a trade after a rejection that an earlier payment can cause: the trade is paid,
-// or the payment code is used up. The caller uses the passback metadata to decide whose payment it is.
+// queryAfterRejection queries a trade after a rejection that an earlier payment could have caused, such as
+// "already paid" or "payment code used up". The caller uses the passback metadata to decide whose payment it is.
 func (p *Provider) queryAfterRejection(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
 	status := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
 	if status.Verdict == psp.NotFound {
@@ -64,8 +64,9 @@ func (p *Provider) queryAfterRejection(ctx context.Context, request psp.ChargeRe
 	return status
 }
 
-// examineTakenReference reports the payment of the trade that has our reference, or that
-// the charge needs another reference. A closed trade may have been paid and refunded.
+// examineTakenReference handles a rejection which says that another trade already uses our merchant reference.
+// It queries that trade, and reports either its payment or that the charge needs a new reference. The query is
+// needed even for a closed trade, which may have been paid and refunded.
 func (p *Provider) examineTakenReference(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
 	status := p.queryAfterRejection(ctx, request, rejection)
 	switch {
@@ -84,7 +85,7 @@ func subjectOf(request psp.ChargeRequest) string {
 		return request.Number
 	}
 	subject := fullWidth.Replace(request.Subject)
-	return strings.ToValidUTF8(subject[:min(len(subject), maxSubject)], "") // the cut may divide a character
+	return strings.ToValidUTF8(subject[:min(len(subject), maxSubject)], "") // truncation may split a character
 }
 
 // createParams adds a field that the SDK lacks: the buyer in a mini program that is not the signing application.
@@ -122,8 +123,8 @@ func (p *Provider) pay(ctx context.Context, trade sdk.Trade, request psp.ChargeR
 	if response.Code != sdk.CodeSuccess {
 		return result
 	}
-	// The deduction can still be rolled back: only a trade_status says that the trade
-	// is paid (opendocs.alipay.com/open/00f7ns).
+	// A successful response is confirmed by a query, because the debit can still be rolled back. Only a
+	// trade_status says that the trade is paid (opendocs.alipay.com/open/00f7ns).
 	if reported := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money}); reported.Verdict != psp.InDoubt && reported.Verdict != psp.NotFound {
 		reported.Mark = cmp.Or(reported.Mark, request.Mark) // this very request made the debit
 		return reported
@@ -189,8 +190,7 @@ func closed(result psp.Result, response *sdk.TradeQueryRsp) psp.Result {
 	return result
 }
 
-// paid reads the amount of a trade that was paid. One that cannot be read
-// leaves the charge in doubt.
+// paid reads the amount of a trade that was paid. An unreadable amount leaves the charge in doubt.
 func paid(result psp.Result, yuan string) psp.Result {
 	amount, err := money.ParseDecimal(yuan, "CNY")
 	if err != nil {

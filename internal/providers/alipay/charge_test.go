@@ -150,8 +150,8 @@ func TestDuplicates(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// A drop after the money moved: the query finds it, and the same charge again
-// is the success that it is, once.
+// If the connection drops after the money moved, a query finds the payment, and
+// repeating the charge reports success without charging again.
 func TestDropAfterTheMoneyMoved(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -167,7 +167,8 @@ func TestDropAfterTheMoneyMoved(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// What a charge that Alipay says is paid becomes follows from the query alone.
+// If Alipay rejects a charge as already paid, the result of the following query alone
+// decides the outcome.
 func TestPaidAlready(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -194,7 +195,8 @@ func TestPaidAlready(t *testing.T) {
 	}
 }
 
-// A buyer's code that is used up may have been used up by this very order.
+// A payment code that is rejected as used may have been used by this same order, so
+// the trade is queried.
 func TestUsedUpCodeIsLookedUp(t *testing.T) {
 	t.Parallel()
 	for query, verdict := range map[string]psp.Verdict{
@@ -222,8 +224,7 @@ func TestWaitingForThePassword(t *testing.T) {
 	require.Equal(t, "7", result.TradeNo)
 }
 
-// A refused query says nothing about the trade, whatever the code means for a
-// charge.
+// A rejected query says nothing about the trade, whatever its code means for a charge.
 func TestRefusedQueryIsInDoubt(t *testing.T) {
 	t.Parallel()
 	for _, code := range []string{"ACQ.INVALID_PARAMETER", "ACQ.ACCESS_FORBIDDEN", "isv.invalid-signature", "isv.app-call-limited"} {
@@ -264,8 +265,8 @@ func TestHTTPErrorsAreInDoubt(t *testing.T) {
 	}
 }
 
-// Alipay answers a payment code with 10000 and takes the deduction back all the same:
-// the charge is what the trade's status says.
+// Alipay can respond to a payment code with 10000 and still roll the debit back, so
+// the trade's status decides the charge's outcome.
 func TestDeductionThatIsRolledBack(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -282,7 +283,8 @@ func TestDeductionThatIsRolledBack(t *testing.T) {
 	require.NotEmpty(t, unknown.TradeNo)
 }
 
-// What the request does not give is not sent: Alipay may refuse an empty field.
+// Fields that the request does not set are omitted, because Alipay may reject an empty
+// field.
 func TestEmptyFieldsAreLeftOut(t *testing.T) {
 	t.Parallel()
 	g := newGateway(t, map[string]string{
@@ -299,8 +301,9 @@ func TestEmptyFieldsAreLeftOut(t *testing.T) {
 	}
 }
 
-// Nobody has the code of a precreate whose answer was lost, so that "no such trade" is
-// the end of it at once; a success without a code is none.
+// If the response to a precreate is lost, nobody has its QR code, so "no such trade"
+// is final at once. A successful response without a QR code leaves the charge in
+// doubt.
 func TestLostCode(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, func(_ *alipay.Config, o *pspsim.Options) { o.Buyer = pspsim.BuyerWaits })
@@ -346,7 +349,8 @@ func TestCloseTrades(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// A code that nobody has scanned is no trade yet, and can become one for two hours.
+// Alipay has no trade for a QR code that nobody has scanned, but a scan can still
+// create one for two hours.
 func TestCloseBeforeTheCodeWasScanned(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)

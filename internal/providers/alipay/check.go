@@ -19,8 +19,8 @@ var _ psp.Checker = (*Provider)(nil)
 // platform is where a merchant finds the application's settings.
 const platform = "Alipay's open platform (open.alipay.com), the application's settings (开发设置)"
 
-// Check implements psp.Checker. The links of page, wap and app are signed locally, so only a payment shows
-// whether the merchant has those products.
+// Check implements psp.Checker. It cannot check the methods page, wap and app: their links are signed locally, so
+// only a real payment shows whether the merchant has signed up for those products.
 func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	unused, now := psp.NewProbeReference(), clock.Now().In(beijing)
 	if reported := p.Query(ctx, psp.Trade{Number: unused}); reported.Verdict != psp.NotFound {
@@ -68,7 +68,8 @@ func (p *Provider) tryCall(ctx context.Context, request sdk.Param) (result psp.R
 	return result, !failed || result.Verdict == psp.NotFound || explainMissingBill(result.Code) != nil
 }
 
-// checkQRProduct creates a QR code that nobody sees. If Alipay rejects it, it looks for a product code that works.
+// checkQRProduct tests the configured product code by creating a QR code that is never shown. If Alipay rejects
+// the request, the function looks for a product code that works.
 func (p *Provider) checkQRProduct(ctx context.Context) []psp.Trouble {
 	precreate := func(product string) psp.Result {
 		return p.Charge(ctx, psp.ChargeRequest{

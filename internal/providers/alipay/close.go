@@ -10,11 +10,12 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Close implements psp.Provider. It queries first: the trade under our reference may be
-// another system's, and a cancel would refund a trade that has been paid.
+// Close implements psp.Provider. It queries the trade first, because the trade under our reference may
+// belong to another system, and because a cancel would refund a trade that has been paid.
 //
-// A waiting trade is closed, even that of a payment code: a cancel that Alipay applies
-// late refunds a payment made meanwhile, and a close never moves money.
+// A trade that waits for its buyer is closed rather than cancelled, even if it uses a payment code. A
+// cancel that Alipay applies late would refund a payment made in the meantime, whereas a close never moves
+// money.
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	status := p.Query(ctx, trade)
 	if (status.Verdict != psp.Pending && status.Verdict != psp.NotFound) || isForeign(status.Mark, trade.Mark) {
@@ -39,8 +40,8 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 // closeRejections say that the trade's state does not allow a close.
 var closeRejections = []string{"ACQ.TRADE_STATUS_ERROR", "ACQ.REASON_TRADE_STATUS_INVALID", "ACQ.REASON_ILLEGAL_STATUS"}
 
-// cancelAndConfirm queries after a cancel with an unknown result. "Paid" is no result
-// then, since the cancel may still reverse it.
+// cancelAndConfirm cancels a trade, and queries it if the cancel's result is unknown. If the query says
+// "paid", the result stays in doubt, because the cancel may still reverse the payment.
 func (p *Provider) cancelAndConfirm(ctx context.Context, trade psp.Trade) psp.Result {
 	result := p.cancelTrade(ctx, trade)
 	if result.Verdict != psp.InDoubt {
@@ -55,8 +56,8 @@ func (p *Provider) cancelAndConfirm(ctx context.Context, trade psp.Trade) psp.Re
 	return result
 }
 
-// closeTrade closes a trade that waits for its buyer. An unscanned QR code or an unopened
-// link is no trade yet, and only time ends it.
+// closeTrade closes a trade that waits for its buyer. Alipay has no trade yet for an unscanned QR code or
+// an unopened link, so these cannot be closed and can only expire.
 func (p *Provider) closeTrade(ctx context.Context, trade psp.Trade) (result psp.Result) {
 	ctx, call := watchCall(ctx)
 	defer call.annotate(&result)
@@ -115,7 +116,8 @@ func parseMark(passback string) psp.Mark {
 	return mark
 }
 
-// isForeign compares the owner digits, which end a charge id.
+// isForeign reports whether passback metadata belongs to another system. It compares the owner digits at
+// the end of the two charge IDs.
 func isForeign(reported, ours psp.Mark) bool {
 	const ownerDigits = 8
 	return !strings.HasSuffix(ours.ChargeID, reported.ChargeID[max(0, len(reported.ChargeID)-ownerDigits):])

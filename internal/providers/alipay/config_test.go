@@ -47,7 +47,8 @@ func TestKeysWithoutPEM(t *testing.T) {
 	require.Equal(t, psp.Pending, provider.Charge(t.Context(), order("order-1", 1000)).Verdict)
 }
 
-// bare is a key as Alipay's own tool writes it.
+// bare formats a key as Alipay's own tool writes it: base64 without the PEM
+// lines.
 func bare(text string) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	return strings.Join(lines[1:len(lines)-1], "")

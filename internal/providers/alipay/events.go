@@ -25,11 +25,13 @@ const (
 	logPageSize = 1000
 	// logPageBytes allows 16 KiB for each entry, because several of its fields are free text.
 	logPageBytes = logPageSize << 14
-	// logSpan is how much of the account log is held and sorted at a time: its order is not documented.
+	// logSpan is how much of the account log is read and sorted at a time. Alipay does not document the order of
+	// the entries.
 	logSpan = 24 * time.Hour
 	// logCallTime bounds one page, or the queries for one entry.
 	logCallTime = 30 * time.Second
-	// halfFen, in yuan, separates a sum of zero from the smallest amount.
+	// halfFen is half of the smallest amount, in yuan. It is the tolerance for comparing a floating-point sum with
+	// zero.
 	halfFen = 0.005
 )
 
@@ -40,7 +42,8 @@ type logEntry struct{ number, refundID string }
 // includes new refunds of old trades. The log has no passback metadata, and also lists fees and transfers, so
 // a query confirms each entry.
 func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
-	// Totals come last, so that they add only what the named refunds leave unexplained.
+	// Events that report only a refunded total are applied last, so that they add only the amount that the
+	// individually identified refunds do not cover.
 	var totals []psp.Notification
 	for end := clock.Now().Add(time.Second); since.Before(end); since = since.Add(logSpan) {
 		entries, err := p.readAccountLog(ctx, since, since.Add(min(logSpan, end.Sub(since))))
@@ -71,11 +74,13 @@ func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(p
 	return nil
 }
 
-// ListLag implements psp.EventLister. Alipay states none, so the log is assumed to lag as its queries do.
+// ListLag implements psp.EventLister. Alipay documents no lag for the account log, so it is assumed to be the same
+// as for queries.
 func (p *Provider) ListLag() time.Duration { return queryLag }
 
-// readAccountLog lists the distinct entries of a half-open period, oldest first. It leaves out the payments that
-// the reader has recorded, unless they have been refunded in full, which may have happened without a refund number.
+// readAccountLog lists the distinct entries of a half-open period, oldest first. It skips payments that the caller
+// has already recorded, except fully refunded ones, because such a refund may have no refund number and so no entry
+// of its own.
 func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]logEntry, error) {
 	var items []sdk.AccountLogItem
 	for page := 1; len(items) == (page-1)*logPageSize; page++ {
@@ -99,7 +104,7 @@ func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]lo
 			return nil, err
 		}
 	}
-	kept := map[string]float64{} // only its sign matters
+	kept := map[string]float64{} // the net amount per trade; only its sign matters
 	for _, item := range items {
 		amount, err := strconv.ParseFloat(item.TransAmount, 64)
 		if err != nil {

@@ -25,9 +25,9 @@ const (
 
 // setExpiry sets the trade's time limit and returns until when the buyer can pay.
 //
-// Links and QR codes need an absolute time_expire, since no call closes one that was never
-// opened. The other methods create their trade at once, and a resend must be identical,
-// so a limit that counts from now is left to Alipay.
+// Links and QR codes need an absolute time_expire, because no API call can close a link or code that was
+// never opened. The other methods create their trade at once and must be identical when resent, so they get a
+// relative timeout, which Alipay turns into a time.
 func (p *Provider) setExpiry(trade *sdk.Trade, request psp.ChargeRequest) time.Time {
 	now, method := clock.Now(), methodOf(request)
 	longest, timeout := latest, request.Fields[fieldTimeout]
@@ -42,7 +42,7 @@ func (p *Provider) setExpiry(trade *sdk.Trade, request psp.ChargeRequest) time.T
 		return now.Add(passwordTime)
 	}
 	if method != methodCreate && p.config.LinkLifetime > 0 {
-		// A request's own timeout overrides the setting, as for a link sent by mail.
+		// A timeout in the request overrides LinkLifetime, for example for a link that is sent by email.
 		limit := now.Add(cmp.Or(parseTimeout(request.Fields[fieldTimeout]), p.config.LinkLifetime))
 		if request.ExpiresAt.IsZero() || limit.Before(request.ExpiresAt) {
 			request.ExpiresAt = limit
@@ -82,8 +82,9 @@ func payableUntil(request psp.ChargeRequest, now time.Time, longest time.Duratio
 	return last
 }
 
-// linkExpired reports whether the trade's QR code or link can no longer be opened. ExpiresAt is the time that
-// Charge returned, if its response arrived, or the order's expiry if that is earlier than Alipay allows.
+// linkExpired reports whether the trade's QR code or link can no longer be opened. trade.ExpiresAt is
+// normally the time that Charge returned, if that response arrived. It can also be an order expiry that is
+// earlier than Alipay allows, so the shortest lifetime of a link must have passed too.
 func linkExpired(trade psp.Trade) bool {
 	if trade.ExpiresAt.IsZero() {
 		return clock.Now().Sub(trade.StartedAt) >= qrCodeTTL+psp.CloseGrace
@@ -93,7 +94,8 @@ func linkExpired(trade psp.Trade) bool {
 
 var timeouts = regexp.MustCompile(`^([1-9][0-9]{0,4})([mhd])$`)
 
-// parseTimeout returns the time from now until a timeout_express, or 0 if the text is not one.
+// parseTimeout returns the time from now until a timeout_express value expires, or 0 if the text is not a
+// valid value.
 func parseTimeout(text string) time.Duration {
 	if text == "1c" {
 		now := clock.Now().In(beijing)
@@ -103,7 +105,7 @@ func parseTimeout(text string) time.Duration {
 	if parts == nil {
 		return 0
 	}
-	count, _ := strconv.Atoi(parts[1]) // digits
+	count, _ := strconv.Atoi(parts[1]) // the pattern matched only digits
 	span := time.Duration(count) * map[string]time.Duration{"m": time.Minute, "h": time.Hour, "d": 24 * time.Hour}[parts[2]]
 	if span > latest {
 		return 0

@@ -30,8 +30,8 @@ func browse(t *testing.T, address, button string) (page, at string) {
 	return got.Body, got.URL.String()
 }
 
-// A browser or an app takes the buyer to Alipay: nothing is asked of Alipay before, and
-// there is no trade until the buyer is there.
+// With a link, a browser or an app takes the buyer to Alipay. The adapter makes no API call,
+// and no trade exists until the buyer arrives.
 func TestLinks(t *testing.T) {
 	t.Parallel()
 	for method, test := range map[string]struct {
@@ -113,9 +113,9 @@ func TestLinkFields(t *testing.T) {
 	}
 }
 
-// Each order has an absolute end: without one a link can be paid for days, and nobody can
-// close what was never opened. Where the trade is there at once, the same charge again is the
-// same call.
+// Each order is sent with an expiry, because otherwise a link can be paid for days, and a
+// link that was never opened cannot be closed. For methods that create the trade at once,
+// repeating a charge sends an identical request.
 func TestEachOrderEnds(t *testing.T) {
 	t.Parallel()
 	g := newGateway(t, map[string]string{
@@ -125,7 +125,7 @@ func TestEachOrderEnds(t *testing.T) {
 	const day = 24 * time.Hour
 	for name, test := range map[string]struct {
 		method  string
-		left    time.Duration // until the order's end; 0: it has none
+		left    time.Duration // until the order expires; 0: it has no expiry
 		timeout string
 		want    time.Duration
 	}{
@@ -182,7 +182,8 @@ func TestEachOrderEnds(t *testing.T) {
 	}
 }
 
-// What nobody opened is no trade, and is over only some time after its end.
+// A link or code that nobody opened has no trade, and counts as closed only some time after
+// it expires.
 func TestCloseOfWhatNobodyOpened(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)

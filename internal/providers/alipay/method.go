@@ -8,8 +8,9 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// The limits of alipay.trade.create (docs.open.alipay.com/api_1/alipay.trade.create): 0.01 to 100000000 yuan, and a subject
-// without / = & whose length is at most 256. Alipay names no unit for that, so the stricter one applies: bytes.
+// The limits of alipay.trade.create (docs.open.alipay.com/api_1/alipay.trade.create): 0.01 to 100000000 yuan, and a
+// subject without / = & whose length is at most 256. Alipay names no unit for the length, so it is counted in bytes,
+// which is the stricter reading.
 const (
 	maxSubject = 256
 	maxAmount  = 100_000_000_00
@@ -51,8 +52,9 @@ const (
 	methodApp       = "app"
 )
 
-// methodOf accepts native, WeChat Pay's name for a scanned code, as an alias of precreate. That is also the
-// only method that needs no data from the buyer.
+// methodOf returns the request's payment method, or infers it from the request's fields. The default is precreate,
+// the only method that needs no data from the buyer. WeChat Pay's name for that method, native, is accepted as an
+// alias.
 func methodOf(request psp.ChargeRequest) string {
 	switch {
 	case request.Method == "native":
@@ -156,7 +158,8 @@ var pageFields = map[string]map[string]bool{
 }
 
 var (
-	// qrModes are those that show a code on the shop's own page, and 2, which goes to Alipay's.
+	// qrModes matches the valid QR code modes. Mode 2 redirects to Alipay's page, and the others show the code on the
+	// shop's own page.
 	qrModes = regexp.MustCompile(`^[0-4]$`)
 	digits  = regexp.MustCompile(`^[0-9]+$`)
 )

@@ -112,9 +112,9 @@ func TestForgedNotifications(t *testing.T) {
 	require.ErrorContains(t, err, "for app")
 }
 
-// publishedKey and published are a notification of Alipay's with the key that
-// verifies it, from the tests of Alipay's own SDK: alipay/alipay-sdk-nodejs-all
-// 4.14.0, test/alipay.test.ts, "with sign_type arguments verify success".
+// publishedKey and published are a real Alipay webhook and the key that verifies it,
+// from the tests of Alipay's own SDK: alipay/alipay-sdk-nodejs-all 4.14.0,
+// test/alipay.test.ts, "with sign_type arguments verify success".
 const publishedKey = "MIIBIjANBgkqhkiG9w0BAQEFAAOCAQ8AMIIBCgKCAQEAqObrdC7hrgAVM98tK0nv3hSQRGGKT4lBsQjHiGjeYZjOPIPHR5kn" +
 	"m2jnnz/YGIXIofVHkA/tAlBAd5DrY7YpvI4tP5EONLtZKC2ghBMx7McI2wRD0xiqzxOQr1FuhZGJ8/AUokBzJrzY+aGX2xcOrxFYRlFilvVLTXg4" +
 	"LWjR1tdPkO6+i7wQZAIVMClPkwVRZEbaERRHlKqTzv2gGv5rDU8gRoe1LeaN+6BlbTqHWkQcNCUNrA8C6l17XAXGKDsm/9TFWwO8EPHHHCaQdjtV" +
@@ -169,7 +169,7 @@ func TestPublishedNotification(t *testing.T) {
 	}
 }
 
-// notification is a form as Alipay posts it, signed by platform.
+// notification builds a webhook form as Alipay posts it, signed with the key platform.
 func notification(t *testing.T, change map[string]string) []byte {
 	t.Helper()
 	made := psptest.Keys(t)
@@ -230,7 +230,8 @@ func TestEventOfEachStatus(t *testing.T) {
 		},
 		"closed unpaid": {with("trade_status", "TRADE_CLOSED"), psp.EventClosed, paidKey + ":TRADE_CLOSED", 0},
 		"finished":      {with("trade_status", "TRADE_FINISHED"), psp.EventFinished, paidKey + ":TRADE_FINISHED", 0},
-		// FF-24: three months after the payment, and after a refund.
+		// FF-24: TRADE_FINISHED arrives three months after the payment, here after a
+		// refund.
 		"finished after a refund": {
 			with("trade_status", "TRADE_FINISHED", "refund_fee", "3.00", "out_biz_no", "r1", "gmt_refund", at["gmt_refund"]),
 			psp.EventFinished, paidKey + ":TRADE_FINISHED", 0,
@@ -273,9 +274,9 @@ func TestRefusedNotifications(t *testing.T) {
 	}
 }
 
-// A voucher's name may have an &, behind which a parameter could hide: the text that is
-// signed stays the same when a parameter is moved into the value before it. Such a
-// notification is only a hint, and what Alipay says when it is asked counts.
+// A voucher's name may contain an &, which could hide a parameter: the signed text
+// stays the same when a parameter is moved into the preceding value. Such a webhook is
+// only a hint, and the result of a query decides.
 func TestAmbiguousNotification(t *testing.T) {
 	t.Parallel()
 	const query, refundQuery = "alipay.trade.query", "alipay.trade.fastpay.refund.query"

@@ -9,12 +9,14 @@ import (
 const (
 	// inFlightWindow is payonce's own assumption: Alipay documents no limit.
 	inFlightWindow = 10 * time.Minute
-	// queryLag is an assumption too. Alipay states 10 seconds for refunds, and none for payments.
+	// queryLag is also an assumption. Alipay documents a lag of 10 seconds for refund queries,
+	// and gives no figure for payment queries.
 	queryLag = 25 * time.Second
 	// passwordTime is how long a payment by payment code is polled before it is cancelled
 	// (opendocs.alipay.com/open/00f7nv).
 	passwordTime = time.Minute
-	// paymentCodeTimeout makes Alipay close such a trade if the cancel never arrives.
+	// paymentCodeTimeout makes Alipay close a payment-code trade by itself if our cancel never
+	// arrives.
 	paymentCodeTimeout = "5m"
 )
 
@@ -32,5 +34,6 @@ func (p *Provider) DebitsDirectly(request psp.ChargeRequest) bool {
 	return methodOf(request) == methodPay
 }
 
-// usesPaymentCode also reads the method, for charges stored without the flag.
+// usesPaymentCode reports whether a trade debits a payment code. It also checks the method,
+// because older charges were stored without the Direct flag.
 func usesPaymentCode(trade psp.Trade) bool { return trade.Direct || trade.Method == methodPay }

@@ -46,17 +46,17 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) (resul
 
 const refundSuccess = "REFUND_SUCCESS"
 
-// QueryRefund implements psp.Provider. Alipay leaves refund_status out for a
-// refund that it has not received or that failed, and may do so in the first
-// ten seconds of one that it has received: NotFound says that the refund may
-// be sent again with the same number and amount, and nothing more
+// QueryRefund implements psp.Provider. Alipay omits refund_status for a refund that failed or never arrived,
+// and may also omit it for ten seconds after a refund has arrived. NotFound therefore means only that the
+// refund may be resent with the same reference and amount
 // (docs.open.alipay.com/api_1/alipay.trade.fastpay.refund.query).
 func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) (result psp.Result) {
 	ctx, call := watchCall(ctx)
 	defer call.annotate(&result)
 	result = p.findRefund(ctx, request.Trade.Number, request.RefundID)
 	if result.Verdict == psp.Succeeded && result.Code != refundSuccess {
-		// Alipay's earlier documentation calls this a success, and its present one a failure.
+		// The response has an amount but no status. Alipay's earlier documentation calls this a success and
+		// its current documentation a failure, so the refund stays in doubt.
 		return psp.Result{Message: "Alipay reports the refund's amount, but no refund_status"}
 	}
 	if result.Verdict == psp.Succeeded && result.Paid != request.Money {

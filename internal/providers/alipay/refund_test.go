@@ -9,8 +9,9 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// fund_change N is no success by itself: the query decides, and where it finds
-// nothing the refund is on its way.
+// A response with fund_change N is not a success by itself. A query decides,
+// and if it finds nothing, the refund stays in doubt because it may still be in
+// progress.
 func TestRefundWithoutChangeOfFunds(t *testing.T) {
 	t.Parallel()
 	for query, verdict := range map[string]psp.Verdict{

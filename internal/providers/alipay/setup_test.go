@@ -27,7 +27,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// platform is Alipay's key where a test speaks for Alipay itself.
+// platform is the key with which tests sign as Alipay.
 var platform = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
 
 // setup makes the adapter and the simulator that it talks to.
@@ -50,7 +50,7 @@ func setup(t *testing.T, change func(*alipay.Config, *pspsim.Options)) (*alipay.
 	return provider, simulator, server
 }
 
-// gateway speaks for Alipay with fixed answers, and keeps the requests.
+// gateway is a fake Alipay that gives fixed responses and records the requests.
 type gateway struct {
 	provider *alipay.Provider
 	mu       sync.Mutex
@@ -63,7 +63,7 @@ func (g *gateway) requests() []url.Values {
 	return slices.Clone(g.asked)
 }
 
-// newGateway answers each method with its node, signed.
+// newGateway returns a gateway that responds to each method with its signed node.
 func newGateway(t *testing.T, nodes map[string]string) *gateway {
 	t.Helper()
 	answers := map[string]string{}
@@ -88,7 +88,7 @@ func newRawGateway(t *testing.T, answer func(method string) string) *gateway {
 	return g
 }
 
-// newForPlatform makes an adapter that trusts platform.
+// newForPlatform creates an adapter that trusts the key platform.
 func newForPlatform(t *testing.T, address, sellerID string) *alipay.Provider {
 	t.Helper()
 	made := psptest.Keys(t)
@@ -105,7 +105,7 @@ func newForPlatform(t *testing.T, address, sellerID string) *alipay.Provider {
 	return provider
 }
 
-// signed is RSA2 by platform.
+// signed returns the RSA2 signature of text with the key platform.
 func signed(t *testing.T, text string) string {
 	t.Helper()
 	key, err := platform()

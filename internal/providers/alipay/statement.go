@@ -16,8 +16,8 @@ import (
 
 var _ psp.Statements = (*Provider)(nil)
 
-// StatementReports implements psp.Statements: what buyers paid, and each change of
-// the account's balance.
+// StatementReports implements psp.Statements. The first report lists the buyers' payments, and the second
+// lists each change of the account's balance.
 func (p *Provider) StatementReports() []string { return []string{"trade", "signcustomer"} }
 
 // billQuery requests the download URL of a bill
@@ -48,7 +48,8 @@ var billCodes = map[string]error{
 	"UNKNOWN_ERROR":                 psp.ErrStatementBusy,
 }
 
-// codeNoSuchBills is what a merchant gets until it has a signed payment product and a payment through it.
+// codeNoSuchBills is returned until the merchant has signed up for a payment product and received a payment
+// through it.
 const codeNoSuchBills = "TYPE_NOT_SUPPORTED"
 
 // normalizeBillCode is needed because Alipay sends isp.bill_not_exist where it documents BILL_NOT_EXIST.

@@ -108,7 +108,8 @@ var (
 	exportPeriod  = regexp.MustCompile(`起始日期[:：](\S+) (\S{8}).*终止日期[:：](\S+) (\S{8})`)
 )
 
-// readExportTitle returns only whole days, because an export may begin and end at any time.
+// readExportTitle reads the account and period from the title of a portal export. The
+// period includes only whole days, because an export may begin and end at any time of day.
 func readExportTitle(line string) (account string, period statements.Period) {
 	if found := exportAccount.FindStringSubmatch(line); found != nil {
 		account = found[1]

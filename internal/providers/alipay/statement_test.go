@@ -12,7 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// A day without a bill is not a day whose bill is late, and neither is a refusal.
+// The errors distinguish a day without a bill, a bill that is not published yet,
+// and a rejected request.
 func TestStatementRefusals(t *testing.T) {
 	t.Parallel()
 	expired := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))

@@ -35,7 +35,8 @@ type Trouble struct {
 	// Do describes the fix and where to make it in the provider's console. If it is empty, the kind's default
 	// advice applies.
 	Do string
-	// Affects is the one function that the problem breaks. It is zero if it breaks all, or another one.
+	// Affects is the only function that the problem breaks. It is zero if the problem breaks all functions, or
+	// something that is not a Function.
 	Affects Function
 	// Code and RequestID are the provider's, if it responded.
 	Code, RequestID string
@@ -103,7 +104,7 @@ func RunCheck(ctx context.Context, checker Checker) []Trouble {
 	if ahead < 0 {
 		skew.What = fmt.Sprintf("this machine's clock is %s ahead of the provider's", -ahead)
 	}
-	// The skew explains a rejected signature.
+	// The clock skew explains why a signature was rejected, so it replaces those findings.
 	troubles = slices.DeleteFunc(troubles, func(t Trouble) bool { return t.Kind == TroubleClock || t.Kind == TroubleKey })
 	return append([]Trouble{skew}, troubles...)
 }
@@ -114,7 +115,7 @@ func IsWebhookURL(provider, address string) bool {
 	return err == nil && strings.Contains(parsed.Path+"/", "/webhooks/"+provider+"/")
 }
 
-// CheckNotifyURL reports a notify_url setting that has another path than payonce's own.
+// CheckNotifyURL reports a notify_url setting whose path differs from payonce's webhook path.
 func CheckNotifyURL(provider, address string) []Trouble {
 	if IsWebhookURL(provider, address) {
 		return nil
@@ -143,8 +144,8 @@ type Response struct {
 
 type responseKey struct{}
 
-// WatchResponses returns a context for provider calls, and a function that describes the last response to one.
-// Each watcher of an enclosing context sees the response too.
+// WatchResponses returns a context for provider calls, and a function that describes the last response
+// received under that context. If calls of WatchResponses are nested, each of them sees the response.
 func WatchResponses(ctx context.Context) (watched context.Context, last func() Response) {
 	var latest atomic.Pointer[Response]
 	latest.Store(&Response{})

@@ -57,8 +57,9 @@ func NewClient(base *http.Client) *http.Client {
 	return &client
 }
 
-// defaultConnectTimeout ends a connection attempt before the caller's deadline does, which would leave the
-// request in doubt. It is long enough for a resolver to fall back to its second name server.
+// defaultConnectTimeout makes a connection attempt fail before the caller's deadline, because a request that
+// hits the deadline is in doubt. The timeout is long enough for a resolver to fall back to its second name
+// server.
 const defaultConnectTimeout = 10 * time.Second
 
 type connectTimeoutKey struct{}
@@ -74,7 +75,8 @@ var errConnectTimeout = errors.New("the connection attempt timed out")
 type unsentMarker struct{ next http.RoundTripper }
 
 // RoundTrip marks a request as unsent only if the attempt to connect failed and the request never had a
-// connection. Any other request may have been sent. A transport that reports no attempts gets no timeout.
+// connection. Any other request may have been sent. The connect timeout does not apply to a transport that
+// does not report its connection attempts.
 func (m unsentMarker) RoundTrip(request *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(request.Context())
 	timeout, _ := ctx.Value(connectTimeoutKey{}).(time.Duration)

@@ -77,8 +77,8 @@ func TestDoubtIsNeverUnsent(t *testing.T) {
 		"a dial that failed after a connection was there proves nothing")
 }
 
-// An endless answer, as of a machine in the middle, ends an attempt and not the
-// server's memory.
+// An endless response, for example from a man in the middle, fails the attempt
+// instead of exhausting the server's memory.
 func TestAnswersAreBounded(t *testing.T) {
 	t.Parallel()
 	const bound = 1 << 20

@@ -23,7 +23,8 @@ type Descriptor struct {
 	// StatementFormats are tried in this order.
 	StatementFormats []*statements.Format
 
-	// Settings are all that New reads. Giving the first one enables the provider.
+	// Settings lists every setting that New reads. The provider is enabled if the first setting has a
+	// value.
 	Settings []Setting
 	// New builds the adapter of one account. A nil client is http.DefaultClient.
 	New func(settings *Settings, client *http.Client) (Provider, error)
@@ -31,7 +32,8 @@ type Descriptor struct {
 	// Declines and RefundFailures list the provider's failure codes by their meaning.
 	Declines       map[DeclineReason][]string
 	RefundFailures map[RefundFailure][]string
-	// FinalRefundCodes are failures that no retry overcomes, although their meaning alone does not say so.
+	// FinalRefundCodes are the codes of refund failures that no retry can overcome, although their
+	// RefundFailure is not final in general.
 	FinalRefundCodes []string
 	// RefundArrival says when a buyer receives a refund. It is optional.
 	RefundArrival i18n.Text

@@ -13,9 +13,10 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// ListProgress lets ListEvents retry single calls and make several at once. It also spares a later call of ListEvents
-// the entries that an earlier one has read. Without one in its context, ListEvents makes one call at a time and tries
-// each once. It serves one call of ListEvents at a time.
+// ListProgress lets ListEvents retry individual provider calls and run several at once. It also remembers the entries
+// that were read, so that a later call of ListEvents need not read them again. If the context has no ListProgress,
+// ListEvents makes one provider call at a time and does not retry. Concurrent calls of ListEvents must not share a
+// ListProgress.
 type ListProgress struct {
 	// Retries is how often a failed call is repeated before ListEvents gives up.
 	Retries int
@@ -33,7 +34,8 @@ type ListProgress struct {
 
 const (
 	firstListPause = 100 * time.Millisecond
-	// maxListPause is the longest Retry-After that ListEvents waits for. A longer one is left to its caller.
+	// maxListPause is the longest Retry-After that ListEvents waits for. The caller of ListEvents handles longer
+	// pauses.
 	maxListPause = 10 * time.Second
 )
 
@@ -51,7 +53,7 @@ func (p *ListProgress) RetryAfter() time.Duration {
 	return max(p.pausedUntil.Sub(clock.Now()), 0)
 }
 
-// progressOf returns an empty ListProgress outside a list.
+// progressOf returns the context's ListProgress, or an empty one if the context has none.
 func progressOf(ctx context.Context) *ListProgress {
 	if progress, ok := ctx.Value(listProgressKey{}).(*ListProgress); ok {
 		return progress
@@ -59,7 +61,8 @@ func progressOf(ctx context.Context) *ListProgress {
 	return new(ListProgress)
 }
 
-// RetryListCall makes one call of a list, and repeats it with backoff as the context's ListProgress allows.
+// RetryListCall makes one provider call for ListEvents, and retries it with backoff as often as the context's
+// ListProgress allows.
 func RetryListCall(ctx context.Context, call func() error) error {
 	progress, err := progressOf(ctx), call()
 	for n := 0; err != nil && n < progress.Retries && progress.RetryAfter() <= maxListPause; n++ {
@@ -73,8 +76,8 @@ func RetryListCall(ctx context.Context, call func() error) error {
 	return err
 }
 
-// ReadListEntry is RetryListCall for the look-ups of one entry, whose result is kept under key. An entry
-// without an event is read again, because a provider may not have known it yet.
+// ReadListEntry runs the look-ups for one list entry with the retries of RetryListCall, and caches the result under
+// key. A result without an event is not cached, because the provider may not have known the entry yet.
 func ReadListEntry(ctx context.Context, key string, read func() (Notification, error)) (n Notification, err error) {
 	progress := progressOf(ctx)
 	progress.mu.Lock()
@@ -128,7 +131,8 @@ func AwaitListTurn(ctx context.Context) bool {
 	return progress.AwaitTurn == nil || progress.AwaitTurn(ctx)
 }
 
-// IsRecorded reports whether the reader of a list has this payment already. Outside a list it is false.
+// IsRecorded reports whether the caller of ListEvents has already stored this payment. It is false if the context has
+// no ListProgress.
 func IsRecorded(ctx context.Context, number string) bool {
 	progress := progressOf(ctx)
 	return progress.IsRecorded != nil && progress.IsRecorded(ctx, number)

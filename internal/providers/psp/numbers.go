@@ -14,16 +14,17 @@ type Numbers struct {
 	Also string
 	// Separator precedes the suffix of a derived reference.
 	Separator string
-	// DerivedDebits gives every direct debit a derived reference. Another system can have the same order ID, and
-	// a provider that marks only paid trades would let payonce reverse that system's debit.
+	// DerivedDebits gives every direct debit a derived reference instead of the order ID. Another system may use the
+	// same order ID, and if the provider returns passback metadata only for paid trades, payonce could reverse that
+	// system's debit by mistake.
 	DerivedDebits bool
 }
 
 // suffixLength is how many characters the SQL function payments.derive_reference adds to a stem.
 const suffixLength = 6
 
-// For returns the reference that an order's first charge prefers, which is empty if the provider
-// does not accept the order ID, and the stem from which all others are derived. Both start with
+// For returns two values. first is the preferred reference for an order's first charge, and is empty if the provider
+// does not accept the order ID. stem is the base from which all other references are derived. Both start with
 // prefix, which separates systems that share a provider account.
 func (n Numbers) For(prefix, orderID, chargeID string) (first, stem string) {
 	if n.Max == 0 {
@@ -36,8 +37,8 @@ func (n Numbers) For(prefix, orderID, chargeID string) (first, stem string) {
 	return first, stem[:min(len(stem), n.Max-len(n.Separator)-suffixLength)] + n.Separator
 }
 
-// GuessOrderID returns the order ID that a derived reference contains, unless For has cleaned or cut it. It is empty
-// if the reference has another form.
+// GuessOrderID extracts the order ID from a derived reference. The result differs from the real order ID if For
+// removed characters or truncated it. It is empty if the reference is not a derived one.
 func (n Numbers) GuessOrderID(prefix, reference string) string {
 	stem, hasPrefix := strings.CutPrefix(reference[:max(len(reference)-suffixLength, 0)], prefix)
 	if orderID, hasSeparator := strings.CutSuffix(stem, n.Separator); hasPrefix && hasSeparator {

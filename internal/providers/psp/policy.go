@@ -13,11 +13,12 @@ const CloseGrace = 10 * time.Minute
 
 // Policy states what a provider's behavior allows payonce to conclude and to send.
 type Policy struct {
-	// ChargeWindow and RefundWindow are the in-flight windows: for so long, a direct debit or
-	// a refund with an unknown result may still take effect, and "not found" proves nothing.
+	// ChargeWindow and RefundWindow are the in-flight windows. During this time, a direct debit or a refund with an
+	// unknown result may still take effect, and "not found" proves nothing.
 	ChargeWindow, RefundWindow time.Duration
-	// LostRefundWait is how long after a loss of commits a refund request whose row was lost may still reach the provider.
-	// It can be shorter than RefundWindow, which also allows for a provider that completes a failed request later.
+	// LostRefundWait applies after the database has lost commits. It is how long a refund request whose row was lost
+	// may still take to reach the provider. It can be shorter than RefundWindow, which also allows for a provider that
+	// completes a failed request later.
 	LostRefundWait time.Duration
 	// ResendCharge and ResendRefund say that the provider de-duplicates a request by its
 	// reference, so that it may be sent again within the window.
@@ -25,11 +26,11 @@ type Policy struct {
 	// CancelAfter is the age at which the reconciler calls Close for a direct debit whose
 	// result is still unknown. Zero: never.
 	CancelAfter time.Duration
-	// QueryLag is how long a status query may miss a completed direct debit. For so long after a
-	// loss of commits, no direct debit is sent for an order that seems unpaid.
+	// QueryLag is how long a status query may miss a completed direct debit. For this long after the database has lost
+	// commits, no direct debit is sent for an order that seems unpaid.
 	QueryLag time.Duration
-	// BankDebits says that a buyer can start a debit on a payment page that stays unpaid for days. No direct debit
-	// is sent beside such a page until the provider has confirmed its close.
+	// BankDebits says that a buyer can start a debit on a payment page that stays unpaid for days. No direct debit is
+	// sent for an order with such a page until the provider has confirmed that the page is closed.
 	BankDebits bool
 	// CancelRefunds says that a cancel returns whatever is paid under its reference when it arrives, and ReportsCancelRefunds
 	// that a webhook reports this as a full refund. `make generate` copies both into the SQL function list_providers.
@@ -42,7 +43,8 @@ type Policy struct {
 	QueriesPerSecond int
 	// Currencies are the only ones that the provider accepts. It is empty if the provider accepts many.
 	Currencies []string
-	// ReferenceMethods has one method for each form of Numbers beside the default method's.
+	// ReferenceMethods lists the payment methods whose merchant references have another format than the default
+	// method's, with one method for each format.
 	ReferenceMethods []string
 }
 

@@ -91,7 +91,7 @@ type Trade struct {
 	// StartedAt is when the charge began, by the database's clock. No request was sent earlier. It is needed
 	// for providers whose idempotency keys expire.
 	StartedAt time.Time
-	// SentAt is no earlier than the start of the last attempt to send the charge.
+	// SentAt is a time at or after the start of the last attempt to send the charge.
 	SentAt time.Time
 	// ExpiresAt is as in ChargeRequest.
 	ExpiresAt time.Time
@@ -113,9 +113,9 @@ type Result struct {
 	// Again qualifies a refund's Terminal: the same reference may be resent later, for example once the
 	// merchant's balance suffices. A new reference could refund twice.
 	Again bool
-	// Ended goes with Terminal from Charge or Refund: this is the final state of the payment
-	// or refund itself, not a rejection of one request, so no earlier request can change it.
-	// Terminal from a query or from Close always means that.
+	// Ended goes with Terminal from Charge or Refund: this is the final state of the payment or refund itself, not a
+	// rejection of one request, so no earlier request can change it. Terminal from a query or from Close is always
+	// final in this sense.
 	Ended bool
 	// Invalid qualifies Terminal from Charge: the provider blames this field of the request, and not the buyer.
 	Invalid *FieldError
@@ -128,9 +128,11 @@ type Result struct {
 	// Repeated qualifies Spent from Charge: the provider has served this reference before, perhaps for an attempt
 	// whose row was lost, so the next reference is worth trying at once.
 	Repeated bool
-	// Prompting qualifies Pending, for a trade that was not known to be a direct debit: its buyer is being asked to approve one.
+	// Prompting qualifies Pending for a trade that was not known to be a direct debit. It means that the buyer is being
+	// asked to approve a debit.
 	Prompting bool
-	// Fallback qualifies Repeated: the provider has refused the adapter's preferred parameters, and this names the others, for the next charge.
+	// Fallback qualifies Repeated: the provider has rejected the adapter's preferred parameters, and Fallback names the
+	// alternative parameters that the next charge should use.
 	Fallback string
 	// Replayed goes with InDoubt: the provider repeated a stored error, so this request
 	// started nothing and does not extend the in-flight window.
@@ -143,10 +145,11 @@ type Result struct {
 	Submitted bool
 	// Reversed goes with a charge's Terminal: our cancel or reversal has returned whatever was paid.
 	Reversed bool
-	// Reversible goes with a result of Close that only reports the charge's status: nothing but a reversal can end the
-	// charge, and that would also return a payment. The caller records it, and calls Close again with Trade.Reverse.
+	// Reversible goes with a result of Close that only reports the charge's status. It means that only a reversal can
+	// end the charge, and a reversal would also refund a payment. The caller records the reversal and then calls Close
+	// again with Trade.Reverse.
 	Reversible bool
-	// ReversalRefused goes with the result of that second call: this reversal was not applied and never will be.
+	// ReversalRefused goes with the result of Close with Trade.Reverse: the reversal was not applied and never will be.
 	ReversalRefused bool
 	// Refunded goes with a charge's Succeeded: some or all of it has been refunded since.
 	// RefundedTotal is how much, or zero if the provider does not say.
@@ -173,9 +176,8 @@ type Result struct {
 	Paid money.Money
 	// Next is what the client needs for the next step (code_url, prepay_id, client_secret, payment_url, …).
 	Next map[string]string
-	// Code is the provider's own code, for logs and for the client. If an InDoubt Charge or Refund has a
-	// Code, the provider responded. The request is then no longer in flight, so a NotFound right after it
-	// counts.
+	// Code is the provider's own code, for logs and for the client. If an InDoubt Charge or Refund has a Code, the
+	// provider responded. The request is then no longer in flight, so a NotFound from the next query can be trusted.
 	Code string
 	// Message is the provider's explanation; never a secret.
 	Message string
@@ -214,7 +216,8 @@ const (
 	EventRefundPartial Event = "refund_partial"
 	EventRefundFull    Event = "refund_full"
 	EventRefundFailed  Event = "refund_failed"
-	// EventRefundPending is a refund without a result yet. It reveals one from the provider's dashboard, or a lost request.
+	// EventRefundPending is a refund without a result yet. It can reveal a refund that was made in the provider's
+	// dashboard, or whose request payonce has lost.
 	EventRefundPending Event = "refund_pending"
 	// EventRefundUndelivered: see Result.Undelivered.
 	EventRefundUndelivered Event = "refund_undelivered"
@@ -238,7 +241,8 @@ const (
 	EventOther Event = "other"
 )
 
-// RefundEvent returns the event that reports a refund with this verdict. False: the verdict shows no refund.
+// RefundEvent returns the event that reports a refund with this verdict. It returns false if the verdict does not show
+// that a refund exists.
 func (v Verdict) RefundEvent() (Event, bool) {
 	event, exists := map[Verdict]Event{Succeeded: EventRefundPartial, Pending: EventRefundPending, Terminal: EventRefundFailed}[v]
 	return event, exists
@@ -275,8 +279,9 @@ type Notification struct {
 	Debiting bool
 	// RefundTradeNo is the provider's id of the refund, as in the TradeNo of its Result.
 	RefundTradeNo string
-	// ReportedAt is when the reported state of a dispute held. Older reports are ignored.
-	// For a dashboard refund it is when the refund was made: a later total includes it.
+	// ReportedAt is the time at which a dispute had the reported state, so that older reports can be ignored. For a
+	// refund made in the dashboard, it is the time of the refund, and any refunded total reported later includes that
+	// refund.
 	ReportedAt time.Time
 	// More are further events that the same delivery revealed, each with its own Key.
 	More []Notification

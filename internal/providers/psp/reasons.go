@@ -49,7 +49,8 @@ const (
 	RefundRejectedByOperator
 )
 
-// finalRefundFailures are those that neither time nor the merchant can overcome.
+// finalRefundFailures are the failures that neither waiting nor any action of the merchant
+// can fix.
 var finalRefundFailures = []RefundFailure{
 	RefundExpiredCard, RefundLostCard, RefundTooLate, RefundAlreadyMade, RefundTooLarge, RefundFullOnly, RefundDisputed,
 }

@@ -30,8 +30,8 @@ type RoundTrip struct {
 	WebhookAdvice string
 	// Advice says what to change after a charge or refund was rejected with one of these codes.
 	Advice map[string]string
-	// NoClose and NoRefundWebhook explain why that step does not apply to the provider, and NoStatement why this
-	// account cannot do it.
+	// NoClose and NoRefundWebhook explain why the close step or the refund webhook step does not apply to the provider.
+	// NoStatement explains why this account cannot download a statement.
 	NoClose, NoRefundWebhook, NoStatement string
 	// DoubtfulList explains why this account's event list may fail or lack a payment, although nothing is wrong.
 	DoubtfulList string
@@ -52,7 +52,7 @@ type PaymentCodeTest struct {
 
 // RefundedPayment is a test payment after its full refund.
 type RefundedPayment struct {
-	// Refund does not have the provider's ID of the refund.
+	// Refund is the refund request, without the provider's ID of the refund.
 	Refund RefundRequest
 	// Payment is the status query from before the refund. The buyer paid between From and Until.
 	Payment     Result
@@ -64,9 +64,9 @@ type Assumption struct {
 	Name, Claim string
 	// Do is the advice if the claim is false and a setting can be the cause.
 	Do string
-	// Test moves no money. It returns the response that it judged.
+	// Test checks the claim without moving money. It also returns the response on which its result is based.
 	Test func(context.Context, Provider, RefundedPayment) (seen Result, holds bool)
-	// Inconclusive maps the codes of responses that prove nothing to the reason.
+	// Inconclusive maps each response code that neither confirms nor refutes the claim to an explanation.
 	Inconclusive map[string]string
 }
 
@@ -80,7 +80,7 @@ var (
 			return p.Payment, at.After(p.From.Add(-2*MaxSkew)) && at.Before(p.Until.Add(2*MaxSkew))
 		},
 	}
-	// AssumeNotFound matters because nothing else ends the doubt about a request that never arrived.
+	// AssumeNotFound matters because only "not found" can resolve an in-doubt request that never reached the provider.
 	AssumeNotFound = Assumption{
 		Name: "unknown reference", Claim: `a query for an unused reference returns an authentic "not found"`,
 		Test: func(ctx context.Context, provider Provider, _ RefundedPayment) (Result, bool) {

@@ -31,12 +31,13 @@ var (
 	// ErrStatementLater means that the statement is not available yet and may never be. The download should
 	// be retried.
 	ErrStatementLater = errors.New("the provider has not published it yet")
-	// ErrStatementAbsent is an ErrStatementLater that a day without transactions gets forever.
+	// ErrStatementAbsent is an ErrStatementLater that may be permanent, because the provider also responds this way
+	// for a day without transactions.
 	ErrStatementAbsent = fmt.Errorf("%w, or the day had no transactions", ErrStatementLater)
 	// ErrStatementBusy is an ErrStatementLater that says nothing about the day: the provider is overloaded or limits
 	// our rate, so a request for another day should wait too.
 	ErrStatementBusy error = statementBusyError{}
-	// ErrStatementEmpty means that nothing moved on that day.
+	// ErrStatementEmpty means that the account had no transactions on that day.
 	ErrStatementEmpty = errors.New("the provider moved nothing on that day")
 )
 

@@ -18,8 +18,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/browsertest"
 )
 
-// shopPage has the form in which a shop takes cards by itself, as
-// docs.stripe.com/payments/accept-a-payment writes it.
+// shopPage is a shop's own card form, as described at
+// docs.stripe.com/payments/accept-a-payment.
 var shopPage = template.Must(template.New("").Parse(`<!doctype html><title>Shop</title>
 <form><div id="payment"></div><button>Pay</button><p id="problem"></p></form>
 <script src="{{.Script}}"></script>
@@ -34,8 +34,8 @@ document.forms[0].addEventListener('submit', async event => {
 })
 </script>`))
 
-// A buyer has a card declined in the shop's own page, and pays with the next one; the
-// same on Stripe's page.
+// A buyer's first card is declined and the second one pays, both on the shop's own
+// page and on Stripe's page.
 func TestBuyerWithTwoCards(t *testing.T) {
 	t.Parallel()
 	provider, simulator, server := setup(t, func(_ *stripe.Config, o *pspsim.Options) { o.ManualBuyer = true })

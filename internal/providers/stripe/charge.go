@@ -50,9 +50,9 @@ func (p *Provider) offer(ctx context.Context, request psp.ChargeRequest) psp.Res
 // repeatTime is how long after its first request a charge may be repeated.
 const repeatTime = time.Hour
 
-// createOrFind creates the object that the buyer pays on a page. If the key holds a stored 500, other
-// parameters or a request that hangs, the object may exist anyway, so the list is searched before the next key is used. A duplicate
-// moves no money, because no buyer ever receives it.
+// createOrFind creates the object that the buyer pays on a page. If the idempotency key has a stored 500 response, was
+// used with other parameters or is held by a hanging request, the object may exist anyway. Stripe's list is therefore
+// searched before the next key is used. A duplicate object moves no money, because no buyer ever receives it.
 func (p *Provider) createOrFind(
 	ctx context.Context, request psp.ChargeRequest, create func(key *string) (psp.Result, error),
 ) psp.Result {
@@ -74,7 +74,7 @@ func (p *Provider) createOrFind(
 	return spent()
 }
 
-// chargeCard makes a PaymentIntent and confirms it, each under its own key.
+// chargeCard creates a PaymentIntent and confirms it. Each of the two calls has its own idempotency key.
 func (p *Provider) chargeCard(ctx context.Context, request psp.ChargeRequest) psp.Result {
 	intent, err := p.open(ctx, tradeOf(request), p.chooseLimit(request))
 	switch {
@@ -92,7 +92,7 @@ func (p *Provider) chargeCard(ctx context.Context, request psp.ChargeRequest) ps
 	return p.confirm(ctx, intent, request)
 }
 
-// confirm charges the card, always under the same key.
+// confirm charges the card. Every retry uses the same idempotency key.
 func (p *Provider) confirm(ctx context.Context, intent found, request psp.ChargeRequest) psp.Result {
 	params := &sdk.PaymentIntentConfirmParams{
 		Params:        sdk.Params{IdempotencyKey: key(request.Number, intent.generation, "confirm")},
@@ -107,7 +107,7 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 		result := classifyIntent(confirmed)
 		switch {
 		case confirmed.ID != intent.ID || result.Verdict == psp.NotFound:
-			result.Verdict = psp.InDoubt // a confirm never leaves its intent untried
+			result.Verdict = psp.InDoubt // after a confirm, the intent should show an attempt
 		case result.Verdict == psp.Succeeded:
 			result.PaidAt = clock.Now()
 		}
@@ -119,7 +119,8 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 		next := limitOf(intent.PaymentIntent).other()
 		p.prefersAllowedTypes.Store(next == allowedTypes)
 		if request.Fallback == "" {
-			// No money has moved, and an intent's parameters are fixed. A new charge gets an intent with the other cardLimit.
+			// No money has moved. An intent's parameters cannot be changed, so a new charge must create an intent with
+			// the other cardLimit.
 			result.Verdict, result.Invalid, result.Repeated, result.Fallback = psp.Transient, nil, true, string(next)
 			return result
 		}
@@ -130,7 +131,8 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 	if !result.Replayed && result.Code != codeIdempotency {
 		return result
 	}
-	// The key is used up, and its first request may still complete. A cancel rules that out.
+	// The idempotency key is used up, but the first request under it may still complete. Cancelling the intent prevents
+	// that.
 	trade := tradeOf(request)
 	trade.TradeNo = intent.ID
 	current := p.Query(ctx, trade)
@@ -151,14 +153,14 @@ func tradeOf(request psp.ChargeRequest) psp.Trade {
 const (
 	// maxDescription is in characters (docs.stripe.com/api/payment_intents/update).
 	maxDescription = 1000
-	// describeTime leaves time for the confirmation when Stripe is slow.
+	// describeTime limits the describe call, so that enough time remains for the confirm call when Stripe is slow.
 	describeTime = 5 * time.Second
 )
 
-// describe adds the request's details to the intent, for the receipt, the dashboard and Stripe's fraud rules.
-// This is a separate call because recovery must repeat the create call with identical parameters, and knows
-// only the psp.Trade. Failing to set a description does not fail the payment. An unknown customer does,
-// before money moves.
+// describe adds the request's details to the intent, for the receipt, the dashboard and Stripe's fraud rules. This is a
+// separate call because recovery must repeat the create call with identical parameters, and knows only the psp.Trade.
+// If the description cannot be set, the payment goes ahead. If the customer is unknown, the payment fails before any
+// money moves.
 func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRequest) *psp.Result {
 	params := sdk.PaymentIntentUpdateParams{
 		Description: optional(cut(request.Subject, maxDescription)), ReceiptEmail: receiptEmail(request.Fields),

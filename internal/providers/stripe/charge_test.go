@@ -79,8 +79,8 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-// An amount is the same at both sides to the last minor unit, whatever decimals
-// its currency has.
+// An amount is identical in payonce and at Stripe, to the last minor unit, however many
+// decimals its currency has.
 func TestAmountsToTheLastUnit(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -122,15 +122,16 @@ func TestCharges(t *testing.T) {
 	require.Equal(t, first.TradeNo, asked.TradeNo)
 	require.Len(t, simulator.Ledger(), 1)
 
-	// The key was used with another amount: refused, and nothing moves.
+	// The idempotency key was used with another amount, so the charge is rejected and no
+	// money moves.
 	other := provider.Charge(t.Context(), order("order-1", 2000))
 	require.Equal(t, psp.Terminal, other.Verdict)
 	require.Equal(t, "idempotency_error", other.Code)
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// What the buyer reads is on the intent before it is paid. Without that it is paid
-// all the same.
+// The subject is set as the intent's description before the payment. If setting it fails, the
+// payment still goes ahead.
 func TestSubjectIsTheDescription(t *testing.T) {
 	t.Parallel()
 	const describes = "POST /v1/payment_intents/pi_1"
@@ -153,8 +154,8 @@ func TestSubjectIsTheDescription(t *testing.T) {
 	}
 }
 
-// Another payment method under a key that paid already is refused by Stripe,
-// and looked up: it becomes the success that it is.
+// Stripe rejects a different payment method under an idempotency key that has already paid.
+// The adapter then reads the intent and reports the earlier success.
 func TestPaidWithAnotherCard(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, map[string][]told{
@@ -168,8 +169,8 @@ func TestPaidWithAnotherCard(t *testing.T) {
 	require.Equal(t, []string{creates, confirms, reads}, s.calls())
 }
 
-// Each decline is terminal and final for its charge: Stripe would replay it
-// for 24 hours. The next charge has keys of its own.
+// A decline is final for its charge, because Stripe would replay it for 24 hours. The next
+// charge uses new idempotency keys.
 func TestDeclines(t *testing.T) {
 	t.Parallel()
 	for method, code := range map[string]string{
@@ -214,8 +215,8 @@ func TestAuthentication(t *testing.T) {
 	require.Empty(t, simulator.Ledger())
 }
 
-// The keys follow from the charge's number, one for each step, and are the same
-// however often a charge is repeated.
+// The idempotency keys are derived from the charge's reference, one for each step, and stay
+// the same on every retry.
 func TestIdempotencyKeys(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, map[string][]told{creates: {intent("requires_payment_method")}, confirms: {intent("succeeded")}})
@@ -241,8 +242,8 @@ func TestIdempotencyKeys(t *testing.T) {
 	require.Equal(t, "pm_card_visa", s.requests()[1].form.Get("payment_method"))
 }
 
-// A charge that schema version 3 began is found under the key and by the metadata that
-// the program had then, and is told of by them.
+// A charge that began under schema version 3 is found and reported by the idempotency key and
+// metadata that payonce used then.
 func TestChargeOfAnOlderProgram(t *testing.T) {
 	t.Parallel()
 	old := strings.Replace(intentJSON("pi_1", "succeeded"), metadata, `{"order_id":"order-1","attempt":"1"}`, 1)
@@ -257,7 +258,8 @@ func TestChargeOfAnOlderProgram(t *testing.T) {
 	begun.StartedAt = time.Now().Add(-48 * time.Hour)
 	require.Equal(t, psp.Succeeded, s.provider.Query(t.Context(), begun).Verdict)
 
-	// That program cancelled an intent on which nothing was tried, and went on with the next.
+	// That version cancelled an intent that was never confirmed, and continued with the next
+	// one.
 	const readsNext = "GET /v1/payment_intents/pi_2"
 	given := told{http.StatusOK, strings.Replace(old, "succeeded", "canceled", 1), false}
 	next := told{http.StatusOK, strings.Replace(old, "pi_1", "pi_2", 1), false}
@@ -272,8 +274,8 @@ func TestChargeOfAnOlderProgram(t *testing.T) {
 	require.Equal(t, "order-1/1", n.Number)
 }
 
-// Nothing is sent twice by itself, not even when the connection breaks under a
-// request with an idempotency key.
+// No request is retried automatically, not even a request with an idempotency key whose
+// connection breaks.
 func TestNothingRepeatsItself(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, map[string][]told{creates: {intent("requires_payment_method")}, confirms: {told{}}})
@@ -283,8 +285,8 @@ func TestNothingRepeatsItself(t *testing.T) {
 	require.Equal(t, []string{creates, confirms}, s.calls())
 }
 
-// A failure of Stripe's own that it keeps under the key is got past with the
-// charge's next key; no other failure is.
+// If Stripe has stored a server error under an idempotency key, the charge continues with its
+// next key. No other failure has that effect.
 func TestKeptFailures(t *testing.T) {
 	t.Parallel()
 	failure := problem(http.StatusInternalServerError, "api_error", "")
@@ -307,7 +309,8 @@ func TestKeptFailures(t *testing.T) {
 	require.Len(t, s.requests(), 8, "and no further")
 }
 
-// An inquiry only reads. A buyer may be typing, or looking for another card.
+// A status query never cancels an intent, because the buyer may be typing or looking for
+// another card.
 func TestInquiriesCancelNothing(t *testing.T) {
 	t.Parallel()
 	provider, simulator, server := setup(t, func(_ *stripe.Config, o *pspsim.Options) { o.ManualBuyer = true })
@@ -374,8 +377,8 @@ func TestIntentStatuses(t *testing.T) {
 	}
 }
 
-// Only a cancelled intent can never be paid. One that cannot be cancelled is the success
-// that it may be, or stays payable.
+// Only a cancelled intent can never be paid. If the cancel fails, Close reports that the
+// intent was paid or is still payable.
 func TestCloseIntents(t *testing.T) {
 	t.Parallel()
 	refused := problem(http.StatusBadRequest, "invalid_request_error", "payment_intent_unexpected_state")
@@ -406,8 +409,8 @@ func TestCloseIntents(t *testing.T) {
 	}
 }
 
-// A charge that is closed before its first request has arrived is refused by what that
-// finds: nobody pays it later.
+// If a charge is closed before its first request arrives, that request finds a cancelled
+// intent and is rejected, so the charge cannot be paid later.
 func TestClosedBeforeItBegan(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -431,8 +434,8 @@ func TestChargeAfterAQueryFoundNothing(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// Once Stripe may have forgotten the key, a create would make a second intent:
-// the list of all intents since the charge began is read instead, to its end.
+// Once Stripe may have forgotten the idempotency key, repeating the create call would make a
+// second intent. The query reads the whole list of intents since the charge began instead.
 func TestQueryAfterTheKeyIsForgotten(t *testing.T) {
 	t.Parallel()
 	old := trade("order-1", 1000)

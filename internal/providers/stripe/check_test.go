@@ -49,7 +49,8 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// withLists is an adapter of the simulator that gets its events and webhook endpoints from s.
+// withLists returns an adapter that calls the simulator, but gets its events and webhook endpoints from
+// s.
 func withLists(t *testing.T, s *server) *stripe.Provider {
 	t.Helper()
 	provider, _, _ := setup(t, func(c *stripe.Config, _ *pspsim.Options) { c.Client = &http.Client{Transport: divertLists{s.address}} })

@@ -12,7 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Codes that need more than an outcome.
+// These codes need special handling.
 const (
 	codeIdempotency     = string(sdk.ErrorTypeIdempotency)
 	codeAlreadyRefunded = string(sdk.ErrorCodeChargeAlreadyRefunded)
@@ -116,7 +116,8 @@ func classifyResponse(op operation, problem *sdk.Error) psp.Result {
 	case querying:
 		return result
 	}
-	// Stripe may have stored the error. A stored one is the result of every request under its key.
+	// Stripe may have stored this error under the idempotency key. If so, every request with that key gets the same
+	// error.
 	result.Spent = byStatus == rejected
 	result.Ended = result.Verdict == psp.Terminal && (problem.Type == sdk.ErrorTypeCard || replayed(problem.LastResponse))
 	if op == charging {

@@ -25,8 +25,9 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	return p.cancelIntent(ctx, current)
 }
 
-// cancelIntent cancels an unpaid intent that was just read as before. A cancelled intent
-// can never be paid, not even by a confirm that is still in flight.
+// cancelIntent cancels an unpaid intent. The argument before is the intent's state, which the
+// caller has just read. A cancelled intent can never be paid, not even by a confirm that is
+// still in flight.
 func (p *Provider) cancelIntent(ctx context.Context, before psp.Result) psp.Result {
 	intent, err := p.client.V1PaymentIntents.Cancel(ctx, before.TradeNo, &sdk.PaymentIntentCancelParams{
 		CancellationReason: sdk.String(string(sdk.PaymentIntentCancellationReasonAbandoned)),
@@ -41,7 +42,7 @@ func (p *Provider) cancelIntent(ctx context.Context, before psp.Result) psp.Resu
 	after := classifyIntent(intent)
 	if intent.Status != sdk.PaymentIntentStatusCanceled {
 		if after.Verdict == psp.NotFound || after.Verdict == psp.Terminal {
-			return failure // it can still be confirmed
+			return failure // the intent can still be confirmed
 		}
 		after.RetryAfter = failure.RetryAfter
 		return after

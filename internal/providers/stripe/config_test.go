@@ -71,8 +71,8 @@ func TestBaseURL(t *testing.T) {
 	require.Equal(t, "Bearer "+config.SecretKey, s.requests()[0].auth)
 }
 
-// What Stripe may say of a payment intent holds its client_secret, with which
-// anybody pays or reads it: an error does not repeat it.
+// A Stripe error may include the intent's client_secret, with which anybody can
+// pay or read the intent. The adapter's errors must not contain it.
 func TestErrorsHoldNoClientSecret(t *testing.T) {
 	t.Parallel()
 	refusal := told{status: http.StatusPaymentRequired, body: `{"error":{"type":"card_error","code":"card_declined","message":"told",

@@ -44,7 +44,7 @@ func (p *Provider) readDebit(ctx context.Context, intent *sdk.PaymentIntent) (ps
 			return psp.Trade{}, err
 		}
 	}
-	price, _ := minor(intent.Amount, string(intent.Currency)) // An unreadable amount must not stop the list, and restores no order.
+	price, _ := minor(intent.Amount, string(intent.Currency)) // An unreadable amount must not stop the list; no order is restored from it.
 	return psp.Trade{Number: number, Mark: mark, Money: price, TradeNo: intent.ID, StartedAt: time.Unix(intent.Created, 0), Direct: true}, nil
 }
 

@@ -28,7 +28,8 @@ var disputeEvents = map[sdk.DisputeStatus]psp.Event{
 }
 
 // parseDispute reports a dispute's present state, because events arrive in any order.
-// A restricted key may not read disputes; then the event counts, as of its own time.
+// A restricted key may not read disputes; in that case the state in the event is
+// reported, with the event's time.
 func (p *Provider) parseDispute(ctx context.Context, ignored psp.Notification, event sdk.Event) (psp.Notification, error) {
 	dispute := &sdk.Dispute{}
 	if err := json.Unmarshal(event.Data.Raw, dispute); err != nil {
@@ -62,8 +63,9 @@ func (p *Provider) parseDispute(ctx context.Context, ignored psp.Notification, e
 	return n, err
 }
 
-// classifyDispute decides a prevented dispute by its balance transactions: the status
-// does not say whether Stripe blocked it or repaid the buyer.
+// classifyDispute maps a dispute to an event. A prevented dispute is classified by
+// its balance transactions, because its status does not say whether Stripe blocked it
+// or repaid the buyer.
 func classifyDispute(dispute *sdk.Dispute) psp.Event {
 	moved := func(sign int) bool {
 		return slices.ContainsFunc(dispute.BalanceTransactions, func(t *sdk.BalanceTransaction) bool {

@@ -15,7 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// A dispute has no metadata of ours: its intent says whose it is.
+// A dispute has none of our metadata, so its intent decides which charge it
+// belongs to.
 func TestDisputes(t *testing.T) {
 	t.Parallel()
 	const dispute = `{"id":"du_1","object":"dispute","amount":900,"currency":"usd","payment_intent":"pi_1","reason":"product_not_received",
@@ -43,7 +44,8 @@ func TestDisputes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			// The key may not read disputes, so the event itself counts.
+			// The API key may not read disputes, so the state in the event is
+			// used.
 			s := newServer(t, map[string][]told{
 				reads: {intent("succeeded")}, "GET /v1/disputes/du_1": {problem(http.StatusForbidden, "invalid_request_error", "")},
 			})
@@ -81,7 +83,7 @@ func TestFraudWarning(t *testing.T) {
 	require.Equal(t, psp.EventOther, notified(t, s.provider, event("radar.early_fraud_warning.created", refunded)).Event)
 }
 
-// A page on which nobody can pay any more ends its charge.
+// A Checkout Session that can no longer be paid closes its charge.
 func TestClosedPages(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, nil)

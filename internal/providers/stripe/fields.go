@@ -43,7 +43,7 @@ const (
 const maxField = 2048
 
 var (
-	// ids are such as pm_1MtwBwLkdIwHu7ix28a3tqPa.
+	// ids has the pattern of each field that holds a Stripe ID, such as pm_1MtwBwLkdIwHu7ix28a3tqPa.
 	ids = map[string]*regexp.Regexp{
 		fieldMethod:   regexp.MustCompile(`^(pm|card|src)_[A-Za-z0-9_]{1,250}$`),
 		fieldToken:    regexp.MustCompile(`^ctoken_[A-Za-z0-9_]{1,250}$`),
@@ -69,7 +69,7 @@ func resolveMethod(method string) string {
 	return method
 }
 
-// Numbers implements psp.Provider: an intent is joined with its charge by metadata.
+// Numbers implements psp.Provider. Stripe needs no merchant reference, because metadata links an intent to its charge.
 func (p *Provider) Numbers(string) psp.Numbers { return psp.Numbers{} }
 
 // Validate implements psp.Provider.

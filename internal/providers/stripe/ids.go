@@ -23,7 +23,7 @@ func chargeIDs(charge *sdk.Charge) []string {
 	return ids
 }
 
-// pageIDs are those of a Checkout Session on which the buyer has tried to pay.
+// pageIDs returns the searchable IDs of a Checkout Session on which the buyer has tried to pay.
 func pageIDs(page *sdk.CheckoutSession) []string {
 	if page.PaymentIntent == nil {
 		return nil
@@ -45,8 +45,8 @@ func eventIDs(event sdk.Event, tradeNo string) (ids []string) {
 	return ids
 }
 
-// identifyCharge reads an event about a charge, which has its intent's metadata (docs.stripe.com/metadata). The intent's
-// own events report the money.
+// identifyCharge reads the IDs from an event about a Stripe charge object, which carries its intent's metadata
+// (docs.stripe.com/metadata). The payment itself is reported by the intent's events.
 func identifyCharge(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	var charge sdk.Charge
 	if err := json.Unmarshal(object, &charge); err != nil {

@@ -18,7 +18,7 @@ import (
 const (
 	metaOrder   = "order_id"
 	metaCharge  = "charge_id"
-	metaAttempt = "attempt" // of charges that schema version 3 made, instead of their id
+	metaAttempt = "attempt" // schema version 3 sent this instead of a charge ID
 	metaRefund  = "refund_id"
 	metaReason  = "reason"
 	// These record how payonce confirms an intent.
@@ -90,9 +90,9 @@ func intentParams(trade psp.Trade) (*sdk.PaymentIntentCreateParams, error) {
 	}, err
 }
 
-// open creates the intent of a card charge, or finds the existing one: the same key returns the same intent.
-// A replayed response is stale, so the intent is then read again. Apart from the limit, which only a new
-// intent follows, the parameters depend only on the psp.Trade, so that recovery can repeat them after a lost response.
+// open creates the intent of a card charge, or finds the existing one: the same key returns the same intent. A replayed
+// response is stale, so the intent is then read again. The argument limit applies only to a new intent. All other
+// parameters depend only on the psp.Trade, so that recovery can repeat the call after a lost response.
 func (p *Provider) open(ctx context.Context, trade psp.Trade, limit cardLimit) (found, error) {
 	params, err := intentParams(trade)
 	if err != nil {
@@ -112,7 +112,7 @@ func (p *Provider) open(ctx context.Context, trade psp.Trade, limit cardLimit) (
 		if err != nil {
 			return found{}, err
 		}
-		// Programs of schema version 3 cancelled an untried intent, and went on with the next.
+		// Under schema version 3, payonce cancelled an intent that was never confirmed and continued with the next one.
 		if isLegacyReference(trade.Number) && intent.Status == sdk.PaymentIntentStatusCanceled && !attempted(intent) {
 			continue
 		}

@@ -23,11 +23,12 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// seen keeps what came of each request. stripe-mock's one example of a payment
-// intent was refused before and is of no order; a new one, and one that is read,
-// are made one of order-1 that nobody has tried.
+// seen is a transport that records the result of each request. stripe-mock's
+// only example of a payment intent is already declined and belongs to no order,
+// so seen rewrites each created or retrieved intent into an unattempted one of
+// order-1.
 type seen struct {
-	next  http.Transport // of its own: no connection to what had the port before
+	next  http.Transport // not shared, so that no connection to the port's previous server is reused
 	mu    sync.Mutex
 	calls []string
 }
@@ -75,7 +76,8 @@ func byCard(response *http.Response, tried bool) (*http.Response, error) {
 	return response, nil
 }
 
-// Every call of the adapter is one that Stripe's description of its API allows.
+// Every call that the adapter makes is valid according to Stripe's OpenAPI
+// description.
 func TestAgainstStripeMock(t *testing.T) {
 	t.Parallel()
 	calls := &seen{}
@@ -110,7 +112,8 @@ func TestAgainstStripeMock(t *testing.T) {
 		require.Equal(t, psp.Terminal, provider.Charge(t.Context(), card).Verdict)
 	}
 
-	// The example of a new page of Checkout is an open one, of nobody's.
+	// stripe-mock's example of a new Checkout Session is open and belongs to no
+	// order.
 	fields := map[string]string{"customer": "cus_1", "receipt_email": "buyer@shop.example", "shipping_name": "Somchai", "shipping_line1": "1 Silom"}
 	fields["setup_future_usage"] = "off_session"
 	buying := by("checkout", request)
@@ -139,7 +142,8 @@ func TestAgainstStripeMock(t *testing.T) {
 		"POST /v1/payment_intents/{id}/cancel OK", "POST /v1/payment_intents/{id}/confirm OK", "POST /v1/refunds OK",
 	}, slices.Compact(calls.calls))
 
-	// And it does refuse what the description does not allow.
+	// Confirm that stripe-mock does reject a request that the description does
+	// not allow.
 	client := apiclient.Client{URL: config.BaseURL, APIKey: "sk_test_123", Header: apiclient.Form}
 	require.Equal(t, http.StatusBadRequest, client.Post(t.Context(), "/v1/payment_intents", "", "amount=1000&currency=usd&nonsense=1").Status)
 }

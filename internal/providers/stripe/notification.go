@@ -136,9 +136,10 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 	}
 	n.Event, n.Number, n.Mark, n.TradeNo, n.Money = psp.EventPaid, number, mark, intent.ID, received
 	n.PaidAt, n.SavedMethod = eventTime(event), savedMethod(&intent)
-	// A bank debit succeeds days after the buyer submitted it, and only its charge has that
-	// time. If the look-up fails, the payment still counts, at an unknown time. But a payment that has saved
-	// its method is delivered again, because only the charge shows whether order_confirmation can name it.
+	// A bank debit succeeds days after the buyer submitted it, and only Stripe's charge object has the submission time.
+	// If looking that object up fails, the payment is still reported, without a time. The exception is a payment that
+	// saved its payment method: Stripe must redeliver its webhook, because only the charge object shows whether
+	// order_confirmation can name the method.
 	if !allowsOnlyCards(&intent) {
 		n.PaidAt = time.Time{}
 		if !psp.IsRecorded(ctx, number) {
@@ -162,10 +163,9 @@ func eventTime(event sdk.Event) time.Time {
 	return time.Unix(event.Created, 0)
 }
 
-// parseUnpaidIntent closes the charge of a cancelled intent. Any other status may be out
-// of date, and so only triggers a query. So does a cancel in schema version 3, whose
-// attempts continued with another intent, and the cancel of a declined off-session
-// intent, whose event lacks the decline's code and advice.
+// parseUnpaidIntent closes the charge of a cancelled intent. Any other status may be out of date, and so only triggers
+// a query. Two kinds of cancellation also trigger only a query: one from schema version 3, where an attempt continued
+// with another intent, and one of a declined off-session intent, whose event lacks the decline's code and advice.
 func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	var intent sdk.PaymentIntent
 	if err := json.Unmarshal(object, &intent); err != nil {
@@ -209,7 +209,8 @@ func (p *Provider) ownerOf(ctx context.Context, of *sdk.PaymentIntent, reported 
 	return ours, nil
 }
 
-// intentIdentity is what events need of an intent. A reading keeps it for all its intents, so it is small.
+// intentIdentity holds the fields of an intent that events need. It is kept small, because one is cached for every
+// intent while a list is read.
 type intentIdentity struct {
 	id          string
 	metadata    map[string]string

@@ -29,7 +29,7 @@ func listener(t *testing.T, secrets string) *stripe.Provider {
 	return provider
 }
 
-// signed is Stripe's header as Stripe's own SDK signs a body.
+// signed returns the signature header that Stripe's own SDK computes for a body.
 func signed(body, secret string, at time.Time) http.Header {
 	return header(webhook.GenerateTestSignedPayload(&webhook.UnsignedPayload{
 		Payload: []byte(body), Secret: secret, Timestamp: at,
@@ -46,7 +46,7 @@ func event(kind, object string) string {
 	return fmt.Sprintf(`{"id":"evt_1","object":"event","type":%q,"livemode":false,"data":{"object":%s}}`, kind, object)
 }
 
-// ours is the mark of order-1's first charge.
+// ours is the passback metadata of order-1's first charge.
 var ours = psp.Mark{ChargeID: first, OrderID: "order-1"}
 
 func TestNotifications(t *testing.T) {
@@ -113,7 +113,8 @@ func TestRefundEvents(t *testing.T) {
 		"failed":    {"refund.failed", refundJSON("r1", "failed"), psp.EventRefundFailed},
 		"cancelled": {"refund.updated", refundJSON("r1", "canceled"), psp.EventRefundFailed},
 		"under way": {"refund.created", refundJSON("r1", "pending"), psp.EventRefundPending},
-		// All that an endpoint of an API version before 2024-10-28 is told.
+		// This is the only event that an endpoint with an API version before
+		// 2024-10-28 gets.
 		"failed, an older endpoint": {"charge.refund.updated", refundJSON("r1", "failed"), psp.EventRefundFailed},
 		"later, an older endpoint":  {"charge.refund.updated", refundJSON("r1", "succeeded"), psp.EventRefundPartial},
 	} {
@@ -173,8 +174,8 @@ func TestPaymentTimeIsWhenTheBuyerSubmitted(t *testing.T) {
 	require.Equal(t, usd(300), result.RefundedTotal)
 }
 
-// A refund that was made in Stripe's dashboard has no metadata: its intent says whose
-// it is.
+// A refund made in Stripe's dashboard has no metadata, so its intent decides which
+// charge it belongs to.
 func TestRefundMadeInTheDashboard(t *testing.T) {
 	t.Parallel()
 	foreign := told{http.StatusOK, `{"id":"pi_1","object":"payment_intent","metadata":{"order_id":"7"}}`, false}
@@ -219,7 +220,8 @@ func TestRefundMadeInTheDashboard(t *testing.T) {
 	}
 }
 
-// Whom a signature is by and over what, and when (docs.stripe.com/webhooks).
+// A signature is accepted only with the right secret, the right body and a recent
+// timestamp (docs.stripe.com/webhooks).
 func TestSignatures(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
@@ -271,9 +273,9 @@ func TestSignatures(t *testing.T) {
 	require.ErrorContains(t, err, "does not verify", "every byte is signed")
 }
 
-// The values that Stripe publishes for the MAC of its signatures: stripe-node,
-// src/crypto/CryptoProvider.ts, and its tests of it. What is signed, the time, a
-// dot and the body, is held by TestSignatures against the SDK's own signing.
+// This checks the MAC against the values that Stripe publishes in stripe-node,
+// src/crypto/CryptoProvider.ts, and its tests. TestSignatures checks the signed text
+// (the time, a dot and the body) against the SDK's own signing.
 func TestPublishedMAC(t *testing.T) {
 	t.Parallel()
 	for message, published := range map[string]string{

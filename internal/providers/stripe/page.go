@@ -46,7 +46,8 @@ func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.
 // maxProductName is in characters. Stripe's specification allows more, but integrations report this limit.
 const maxProductName = 250
 
-// productNames returns the variants of a session's product name. Earlier versions of payonce cut it at maxDescription.
+// productNames returns each product name that the charge's session may have been created with. Earlier versions of
+// payonce truncated the name at maxDescription.
 func productNames(request psp.ChargeRequest) []string {
 	name := cmp.Or(request.Subject, request.Mark.OrderID)
 	return slices.Compact([]string{cut(name, maxProductName), cut(name, maxDescription)})

@@ -29,7 +29,8 @@ func page(status string, more ...string) told {
 		"amount_total":1000,"currency":"usd","metadata":%s%s}`, status, metadata, strings.Join(append([]string{""}, more...), ","))}
 }
 
-// The buyer's first card is declined on Stripe's page, his second one pays there.
+// The buyer's first card is declined on Stripe's page, and the second card pays
+// there.
 func TestCheckoutPage(t *testing.T) {
 	t.Parallel()
 	provider, simulator, server := setup(t, func(_ *stripe.Config, o *pspsim.Options) { o.ManualBuyer = true })
@@ -65,8 +66,8 @@ func TestCheckoutPage(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 4)
 }
 
-// A buyer who goes back and chooses another way cannot pay on the page any more, also
-// where the page's number was lost.
+// If the buyer goes back and chooses another method, the page can no longer be paid,
+// even if the session's ID was lost.
 func TestReplacedPageIsExpired(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, func(_ *stripe.Config, o *pspsim.Options) { o.ManualBuyer = true })
@@ -91,7 +92,7 @@ func TestPageStatuses(t *testing.T) {
 	refused := problem(http.StatusBadRequest, "invalid_request_error", "")
 	for name, test := range map[string]struct {
 		read         told
-		query, close psp.Verdict // close: where the page cannot be expired
+		query, close psp.Verdict // close: the result if the expire call is rejected
 	}{
 		"open":             {page("open"), psp.Pending, psp.Pending},
 		"paid":             {page("complete", paid), psp.Succeeded, psp.Succeeded},
@@ -119,7 +120,8 @@ func TestPageStatuses(t *testing.T) {
 	}
 }
 
-// What a shop tells of the payment is on it, whichever way it is paid.
+// The details that the shop sends are stored on the payment, whatever the payment
+// method.
 func TestWhatIsOnAPayment(t *testing.T) {
 	t.Parallel()
 	const update = "POST /v1/payment_intents/pi_1"
@@ -168,7 +170,8 @@ func TestWhatIsOnAPayment(t *testing.T) {
 	}
 }
 
-// A customer that Stripe does not know is a refusal, before money moves.
+// A charge for a customer that Stripe does not know is rejected before any money
+// moves.
 func TestUnknownCustomer(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -188,7 +191,8 @@ func TestUnknownCustomer(t *testing.T) {
 	require.Empty(t, simulator.Ledger())
 }
 
-// What Stripe.js made of the form in the shop's page pays once, by our confirmation.
+// The confirmation token that Stripe.js creates from the shop's form pays exactly
+// once, when payonce confirms it.
 func TestConfirmationToken(t *testing.T) {
 	t.Parallel()
 	provider, simulator, server := setup(t, nil)

@@ -15,9 +15,10 @@ import (
 
 // Query implements psp.Provider.
 //
-// Without Stripe's id, it repeats the create of a card's intent, which returns the one
-// intent of that key. If that is not possible, it reads the list. Search is not used: it
-// may lag by an hour (docs.stripe.com/api/payment_intents/search).
+// If Stripe's ID of a card charge is unknown, Query repeats the create call under the same
+// idempotency key, which returns the existing intent. If that is not possible, it lists
+// the intents. The search API is not used, because it may lag by an hour
+// (docs.stripe.com/api/payment_intents/search).
 func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	if isPage(trade) {
 		return p.queryPage(ctx, trade)
@@ -48,8 +49,9 @@ func (p *Provider) findIntent(ctx context.Context, trade psp.Trade) (*sdk.Paymen
 	return p.findListedIntent(ctx, trade)
 }
 
-// findListedIntent reads the whole list. A failed create can leave a second intent, so
-// the one that got furthest counts, and of equals the newest.
+// findListedIntent searches the whole list of intents for the charge's intent. A failed
+// create call can leave a second intent, so the intent that progressed furthest is chosen,
+// or the newest if there is a tie.
 func (p *Provider) findListedIntent(ctx context.Context, trade psp.Trade) (*sdk.PaymentIntent, error) {
 	params := &sdk.PaymentIntentListParams{CreatedRange: creationRange(trade)}
 	params.Limit = sdk.Int64(pageSize)
@@ -72,8 +74,8 @@ func (p *Provider) findListedIntent(ctx context.Context, trade psp.Trade) (*sdk.
 	return best, nil
 }
 
-// creationRange is when a request for the charge can have created something. The upper
-// bound keeps the list short however old the charge is.
+// creationRange is the period in which a request for the charge can have created an object
+// at Stripe. Its upper bound keeps the list short, however old the charge is.
 func creationRange(trade psp.Trade) *sdk.RangeQueryParams {
 	created := &sdk.RangeQueryParams{GreaterThanOrEqual: max(1, trade.StartedAt.Add(-clockLeeway).Unix())}
 	if !trade.SentAt.IsZero() {

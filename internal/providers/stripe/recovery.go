@@ -21,7 +21,7 @@ var (
 
 const (
 	listCallTime = 30 * time.Second
-	// listRate leaves charges some of the 25 calls a second that one endpoint allows.
+	// listRate is in calls per second. One endpoint allows 25, and the rest are left for charges.
 	listRate = 15
 	// listLag is an assumption: Stripe states no limit, and integrators report some seconds.
 	listLag = 30 * time.Second
@@ -34,8 +34,8 @@ var moneyEvents = []sdk.EventType{
 	sdk.EventTypeChargeDisputeFundsWithdrawn, sdk.EventTypeChargeDisputeFundsReinstated, sdk.EventTypeRadarEarlyFraudWarningCreated,
 }
 
-// ListEvents implements psp.EventLister. Stripe keeps events for 30 days, and a restricted
-// key may not read them. Without events, it lists the payments and refunds themselves.
+// ListEvents implements psp.EventLister. Stripe keeps events for 30 days, and a restricted key may not read them. If
+// the events are unavailable, it lists the payments and refunds themselves.
 func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
 	ctx = startReading(ctx)
 	created := &sdk.RangeQueryParams{GreaterThanOrEqual: max(1, since.Unix())}
@@ -78,8 +78,9 @@ func (p *Provider) listObjects(ctx context.Context, created *sdk.RangeQueryParam
 	})
 }
 
-// parseListed skips an event whose webhook would get 400. Card payments wait for the
-// list, so one unreadable event must not stop it; the statement still shows its money.
+// parseListed parses an event from Stripe's list, and skips an event that would be rejected with 400 as a webhook. One
+// unreadable event must not stop the list, because card payments wait until it has been read. The skipped event's money
+// still appears in the statement.
 func (p *Provider) parseListed(ctx context.Context, event *sdk.Event) (psp.Notification, error) {
 	if event == nil {
 		return psp.Notification{Event: psp.EventOther}, nil
@@ -95,8 +96,9 @@ func (p *Provider) parseListed(ctx context.Context, event *sdk.Event) (psp.Notif
 	})
 }
 
-// applyOldestFirst reverses one of Stripe's lists. It holds one page, and the much smaller notifications.
-// describe returns an item's ID, and its event if it has one.
+// applyOldestFirst applies the events of a Stripe list, which comes newest first, in reverse order. It keeps only one
+// page in memory, plus the parsed notifications, which are much smaller. describe returns an item's ID, and its event
+// if it has one.
 func applyOldestFirst[T any](
 	ctx context.Context, p *Provider, apply func(psp.Notification) error,
 	list func(context.Context, sdk.ListParams) *sdk.V1List[T], describe func(T) (string, *sdk.Event),
@@ -153,7 +155,7 @@ func readPages[T any](ctx context.Context, list func(context.Context, sdk.ListPa
 	return nil
 }
 
-// isLasting reports an error that the same call would get again.
+// isLasting reports whether an error is permanent, so that a retry would fail too.
 func isLasting(err error) bool {
 	return errors.Is(err, psp.ErrAnswerTooLarge) || hasStatus(err, http.StatusUnauthorized) || hasStatus(err, http.StatusForbidden)
 }

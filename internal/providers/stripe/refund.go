@@ -17,8 +17,8 @@ import (
 // maxReason bounds a metadata value, in characters (docs.stripe.com/api/metadata).
 const maxReason = 500
 
-// Refund implements psp.Provider. Only the idempotency key tells a retry from a second
-// refund, so one reference always has the same key.
+// Refund implements psp.Provider. Stripe distinguishes a retry from a second refund only by the
+// idempotency key, so a refund reference is always sent with the same key.
 func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	amount, err := units(request.Money)
 	if err = cmp.Or(validateMoney(request.Money), err); err != nil {
@@ -50,7 +50,7 @@ func (p *Provider) resolveRefundError(ctx context.Context, request psp.RefundReq
 		return listed
 	}
 	if failure.Code == codeIdempotency {
-		failure.Verdict = psp.Transient // only the key is at fault
+		failure.Verdict = psp.Transient // only the idempotency key was rejected, not the refund
 	}
 	return failure
 }
@@ -93,9 +93,9 @@ func (p *Provider) findPaidIntent(ctx context.Context, trade psp.Trade) (string,
 	}
 }
 
-// QueryRefund implements psp.Provider. Stripe's id identifies the refund once it is known.
-// Until then its reference does; released versions reused references, so a refund that
-// has not failed goes first.
+// QueryRefund implements psp.Provider. It finds the refund by Stripe's ID if that is known, and otherwise
+// by our reference. Released versions reused references, so among several matches it prefers a refund
+// that has not failed.
 func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	intentID, failure := p.findPaidIntent(ctx, request.Trade)
 	if failure != nil {

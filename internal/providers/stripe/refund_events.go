@@ -13,8 +13,9 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// parseRefund reports the state of a refund. Its own metadata proves nothing, since any
-// program on the account may use the same names.
+// parseRefund reports the state of a refund. The payment intent decides whether the refund
+// is ours, because any program on the account may use the same names in a refund's
+// metadata.
 func (p *Provider) parseRefund(ctx context.Context, ignored psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	refund := &sdk.Refund{}
 	if err := json.Unmarshal(object, refund); err != nil {
@@ -24,7 +25,8 @@ func (p *Provider) parseRefund(ctx context.Context, ignored psp.Notification, ob
 	if ours, err := p.ownerOf(ctx, refund.PaymentIntent, &n); err != nil || !ours {
 		return ignored, err
 	}
-	// A failure is final. A success may have turned into one since the event was written.
+	// A failed refund is final, but a successful one may have failed since the event was
+	// written, so it is read again.
 	if refund.Status == sdk.RefundStatusSucceeded {
 		current, err := readOnce(ctx, "refund "+refund.ID, func() (*sdk.Refund, error) { return p.client.V1Refunds.Retrieve(ctx, refund.ID, nil) })
 		switch {
@@ -37,8 +39,9 @@ func (p *Provider) parseRefund(ctx context.Context, ignored psp.Notification, ob
 	return reportRefund(n, refund)
 }
 
-// parseRefundedCharge lists the charge's refunds. An older endpoint gets no other event
-// for a new refund, and this one has only the total.
+// parseRefundedCharge handles charge.refunded by listing the charge's refunds. That event
+// has only the refunded total, and an endpoint with an older API version gets no other
+// event for a new refund.
 func (p *Provider) parseRefundedCharge(ctx context.Context, ignored psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	var charge sdk.Charge
 	if err := json.Unmarshal(object, &charge); err != nil {
@@ -89,14 +92,15 @@ func isOpenRefund(refund *sdk.Refund) bool {
 	return refund.Status == sdk.RefundStatusPending || refund.Status == sdk.RefundStatusRequiresAction
 }
 
-// reportRefund adds a refund to an event of its charge. A refund from the
-// dashboard has no reference of ours and goes by Stripe's id.
+// reportRefund adds a refund to an event of its charge. A refund made in the dashboard has
+// no merchant reference, so Stripe's ID identifies it.
 func reportRefund(n psp.Notification, refund *sdk.Refund) (psp.Notification, error) {
 	switch refund.Status {
 	case sdk.RefundStatusSucceeded:
 		n.Event = psp.EventRefundPartial
 	case sdk.RefundStatusPending, sdk.RefundStatusRequiresAction:
-		// The event's own key may be stored already, by a released version that ignored it.
+		// This uses a separate key, because a released version ignored such events but may
+		// have stored the event's own key.
 		n.Event, n.Key = psp.EventRefundPending, "webhook:stripe:"+refund.ID+":pending"
 	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
 		n.Event, n.Code = psp.EventRefundFailed, cmp.Or(string(refund.FailureReason), string(refund.Status))

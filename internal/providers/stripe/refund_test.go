@@ -27,8 +27,8 @@ func TestRefunds(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 2)
 }
 
-// Ids with slashes: no two refunds have the same key at Stripe, which would refuse
-// the second.
+// Even if IDs contain slashes, two refunds never get the same idempotency key,
+// which would make Stripe reject the second.
 func TestRefundsOfIdsWithSlashes(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)

@@ -34,7 +34,7 @@ func (p *Provider) PlanRoundTrip(ctx context.Context, method string) psp.RoundTr
 		trip.Paid.Fields = map[string]string{fieldMethod: "pm_card_visa"}
 	}
 	trip.Paid.Money = money.Money{Amount: 100, Currency: "USD"}
-	endpoints, _ := p.listEndpoints(ctx) // they only help to explain a missing webhook
+	endpoints, _ := p.listEndpoints(ctx) // the endpoints only help to explain a missing webhook
 	for _, endpoint := range endpoints {
 		trip.WebhookURLs = append(trip.WebhookURLs, endpoint.URL)
 	}

@@ -42,8 +42,8 @@ func allowsOnlyCards(intent *sdk.PaymentIntent) bool {
 	return !slices.ContainsFunc(intent.PaymentMethodTypes, func(method string) bool { return method != methodCard })
 }
 
-// savedMethod returns the ID of the card that an intent has saved, or "". A renewal can charge no other type. If the buyer had a
-// choice, only the expanded charge shows the type.
+// savedMethod returns the ID of the card that an intent has saved, or "". A renewal can charge only a card. If the
+// buyer could choose among payment method types, only the expanded charge shows the type.
 func savedMethod(intent *sdk.PaymentIntent) string {
 	charge := intent.LatestCharge
 	isCard := allowsOnlyCards(intent) || charge != nil && charge.PaymentMethodDetails != nil && charge.PaymentMethodDetails.Type == methodCard
@@ -61,19 +61,21 @@ var passingDeclines = []string{
 	"reenter_transaction", "try_again_later", "withdrawal_count_limit_exceeded",
 }
 
-// mayPass reports whether a decline has a code, and none that rules out a retry.
+// mayPass reports whether a decline may be temporary: it has at least one code, and none of its codes rules out a
+// retry.
 func mayPass(code, declineCode string) bool {
 	return slices.Contains(passingDeclines, cmp.Or(code, declineCode)) && slices.Contains(passingDeclines, cmp.Or(declineCode, code))
 }
 
-// isPassingError is mayPass for an error. Stripe's own refusal, such as of a removed card, never passes.
+// isPassingError is mayPass for an error. A rejection by Stripe itself, for example of a detached card, is never
+// temporary.
 func isPassingError(problem *sdk.Error) bool {
 	return problem != nil && problem.Type == sdk.ErrorTypeCard && mayPass(string(problem.Code), string(problem.DeclineCode))
 }
 
-// explainRefusal completes the result of a confirmation that failed. If Stripe refused a present buyer's request without naming a
-// code or a parameter, no bank was asked, so the result blames a field. Only the message tells that a token's Elements had
-// another setupFutureUsage.
+// explainRefusal completes the result of a failed confirm call. If the buyer is present and Stripe rejects the request
+// without a code or a parameter, no bank was involved, so the result blames a request field. Only the error message
+// reveals that the token's Elements had a different setupFutureUsage.
 func explainRefusal(result psp.Result, err error, fields map[string]string) psp.Result {
 	var problem *sdk.Error
 	if !errors.As(err, &problem) {
@@ -91,9 +93,9 @@ func explainRefusal(result psp.Result, err error, fields map[string]string) psp.
 	return result.Blame(fieldMethod)
 }
 
-// addAdvice adds Stripe's advice to a decline (docs.stripe.com/declines/card#retrying-issuer-declines). Only an off-session
-// charge can end with NeedsBuyer, because a buyer who is present can simply enter another card. A retry needs both a
-// passing code and no advice against it, because the advice is optional.
+// addAdvice adds Stripe's advice to a decline (docs.stripe.com/declines/card#retrying-issuer-declines). Only an
+// off-session charge can end with NeedsBuyer, because a buyer who is present can simply enter another card. The advice
+// is optional, so a retry requires both a temporary decline code and no advice against retrying.
 func addAdvice(result psp.Result, advice string, offSession, isPassing bool) psp.Result {
 	if result.Verdict != psp.Terminal {
 		return result

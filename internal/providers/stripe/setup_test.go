@@ -22,15 +22,15 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// simulatedConfig is what the simulator's account is configured with.
+// simulatedConfig returns the configuration of the simulator's account.
 func simulatedConfig(t *testing.T) stripe.Config {
 	t.Helper()
 	made := psptest.Keys(t)
 	return stripe.Config{SecretKey: made.StripeSecretKey, WebhookSecret: made.StripeWebhookSecret}
 }
 
-// setup makes the adapter and the simulator that it talks to. Nobody is
-// notified unless a test says so.
+// setup makes the adapter and the simulator that it talks to. No webhooks are
+// sent unless a test enables them.
 func setup(t *testing.T, change func(*stripe.Config, *pspsim.Options)) (*stripe.Provider, *pspsim.Simulator, *httptest.Server) {
 	t.Helper()
 	options := pspsim.Options{Keys: psptest.Keys(t), Quiet: true, Account: pspsim.Account{ManagedPayments: true}}
@@ -47,14 +47,14 @@ func setup(t *testing.T, change func(*stripe.Config, *pspsim.Options)) (*stripe.
 	return provider, simulator, server
 }
 
-// told is an answer as Stripe gives it.
+// told is a response from the fake Stripe.
 type told struct {
 	status   int
 	body     string
 	replayed bool
 }
 
-// asked is a request as Stripe gets it.
+// asked is a request that the fake Stripe received.
 type asked struct {
 	call string // method and path
 	key  string // Idempotency-Key
@@ -62,9 +62,9 @@ type asked struct {
 	form url.Values
 }
 
-// server speaks for Stripe with fixed answers and keeps the requests. An
-// answer is found by method and path; of several, each is given once and the
-// last one from then on.
+// server is a fake Stripe that gives fixed responses and records the requests.
+// It finds the response by method and path. If there are several, it gives each
+// once and then repeats the last one.
 type server struct {
 	provider *stripe.Provider
 	address  string
@@ -139,26 +139,27 @@ const (
 	reads    = "GET /v1/payment_intents/pi_1"
 	confirms = "POST /v1/payment_intents/pi_1/confirm"
 	cancels  = "POST /v1/payment_intents/pi_1/cancel"
-	// confirmsNext confirms the intent that follows on pi_1.
+	// confirmsNext confirms the intent that follows pi_1.
 	confirmsNext = "POST /v1/payment_intents/pi_2/confirm"
 	refunds      = "POST /v1/refunds"
 	readsRefund  = "GET /v1/refunds/re_1"
 	listsRef     = "GET /v1/refunds"
 )
 
-// first is the id of order-1's first charge, and metadata what its intent has.
+// first is the ID of order-1's first charge, and metadata is the metadata of
+// its intent.
 var (
 	first    = chargeID("order-1", 1)
 	metadata = `{"order_id":"order-1","charge_id":"` + first + `"}`
 )
 
-// chargeID is that of the n-th charge of an order.
+// chargeID returns the ID of an order's n-th charge.
 func chargeID(orderID string, n int) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%d", orderID, n))
 	return fmt.Sprintf("ch_%x", sum[:16])
 }
 
-// intent is a payment intent of order-1's first charge, over 10.00 USD.
+// intent is a payment intent of order-1's first charge, for 10.00 USD.
 func intent(status string, more ...string) told {
 	return told{status: http.StatusOK, body: intentJSON("pi_1", status, more...)}
 }
@@ -198,14 +199,14 @@ func order(id string, cents int64) psp.ChargeRequest {
 	}, 1)
 }
 
-// charge makes a request the n-th charge of its order.
+// charge turns a request into the n-th charge of its order.
 func charge(request psp.ChargeRequest, n int) psp.ChargeRequest {
 	request.Mark.ChargeID = chargeID(request.Mark.OrderID, n)
 	request.Number = request.Mark.ChargeID
 	return request
 }
 
-// by changes the way of paying.
+// by sets a request's payment method.
 func by(method string, request psp.ChargeRequest) psp.ChargeRequest {
 	request.Method = method
 	switch method {

@@ -21,15 +21,16 @@ var _ psp.Statements = (*Provider)(nil)
 func (p *Provider) StatementReports() []string { return []string{"balance_transactions"} }
 
 // statementColumns are named as in Stripe's own report
-// balance_change_from_activity.itemized, so that one reader knows both.
+// balance_change_from_activity.itemized, so that one parser can read both that report and
+// the files that Statement writes.
 var statementColumns = []string{
 	"balance_transaction_id", "created_utc", "currency", "gross", "fee", "net", "reporting_category", "source_id", "charge_id",
 	"payment_intent_id", "payment_metadata[" + metaOrder + "]", "payment_metadata[" + metaCharge + "]", "refund_metadata[" + metaRefund + "]",
 	"customer_facing_amount", "customer_facing_currency", feeTaxColumn, "card_country",
 }
 
-// Statement implements psp.Statements: it writes the day's balance transactions, by
-// UTC, as Stripe's report has them, the newest first.
+// Statement implements psp.Statements. It writes the balance transactions of a UTC day in
+// the format of Stripe's own report, newest first.
 func (p *Provider) Statement(ctx context.Context, _ string, day time.Time, into io.Writer) error {
 	begins := time.Date(day.Year(), day.Month(), day.Day(), 0, 0, 0, 0, time.UTC)
 	file := csv.NewWriter(into)
@@ -38,7 +39,8 @@ func (p *Provider) Statement(ctx context.Context, _ string, day time.Time, into 
 	}
 	last, err := "", error(nil)
 	for limit := int64(pageSize); limit > 0; limit /= 5 {
-		// Expanded objects can make a page too large; then smaller ones follow.
+		// Expanded objects can make a page exceed the response size limit. In that case,
+		// smaller pages are requested.
 		last, err = p.transactions(ctx, begins, last, limit, file)
 		if !errors.Is(err, psp.ErrAnswerTooLarge) {
 			break
@@ -107,8 +109,8 @@ func statementRow(t *sdk.BalanceTransaction) []string {
 	}
 }
 
-// origin is what a balance transaction came from. amount is positive, in the currency
-// that the buyer paid in, which may be another than the balance's.
+// origin is what a balance transaction came from. amount is positive, in the currency that
+// the buyer paid in, which may differ from the currency of the balance.
 type origin struct {
 	id, charge, intent, order, mark, refund, cardCountry string
 	amount                                               int64

@@ -122,7 +122,8 @@ func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally)
 		}
 	}
 	e.ZoneUnknown = !r.HasColumn("created_utc") // the file does not name the zone of the column "created"
-	// The most important first.
+	// Detail gets one bit for each kind of information that the file has. The most important kind is the
+	// highest bit.
 	e.Detail = 1
 	for _, present := range []bool{!e.ZoneUnknown, r.Has(statements.PaidField), e.HasMark, r.Has(statements.TradeField), r.Has(statements.TaxField)} {
 		if e.Detail *= 2; present {

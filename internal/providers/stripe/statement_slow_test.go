@@ -14,7 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// Stripe's description of its API allows the request, and its example is read.
+// The request is valid according to Stripe's OpenAPI description, and the
+// description's example response can be parsed.
 func TestStatementAgainstStripeMock(t *testing.T) {
 	t.Parallel()
 	config := simulatedConfig(t)

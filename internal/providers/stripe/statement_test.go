@@ -13,7 +13,8 @@ import (
 
 const transactions = "GET /v1/balance_transactions"
 
-// What a buyer paid in another currency than the balance's stands beside it.
+// If the buyer paid in another currency than that of the balance, the statement
+// shows both amounts.
 func TestStatementOfAnotherCurrency(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, map[string][]told{transactions: {list(
@@ -34,7 +35,8 @@ func TestStatementOfAnotherCurrency(t *testing.T) {
 	require.Equal(t, "1797292800 1797379200", asked.Get("created[gte]")+" "+asked.Get("created[lt]"))
 }
 
-// A page that is larger than any answer may be is asked for in parts.
+// A page that exceeds the response size limit is requested again in smaller
+// pages.
 func TestStatementOfLargeObjects(t *testing.T) {
 	t.Parallel()
 	item := func(id int) string {

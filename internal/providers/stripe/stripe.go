@@ -27,10 +27,10 @@ const Name = "stripe"
 type Config struct {
 	// SecretKey is the account's secret or restricted key, sk_… or rk_….
 	SecretKey string
-	// WebhookSecret signs the account's events, whsec_…; while a secret is
-	// rolled, the old and the new one, separated by a comma.
+	// WebhookSecret is the secret (whsec_…) that signs the account's events. During a rotation it holds the old and the
+	// new secret, separated by a comma.
 	WebhookSecret string
-	// BaseURL is empty for Stripe itself, or the address of a stand-in.
+	// BaseURL is empty for Stripe itself, or the address of a simulator.
 	BaseURL string
 	// Client is http.DefaultClient when nil.
 	Client *http.Client
@@ -52,7 +52,8 @@ func (c Config) live() bool {
 	return strings.HasPrefix(c.SecretKey, "sk_live_") || strings.HasPrefix(c.SecretKey, "rk_live_")
 }
 
-// test includes the keys of the sandboxes that Stripe's CLI creates (docs.stripe.com/cli/sandbox).
+// test reports whether the key's prefix is that of test mode. This includes the keys of the sandboxes that Stripe's CLI
+// creates (docs.stripe.com/cli/sandbox).
 func (c Config) test() bool {
 	return slices.ContainsFunc([]string{"sk_test_", "rk_test_", "rkcs_test_"}, func(prefix string) bool { return strings.HasPrefix(c.SecretKey, prefix) })
 }

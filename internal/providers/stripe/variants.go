@@ -10,9 +10,10 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// createWithVariants makes a create call with the first variant of its parameters that its idempotency key accepts. An unused
-// key accepts the first. A used key accepts only the variant of its first request, which an earlier version of payonce may have
-// sent. So a charge always repeats its own parameters, although nothing stores them.
+// createWithVariants makes a create call with the first variant of its parameters that its idempotency key accepts. An
+// unused key accepts the first. A used key accepts only the variant of its first request, which an earlier version of
+// payonce may have sent. A retry therefore always ends up with the charge's original parameters, although they are not
+// stored.
 func createWithVariants[Variant, Object any](create func(Variant) (Object, error), variants ...Variant) (object Object, err error) {
 	for _, variant := range variants {
 		object, err = create(variant)
@@ -46,8 +47,9 @@ func (limit cardLimit) other() cardLimit {
 	return namedTypes
 }
 
-// chooseLimit begins with namedTypes, so that a page for an older Stripe.js never depends on a refusal. After a refusal, it
-// assumes that the merchant's next tokens come from the same kind of page.
+// chooseLimit picks the cardLimit for a new intent. It starts with namedTypes, so that a page with an older Stripe.js
+// works on the first try. Once Stripe has rejected a confirmation token, it assumes that the merchant's next tokens
+// come from the same kind of page.
 func (p *Provider) chooseLimit(request psp.ChargeRequest) cardLimit {
 	switch {
 	case request.Fallback != "":

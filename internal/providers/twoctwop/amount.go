@@ -53,8 +53,8 @@ func actionAmount(m money.Money) (string, error) {
 
 const actionDecimals = 2
 
-// documentedDecimal is D (12,5): api-payment-token-request-parameter, whose
-// example is 000000002500.90000.
+// documentedDecimal matches 2C2P's amount type D (12,5), such as 000000002500.90000
+// (api-payment-token-request-parameter).
 var documentedDecimal = regexp.MustCompile(`^[0-9]{1,12}(\.[0-9]{1,5})?$`)
 
 // money reads the amount. Decimals past the currency's must be zeros.

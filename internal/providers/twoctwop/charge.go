@@ -180,8 +180,8 @@ func (p *Provider) tokenRequest(request psp.ChargeRequest, amount string) jwt.Ma
 	return claims
 }
 
-// resolveUsedInvoice looks up an invoice that 2C2P says exists. If it has no payment, the
-// number was used with other parameters and the retry needs a new one.
+// resolveUsedInvoice looks up an invoice that 2C2P says exists. If the invoice has no payment, its invoiceNo
+// was used with other parameters, and the retry needs a new invoiceNo.
 func (p *Provider) resolveUsedInvoice(ctx context.Context, request psp.ChargeRequest, rejection message) psp.Result {
 	result := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
 	if result.Verdict == psp.NotFound || result.Verdict == psp.Terminal {
@@ -190,8 +190,8 @@ func (p *Provider) resolveUsedInvoice(ctx context.Context, request psp.ChargeReq
 	return result
 }
 
-// requestToken accepts an error without a signature: it hands the buyer no page, so
-// trusting it cannot move money.
+// requestToken requests a payment token. It accepts an unsigned error response, because an error gives the
+// buyer no payment page, so trusting it cannot move money.
 func (p *Provider) requestToken(ctx context.Context, claims jwt.MapClaims) (message, error) {
 	response, err := p.call(ctx, p.tokenURL, claims)
 	if unsigned := (*errUnsigned)(nil); errors.As(err, &unsigned) && unsigned.code != codeSuccess {

@@ -66,8 +66,8 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-// An order id of any form gets a number that 2C2P takes by every method that its buyer
-// can choose.
+// Any order ID yields a merchant reference that 2C2P accepts for every method that the
+// buyer can choose.
 func TestNumbers(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)
@@ -97,7 +97,7 @@ func TestChargeIsAPageToPayOn(t *testing.T) {
 	require.Equal(t, psp.NotFound, provider.Query(t.Context(), trade("order1", 1000)).Verdict, "nobody has begun to pay")
 }
 
-// Amounts go out and come back to the last minor unit.
+// Amounts survive the round trip exactly, to the last minor unit.
 func TestAmounts(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -137,7 +137,8 @@ func TestAmountsOfAnswers(t *testing.T) {
 	}
 }
 
-// A duplicate is looked up: paid, it is the success that it is.
+// If 2C2P rejects an invoice as a duplicate, the adapter queries it, and reports success
+// if it is paid.
 func TestPaidAlready(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -181,8 +182,7 @@ func TestDuplicatesFollowFromTheInquiry(t *testing.T) {
 	}
 }
 
-// A refused query says nothing about the payment, whatever the code means for
-// a charge.
+// A rejected query says nothing about the payment, whatever its code means for a charge.
 func TestRefusedQueryIsInDoubt(t *testing.T) {
 	t.Parallel()
 	for _, code := range []string{"9007", "9042", "9004", "9059", "0999", "7777", ""} {
@@ -208,7 +208,7 @@ func TestUnbelievedAnswersAreInDoubt(t *testing.T) {
 	}
 }
 
-// An inquiry is only believed about the invoice that was asked about.
+// A query's response is trusted only if it names the invoice that was queried.
 func TestAnotherInvoiceIsInDoubt(t *testing.T) {
 	t.Parallel()
 	for claims, verdict := range map[string]psp.Verdict{
@@ -254,8 +254,8 @@ func TestCancelledPayment(t *testing.T) {
 	require.Equal(t, "0003", asked.Code)
 }
 
-// 2C2P closes nothing on request: a payment page that nobody paid on is closed once
-// it has expired.
+// 2C2P has no call to close a payment, so an unpaid charge is closed only once its page
+// has expired.
 func TestClosedWithItsPage(t *testing.T) {
 	t.Parallel()
 	for code, verdicts := range map[string]struct{ early, late psp.Verdict }{
@@ -275,7 +275,7 @@ func TestClosedWithItsPage(t *testing.T) {
 	}
 }
 
-// A payment that was refunded in full was made all the same.
+// A fully refunded payment is still reported as paid.
 func TestRefundedPaymentWasPaid(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)
@@ -288,9 +288,9 @@ func TestRefundedPaymentWasPaid(t *testing.T) {
 	require.Equal(t, sgd(1000), asked.Paid)
 }
 
-// FF-51: money that is not as it was asked for is a success over an amount that
-// is not the order's, whatever amount 2C2P tells: the caller puts it before a
-// person. What is late is paid.
+// FF-51: a payment that differs from the request is reported as a success with an amount
+// other than the order's, whatever amount 2C2P reports, so that the caller opens a case.
+// A late payment counts as paid.
 func TestQueryOfAPaymentThatIsNotAsAsked(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -310,8 +310,8 @@ func TestQueryOfAPaymentThatIsNotAsAsked(t *testing.T) {
 	}
 }
 
-// A payment of which 2C2P itself does not know the end is for a person once the
-// page is over; a question that was refused, or not answered, is asked again.
+// If 2C2P itself does not know a payment's outcome, the payment needs review once its
+// page has expired. A query that was rejected or got no response is repeated instead.
 func TestUnclearPaymentIsForAPersonInTheEnd(t *testing.T) {
 	t.Parallel()
 	old := trade("order1", 1000)
@@ -331,8 +331,8 @@ func TestUnclearPaymentIsForAPersonInTheEnd(t *testing.T) {
 	}
 }
 
-// The page ends with the order, by the merchant's clock. Where 2C2P refuses that end, the
-// page has one of 2C2P's own, and the buyer can pay all the same.
+// The page expires with the order, in the merchant's time zone. If 2C2P rejects that
+// expiry, the page gets 2C2P's default expiry, and the buyer can still pay.
 func TestPageEndsWithTheOrder(t *testing.T) {
 	t.Parallel()
 	for zone, offset := range map[string]int{"": 8, "+07:00": 7} {
@@ -371,8 +371,8 @@ func TestPageEndsWithTheOrder(t *testing.T) {
 	require.Equal(t, "5009", provider.Query(t.Context(), trade("order1", 1000)).Code)
 }
 
-// The simulator takes amounts as the documentation has them: those of payments
-// without decimals for IDR, those of maintenance with two for every currency.
+// The simulator accepts amounts as documented: payment amounts have no decimals for IDR,
+// and maintenance amounts have two decimals for every currency.
 func TestAmountsAsDocumented(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)

@@ -46,7 +46,8 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	return troubles
 }
 
-// mixesEnvironments reports whether both addresses are 2C2P's own, and do not belong together.
+// mixesEnvironments reports whether the payment URL and the maintenance URL belong to two different 2C2P
+// environments.
 func (p *Provider) mixesEnvironments() bool {
 	var ofPayments, ofRefunds string
 	for base, maintenance := range maintenanceURLs {

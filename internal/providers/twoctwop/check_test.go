@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// What is wrong with the settings is told by what 2C2P says to them.
+// Check identifies the wrong setting from 2C2P's responses.
 func TestCheck(t *testing.T) {
 	t.Parallel()
 	other := psptest.OtherKeys(t)

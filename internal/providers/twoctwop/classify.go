@@ -19,7 +19,7 @@ const (
 	codeCancelled = "0003"
 	codeExpired   = "5009"
 	codeNotFound  = "2002"
-	// codeSettled is a payment whose money the acquirer has.
+	// codeSettled means that the acquirer has received the payment's money.
 	codeSettled  = "4110"
 	codeRefunded = "4120"
 	// codeWrongExpiry rejects the requested expiry of a payment page.
@@ -122,7 +122,7 @@ var codes = map[string]outcomes{
 	"2001":      {payment: psp.Pending},
 	"4009":      {payment: psp.Pending},
 
-	// Paid, whatever happened since.
+	// These codes mean that the payment was made, whatever happened to it afterwards.
 	codeSettled:            {payment: psp.Succeeded},
 	codeRefunded:           {payment: psp.Succeeded},
 	"4121":                 {payment: psp.Succeeded},

@@ -29,7 +29,8 @@ func TestClassified(t *testing.T) {
 	}
 }
 
-// A refund that is refused for want of money is sent again under its number.
+// A refund that is rejected for a low balance may be resent under the same
+// reference.
 func TestRefusedForNow(t *testing.T) {
 	t.Parallel()
 	for code, again := range map[string]bool{"46": true, "48": true, "44": false, "00": false} {
@@ -37,8 +38,8 @@ func TestRefusedForNow(t *testing.T) {
 	}
 }
 
-// Nothing is transient that says something about a payment: a payment that may
-// have been made must not be made anew.
+// No code that describes a payment's state is transient, because a payment that
+// may have been made must not be retried.
 func TestOnlyTheGateIsTransient(t *testing.T) {
 	t.Parallel()
 	for code, means := range codes {

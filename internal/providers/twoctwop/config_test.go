@@ -58,7 +58,7 @@ func TestConfigurationErrorsAndSecrets(t *testing.T) {
 	}
 }
 
-// asked is a transport that keeps what it is asked for, and sends nothing.
+// asked is a transport that records the requested URLs and sends nothing.
 type asked map[string]bool
 
 func (a asked) RoundTrip(request *http.Request) (*http.Response, error) {
@@ -66,7 +66,8 @@ func (a asked) RoundTrip(request *http.Request) (*http.Response, error) {
 	return nil, errors.New("nothing is sent")
 }
 
-// One base address of 2C2P's own is enough: refunds go to the same environment.
+// If the base URL is one of 2C2P's own, no maintenance URL is needed: refunds
+// go to the same environment.
 func TestEnvironments(t *testing.T) {
 	t.Parallel()
 	made := psptest.Keys(t)
@@ -88,7 +89,8 @@ func TestEnvironments(t *testing.T) {
 	}
 }
 
-// 2C2P's portal hands its key out as a certificate; tools write PKCS#1.
+// 2C2P's portal provides its public key as a certificate, and some tools write
+// private keys as PKCS#1. Both are accepted.
 func TestKeysInOtherForms(t *testing.T) {
 	t.Parallel()
 	made := psptest.Keys(t)

@@ -63,7 +63,7 @@ func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []
 		n = p.refreshDispute(ctx, n)
 	}
 	if n.TradeNo == "" || (n.Event == psp.EventClosed && !readable) {
-		n.Event = psp.EventWaiting // too little to go by: the inquiry tells
+		n.Event = psp.EventWaiting // the webhook says too little, so a status query decides
 	}
 	return n, nil
 }
@@ -72,8 +72,8 @@ func isDispute(event psp.Event) bool {
 	return event == psp.EventDisputeOpened || event == psp.EventDisputeWon
 }
 
-// refreshDispute reports a chargeback's present state, since a webhook has no time of its
-// own. If the inquiry fails the webhook counts as it is: 2C2P may not send it again.
+// refreshDispute queries a chargeback's current state, because a webhook has no timestamp. If the query
+// fails, the webhook is used as it is, because 2C2P may not send it again.
 func (p *Provider) refreshDispute(ctx context.Context, n psp.Notification) psp.Notification {
 	queriedAt := clock.Now()
 	if current, err := p.inquire(ctx, n.Number); err == nil && isDispute(eventOf(current.RespCode)) {
@@ -129,7 +129,7 @@ func (p *Provider) refundEvent(ctx context.Context, sealed string) (psp.Notifica
 	case psp.Terminal:
 		n.Event = psp.EventRefundFailed
 	case psp.InDoubt, psp.Pending, psp.Transient, psp.NotFound:
-		return n, nil // the inquiry goes on
+		return n, nil // status queries will continue
 	}
 	payment, err := p.inquire(ctx, reported.InvoiceNo)
 	if err != nil || payment.CurrencyCode == "" {

@@ -53,8 +53,8 @@ func TestPublishedNotification(t *testing.T) {
 	}, n)
 }
 
-// The sample of developer.2c2p.com/docs/json-web-tokens-jwt is a request for a
-// payment token, signed with the same secret: no notification.
+// The sample of developer.2c2p.com/docs/json-web-tokens-jwt is a request for a payment
+// token, signed with the same secret. It must not be accepted as a webhook.
 func TestARequestIsNoNotification(t *testing.T) {
 	t.Parallel()
 	made := psptest.Keys(t)
@@ -87,9 +87,10 @@ func TestNotificationEvents(t *testing.T) {
 		"5009": {psp.EventClosed, "webhook:2c2p:order1:77:5009"},
 		"4005": {psp.EventOther, "webhook:2c2p:order1:77:4005"},
 		"5010": {psp.EventOther, "webhook:2c2p:order1:77:5010"},
-		// Late: paid all the same.
+		// A late payment still counts as paid.
 		"5017": {psp.EventPaid, "webhook:2c2p:order1:77:5017"},
-		// Neither paid nor refused, and codes that no page has: taken, and asked about.
+		// Codes that mean neither paid nor rejected, and undocumented codes, are
+		// accepted and trigger a status query.
 		"0999": {psp.EventWaiting, "webhook:2c2p:order1:77:0999"},
 		"4091": {psp.EventWaiting, "webhook:2c2p:order1:77:4091"},
 		"4120": {psp.EventWaiting, "webhook:2c2p:order1:77:4120"},
@@ -106,8 +107,8 @@ func TestNotificationEvents(t *testing.T) {
 	require.Equal(t, "webhook:2c2p:order1:88", n.Key, "the card host's number where 2C2P has none of its own")
 }
 
-// A chargeback takes the money back; one that was rejected, or failed, gives it to the
-// merchant again.
+// A chargeback takes the money from the merchant. A rejected or failed chargeback
+// returns it.
 func TestChargebacks(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)
@@ -122,8 +123,8 @@ func TestChargebacks(t *testing.T) {
 	}
 }
 
-// A refund that takes its time is told of in the end, under the number that it was asked
-// with; one that was made in 2C2P's portal under 2C2P's.
+// An asynchronous refund's webhook is reported under our refund reference. A refund made
+// in 2C2P's portal is reported under 2C2P's ID.
 func TestRefundNotifications(t *testing.T) {
 	t.Parallel()
 	bodies := make(chan string, 10)
@@ -153,8 +154,8 @@ func TestRefundNotifications(t *testing.T) {
 	require.Error(t, err, "2C2P cannot be asked for the currency")
 }
 
-// FF-51: money that 2C2P has, and not as it was asked for, is a payment whose
-// amount nobody knows. The caller puts it before a person.
+// FF-51: a payment that differs from the request is reported with an unknown amount, so
+// that the caller opens a case.
 func TestPaidOtherwise(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)
@@ -221,7 +222,8 @@ func TestForgedAndForeignNotifications(t *testing.T) {
 	}
 }
 
-// Whatever the simulator sends is read, and is the same event each time.
+// Every webhook that the simulator sends can be parsed, and a repeated webhook yields
+// the same event.
 func TestNotificationsOfTheSimulator(t *testing.T) {
 	t.Parallel()
 	bodies := make(chan string, 10)

@@ -19,8 +19,8 @@ const timeLayout = "20060102150405"
 // unclearLimit is how long 2C2P may report an unknown result before a case is opened.
 const unclearLimit = time.Hour
 
-// inquire reads a payment. Only "not found" counts without a signature or without naming
-// the invoice: 2C2P leaves invoiceNo null there, and it proves nothing by itself.
+// inquire queries a payment. A response must be signed and name the invoice, except for "not found": 2C2P leaves
+// invoiceNo null in that response, and it proves nothing by itself.
 func (p *Provider) inquire(ctx context.Context, invoiceNo string) (message, error) {
 	response, err := p.call(ctx, p.inquiryURL, jwt.MapClaims{"merchantID": p.merchantID, "invoiceNo": invoiceNo, "locale": "en"})
 	if unsigned := (*errUnsigned)(nil); errors.As(err, &unsigned) && unsigned.code == codeNotFound {
@@ -56,7 +56,8 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	case result.Verdict == psp.Terminal && !slices.Contains(pageEnded, payment.RespCode) && !pageExpired(trade):
 		result.Verdict, result.TradeNo = psp.Pending, "" // the next card gets another tranRef
 	case payment.RespCode == codePending:
-		// Only a payment outside the page, such as at a counter, outlasts it. A submitted charge has no ExpiresAt.
+		// A payment that is still pending after the page has expired was started outside the page, such as at a
+		// counter. The second test is for a charge that is already submitted, which has no ExpiresAt.
 		result.Submitted = pageExpired(trade) && pageExpired(psp.Trade{StartedAt: trade.StartedAt, SentAt: trade.SentAt})
 	}
 	return result
@@ -78,8 +79,8 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	return result
 }
 
-// pageExpired reports whether no token of the charge can start a payment any more. An
-// early ExpiresAt is not enough by itself, since 2C2P may have rejected it.
+// pageExpired reports whether all payment tokens of the charge have expired. An early ExpiresAt is not enough by
+// itself, because 2C2P may have rejected that expiry and applied its default.
 func pageExpired(trade psp.Trade) bool {
 	passed := func(at time.Time) bool { return !clock.Now().Before(at.Add(psp.CloseGrace)) }
 	if !trade.ExpiresAt.IsZero() && passed(trade.ExpiresAt) {

@@ -12,7 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// What is the length limit of idempotencyID (api-payment-token-request-parameter).
+// maxRefundID is the length limit of idempotencyID (api-payment-token-request-parameter).
 const maxRefundID = 100
 
 // maxNotifyURL is the longest notifyURL of a refund (api-parameters-2).
@@ -35,7 +35,7 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	}
 	asked.IdempotencyID, asked.UserDefined1 = request.RefundID, request.RefundID
 	if len(p.notifyURL) <= maxNotifyURL {
-		asked.NotifyURL = p.notifyURL // without it the refund is asked about
+		asked.NotifyURL = p.notifyURL // without a notifyURL, polling finds the refund's result
 	}
 	result := p.sendRefund(ctx, asked, request)
 	if result.Code == resultAllRefunded {
@@ -138,8 +138,8 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 	return result
 }
 
-// findRecord finds a refund by 2C2P's id, or else by our reference. Released versions
-// reused references, so a refund that has not failed goes first.
+// findRecord finds a refund by 2C2P's id, or else by our reference. Released versions reused references, so
+// among several matches it prefers a refund that has not failed.
 func findRecord(records []record, request psp.RefundRequest) *record {
 	var found *record
 	for _, made := range records {
@@ -166,8 +166,9 @@ func classifyRecord(result psp.Result, made record, request psp.RefundRequest) p
 	return classifyRefundStatus(result, made.Status, made.ReferenceNo, request)
 }
 
-// unnamedRefundDoubt is how long a listed refund without a reference may be ours. It was
-// probably made in the portal; by then the settlement file has shown it to an operator.
+// unnamedRefundDoubt is how long a listed refund without a reference is treated as possibly ours. Such a
+// refund was probably made in the portal, and after this time the settlement file has shown it to an
+// operator.
 const unnamedRefundDoubt = 72 * time.Hour
 
 // couldBe reports whether a listed refund might be the requested one.

@@ -27,7 +27,8 @@ func TestRefunds(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 2)
 }
 
-// Before the acquirer's cut-off a payment is voided, as a whole only.
+// Before the acquirer's cut-off, a refund becomes a void, which is possible
+// only for the full amount.
 func TestUnsettledPaymentIsVoided(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, func(_ *twoctwop.Config, o *pspsim.Options) { o.Unsettled = true })
@@ -50,7 +51,8 @@ func xmlAnswer(kind, more string) string {
 	return "<PaymentProcessResponse><processType>" + kind + "</processType><invoiceNo>order1</invoiceNo>" + more + "</PaymentProcessResponse>"
 }
 
-// A code of success is one by the status that it leads to.
+// A success code alone is not enough: the refund status in the response decides
+// the outcome.
 func TestRefundStatuses(t *testing.T) {
 	t.Parallel()
 	var answer string
@@ -81,8 +83,8 @@ func TestRefundStatuses(t *testing.T) {
 	}
 }
 
-// Which refund of a list is ours follows from the number on it; one of the same
-// amount without a number might be.
+// Our refund is found in the list by its reference. A listed refund with the
+// same amount and no reference might be ours.
 func TestQueryRefundReadsTheList(t *testing.T) {
 	t.Parallel()
 	var answer string
@@ -116,7 +118,8 @@ func TestQueryRefundReadsTheList(t *testing.T) {
 	}
 }
 
-// Only the documented algorithms are taken, whatever the answer says.
+// Only the documented algorithms are accepted, whatever the response's header
+// says.
 func TestMaintenanceAlgorithmsArePinned(t *testing.T) {
 	t.Parallel()
 	success := func() string { return xmlAnswer("R", "<respCode>00</respCode><status>RF</status>") }
@@ -131,8 +134,8 @@ func TestMaintenanceAlgorithmsArePinned(t *testing.T) {
 	require.Equal(t, psp.Succeeded, speakingXML(t, success).Refund(t.Context(), refundOf("r1", 300)).Verdict)
 }
 
-// A refund of everything whose answer was lost: 2C2P says that all is refunded,
-// and its list tells whether that was this one.
+// If the response to a full refund was lost, 2C2P rejects the retry as already
+// refunded. Its list of refunds then shows whether that refund was ours.
 func TestEverythingRefundedBefore(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -155,7 +158,7 @@ func TestEverythingRefundedBefore(t *testing.T) {
 	require.Equal(t, psp.Succeeded, lost.Refund(t.Context(), refundOf("r1", 1000)).Verdict)
 }
 
-// A refund that does not end at once is asked about until it has.
+// An asynchronous refund is queried until it has a final status.
 func TestRefundThatTakesItsTime(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)

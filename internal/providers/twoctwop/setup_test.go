@@ -52,8 +52,8 @@ func setup(t *testing.T, change func(*twoctwop.Config, *pspsim.Options)) (*twoct
 	return provider, simulator, server
 }
 
-// speaking makes an adapter for which a test speaks as 2C2P: answer gets the
-// path that was asked.
+// speaking creates an adapter for a fake 2C2P. answer returns the response body for the
+// requested path.
 func speaking(t *testing.T, answer func(path string) string) *twoctwop.Provider {
 	t.Helper()
 	made := psptest.Keys(t)
@@ -74,7 +74,7 @@ func signed(t *testing.T, claims string) string {
 	return enveloped(t, jwt.SigningMethodHS256, claims, []byte(made.TwoCTwoPSecretKey))
 }
 
-// claimsOf are what a request says.
+// claimsOf returns the claims in a request's token.
 func claimsOf(t *testing.T, body io.Reader) map[string]any {
 	t.Helper()
 	var told struct{ Payload string }
@@ -105,8 +105,8 @@ func private(t *testing.T, text string) *rsa.PrivateKey {
 	return key.(*rsa.PrivateKey)
 }
 
-// speakingXML makes an adapter that trusts psptest.OtherKeys as 2C2P's, and answers payment
-// maintenance with text, sealed.
+// speakingXML makes an adapter that trusts psptest.OtherKeys as 2C2P's, and whose payment
+// maintenance requests get text as the response, signed and encrypted.
 func speakingXML(t *testing.T, text func() string) *twoctwop.Provider {
 	t.Helper()
 	return speakingSealed(t, jose.PS256, jose.RSA_OAEP, jose.A256GCM, text)
@@ -148,7 +148,7 @@ func speakingSealed(
 
 func sgd(cents int64) money.Money { return money.Money{Amount: cents, Currency: "SGD"} }
 
-// ours is the mark that every charge has here.
+// ours is the passback metadata of every charge in these tests.
 var ours = psp.Mark{ChargeID: "ch_0123456789abcdef0123456789abcdef", OrderID: "order 1"}
 
 func order(id string, cents int64) psp.ChargeRequest {

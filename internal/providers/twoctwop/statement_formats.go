@@ -24,7 +24,7 @@ const (
 	ippTransactionColumn = 54
 )
 
-// The report has no column names. A record H with the totals precedes the records D.
+// The report has no column names. A header record (H) with the totals precedes the detail records (D).
 var statementFormats = []*statements.Format{{
 	Provider: Name, Name: "settlement", ChineseName: "结算文件", Coverage: statements.Batches, Zone: statementZone, DayFirst: true,
 	SharedFiles: true, OmitsVoids: true,
@@ -79,13 +79,14 @@ var (
 	schemeCode    = regexp.MustCompile(`^[A-Za-z]`)
 )
 
-// isTransactionID also accepts an ID that a spreadsheet has changed, so that the reader can name the damage.
+// isTransactionID also accepts an ID that a spreadsheet has changed, so that the reader can report the
+// damaged ID.
 func isTransactionID(cell string) bool {
 	return transactionID.MatchString(cell) || statements.IsFormattedNumber(cell)
 }
 
-// findTransactionID tells the two layouts apart by content, because their widths vary
-// with the version. Where the plain layout has the card scheme, the other has a number.
+// findTransactionID tells the two layouts apart by content, because their widths vary with the version.
+// Where the plain layout has the card scheme, the installment layout has a number.
 func findTransactionID(r statements.Row) string {
 	if id := r.Cell(ippTransactionColumn); isTransactionID(id) && !schemeCode.MatchString(r.Cell(schemeColumn)) {
 		return id

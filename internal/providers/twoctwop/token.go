@@ -62,8 +62,8 @@ func (m message) reference() string {
 	return m.ReferenceNo
 }
 
-// otherIDs are what the portal and the buyer's receipt show besides (api-payment-response-back-end-parameter). An
-// approval code is left out, because many payments share one.
+// otherIDs returns the additional IDs that the portal and the buyer's receipt show
+// (api-payment-response-back-end-parameter). An approval code is left out, because many payments share one.
 func (m message) otherIDs() (ids []string) {
 	for _, id := range []string{m.ReferenceNo, string(m.PaymentID)} {
 		if id != "" && id != m.reference() {

@@ -42,16 +42,16 @@ const publicKeyPrefix = "PUB_KEY_ID_"
 // certificates are WeChat Pay's platform certificates. It implements the SDK's
 // core.CertificateGetter.
 type certificates struct {
-	client *core.Client // verifies nothing: what it gets is sealed with the APIv3 key
+	client *core.Client // verifies no signature: the download is encrypted with the APIv3 key
 	opener cipher.AEAD
 
-	renewing sync.Mutex // held over a download
+	renewing sync.Mutex // held during a download
 
 	mu     sync.Mutex // guards what follows
 	known  core.CertificateMap
 	listed time.Time // when the list was downloaded
-	asked  time.Time // when it was last tried to
-	failed error     // why that did not work
+	asked  time.Time // when a download was last attempted
+	failed error     // why that attempt failed
 }
 
 var _ core.CertificateGetter = (*certificates)(nil)
@@ -117,7 +117,7 @@ func (c *certificates) renew(ctx context.Context, serial string) {
 	}
 }
 
-// problem is why there are no certificates.
+// problem returns the error that explains why there are no certificates.
 func (c *certificates) problem() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

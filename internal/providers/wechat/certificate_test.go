@@ -26,7 +26,7 @@ func certificatesOnly(c *wechat.Config) {
 	c.PublicKey, c.PublicKeyID, c.CertificatesOnly = "", "", true
 }
 
-// notified reads a notification of the simulator's with an adapter.
+// notified parses the simulator's next webhook with an adapter.
 func notified(t *testing.T, provider *wechat.Provider, received chan delivery) (psp.Notification, string) {
 	t.Helper()
 	told := <-received
@@ -35,8 +35,8 @@ func notified(t *testing.T, provider *wechat.Provider, received chan delivery) (
 	return n, told.header.Get("Wechatpay-Serial")
 }
 
-// A merchant who has no public key of WeChat Pay's yet verifies with the platform's
-// certificates, also with the next one.
+// A merchant without a WeChat Pay public key verifies with the platform certificates, also
+// after they are renewed.
 func TestCertificatesOnly(t *testing.T) {
 	t.Parallel()
 	address, received := inbox(t)
@@ -57,8 +57,8 @@ func TestCertificatesOnly(t *testing.T) {
 	require.Equal(t, psp.Succeeded, provider.Query(t.Context(), trade("order-1", 1000)).Verdict, "answers keep to the one that we name")
 }
 
-// While a merchant changes over, each notification comes with either key, and WeChat Pay
-// chooses (page 4012154180).
+// While a merchant migrates to the public key, WeChat Pay may sign each webhook for either
+// key (page 4012154180).
 func TestChangeOver(t *testing.T) {
 	t.Parallel()
 	address, received := inbox(t)
@@ -84,7 +84,7 @@ func TestChangeOver(t *testing.T) {
 	require.Equal(t, 1, simulator.Requests()["wechat/certificates"])
 }
 
-// Without a certificate no answer can be verified, so that nothing is sent that moves money.
+// Without a certificate no response can be verified, so no request that moves money is sent.
 func TestNoCertificates(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, func(c *wechat.Config, _ *pspsim.Options) { certificatesOnly(c) })
@@ -95,7 +95,8 @@ func TestNoCertificates(t *testing.T) {
 	require.Equal(t, map[string]int{"wechat/certificates": 1}, simulator.Requests())
 }
 
-// Anybody can send a notification that names a certificate.
+// Anybody can send a webhook that names an unknown certificate, so several such webhooks
+// cause only one download.
 func TestForgedSerialsAreNotAllLookedFor(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -108,7 +109,8 @@ func TestForgedSerialsAreNotAllLookedFor(t *testing.T) {
 	require.Equal(t, 1, simulator.Requests()["wechat/certificates"])
 }
 
-// One merchant has an application for each front end, and the buyer's openid belongs to one.
+// A merchant has one application for each front end, and a buyer's openid belongs to one of
+// them.
 func TestApplications(t *testing.T) {
 	t.Parallel()
 	address, received := inbox(t)
@@ -134,8 +136,9 @@ func TestApplications(t *testing.T) {
 	require.ErrorContains(t, provider.Validate(request), "appid is not one of")
 }
 
-// An order ends when payonce's does, or sooner where the request says so; the same end is the
-// same text, since a repeated order has to be the same.
+// WeChat Pay's order expires with payonce's order, or earlier if the request says so. The
+// same expiry is always formatted identically, because a resent order must have identical
+// parameters.
 func TestTimeExpire(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, map[string]told{"POST /v3/pay/transactions/native": {status: http.StatusOK, body: `{"code_url":"weixin://1"}`}})
@@ -165,7 +168,7 @@ func TestTimeExpire(t *testing.T) {
 	}
 }
 
-// What the buyer is handed stops to work, and the shop is told when.
+// The buyer's code or link expires, and the result says when.
 func TestPayableUntil(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, func(_ *wechat.Config, o *pspsim.Options) { o.Buyer = pspsim.BuyerWaits })

@@ -32,7 +32,7 @@ var (
 		fieldAppID: 32, fieldOpenID: 128, fieldClientIP: 45, fieldH5Type: 32, fieldTimeExpire: 64,
 		fieldAuthCode: 64, fieldStoreID: 32, "attach": 128, "goods_tag": 32, "device_id": 32,
 	}
-	// h5Types are the scenes of an H5 payment (page 4012791834).
+	// h5Types are the valid scene types of an H5 payment (page 4012791834).
 	h5Types = map[string]bool{"iOS": true, "Android": true, "Wap": true}
 )
 
@@ -69,7 +69,7 @@ func subjectOf(request psp.ChargeRequest) string {
 	return cmp.Or(fitText(request.Subject, maxDescription), request.Number)
 }
 
-// Numbers implements psp.Provider: the rule of page 4012791877.
+// Numbers implements psp.Provider. Page 4012791877 defines the format of an out_trade_no.
 func (p *Provider) Numbers(string) psp.Numbers {
 	return psp.Numbers{Min: 6, Max: 32, Also: "_-|*", Separator: "-", DerivedDebits: true}
 }
@@ -169,8 +169,8 @@ func expiry(request psp.ChargeRequest) (*time.Time, error) {
 	return &asked, nil
 }
 
-// These are the lifetimes of what the buyer needs to pay. Resending the order issues it again (pages
-// 4012791877, 4012791834).
+// These are the lifetimes of the code, link or prepay_id that the buyer needs to pay. Resending the order issues a new
+// one (pages 4012791877, 4012791834).
 const (
 	codeLife = 2 * time.Hour
 	h5Life   = 5 * time.Minute
@@ -293,8 +293,9 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	return p.readOrder(reported, response, trade)
 }
 
-// readOrder classifies an order that WeChat Pay reports. An unpaid payment code ends only with a reversal, because no
-// page says that NOTPAY or PAYERROR is final. In those states the buyer has no prompt, so the reversal is due sooner.
+// readOrder classifies an order that WeChat Pay reports. An unpaid payment code ends only with a reversal, because the
+// documentation never says that NOTPAY or PAYERROR is final. In those states the buyer has no prompt, so the reversal
+// is due sooner.
 func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIResult, trade psp.Trade) psp.Result {
 	if text(reported.OutTradeNo) != trade.Number || text(reported.Mchid) != p.config.MchID {
 		return psp.Result{Err: errors.New("wechat: the response is about another order")}
@@ -310,7 +311,7 @@ func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIR
 	case state == stateRevoked:
 		return reversed(result, trade)
 	case trade.Direct && result.Verdict == psp.Pending:
-		result.TradeNo = "" // It is kept as the sign of a payment.
+		result.TradeNo = "" // A stored transaction ID would suggest a payment.
 		return awaitBuyer(result, trade, passwordTime)
 	case trade.Direct && (state == stateNotPaid || state == statePayError):
 		result.TradeNo = ""

@@ -69,7 +69,7 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-// What WeChat Pay would refuse for its form is not even sent.
+// A request that WeChat Pay would reject as malformed is not sent at all.
 func TestRefusedBeforeSending(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, nil)
@@ -118,8 +118,9 @@ func TestChargeByEachMethod(t *testing.T) {
 	require.Len(t, simulator.Ledger(), len(tests))
 }
 
-// What the client hands WeChat is signed with the merchant's key, over four
-// lines (pages 4012365339 for JSAPI, 4012365340 for apps).
+// The parameters that the client passes to WeChat are signed with the
+// merchant's key, as a text of four lines (pages 4012365339 for JSAPI,
+// 4012365340 for apps).
 func TestClientSignatures(t *testing.T) {
 	t.Parallel()
 	made := psptest.Keys(t)
@@ -196,8 +197,8 @@ func TestDuplicates(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// Until the buyer pays, the same parameters get the same order again, and
-// others are refused.
+// Until the buyer pays, a request with the same parameters returns the same
+// order, and a request with other parameters is rejected.
 func TestDuplicatesOfAnUnpaidOrder(t *testing.T) {
 	t.Parallel()
 	provider, simulator, server := setup(t, func(_ *wechat.Config, o *pspsim.Options) { o.ManualBuyer = true })
@@ -216,8 +217,8 @@ func TestDuplicatesOfAnUnpaidOrder(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// A drop after the money moved: the query finds it, and the same charge again
-// is the success that it is, once.
+// If the connection drops after the money moved, a query finds the payment, and
+// repeating the charge reports success without charging again.
 func TestDropAfterTheMoneyMoved(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -232,7 +233,7 @@ func TestDropAfterTheMoneyMoved(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// transaction is an order as a query tells it.
+// transaction builds the response to an order query.
 func transaction(t *testing.T, change map[string]any) told {
 	t.Helper()
 	made := psptest.Keys(t)
@@ -248,8 +249,8 @@ func transaction(t *testing.T, change map[string]any) told {
 	return told{status: http.StatusOK, body: string(body)}
 }
 
-// What a charge that WeChat Pay says is paid, or used before, becomes follows
-// from the query.
+// If WeChat Pay rejects a charge as already paid or its reference as used, the
+// result of the following query decides the outcome.
 func TestPaidAlready(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -347,8 +348,9 @@ func TestUnbelievedAnswersAreInDoubt(t *testing.T) {
 	}
 }
 
-// The SDK lets the body of a refusal overwrite what it read of the answer: a
-// genuine signature inside the body must not pass for that of the body.
+// The SDK lets an error body overwrite the fields that it read from the
+// response. A genuine signature that is embedded in the body must not be
+// accepted as the signature of that body.
 func TestRefusalThatCarriesAnotherAnswer(t *testing.T) {
 	t.Parallel()
 	inner := `{"code":"PARAM_ERROR"}`
@@ -366,7 +368,8 @@ func TestRefusalThatCarriesAnotherAnswer(t *testing.T) {
 	require.Equal(t, psp.InDoubt, s.provider.Query(t.Context(), trade("order-1", 1000)).Verdict, "nor is the status the body's")
 }
 
-// At the gate WeChat Pay signs nothing.
+// WeChat Pay does not sign the rejection of a request that fails
+// authentication.
 func TestUnsignedRefusalAtTheGate(t *testing.T) {
 	t.Parallel()
 	for _, code := range []string{"SIGN_ERROR", "SOMETHING_NEW"} {
@@ -379,7 +382,7 @@ func TestUnsignedRefusalAtTheGate(t *testing.T) {
 	}
 }
 
-// A refused query says nothing about the money, whatever the code means for a
+// A rejected query says nothing about the money, whatever its code means for a
 // charge.
 func TestRefusedQueryIsInDoubt(t *testing.T) {
 	t.Parallel()
@@ -417,7 +420,7 @@ func TestCloseOrders(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// A trade that was refunded was paid.
+// A refunded order is still reported as paid.
 func TestRefundedOrderWasPaid(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)

@@ -43,7 +43,7 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 		trouble := troubleOf(reported, appID)
 		troubles = append(troubles, trouble)
 		if trouble.Kind != psp.TroubleAccount && trouble.Kind != psp.TroubleContract {
-			return troubles // the others fail alike
+			return troubles // the other calls would fail the same way
 		}
 	}
 	return slices.Concat(troubles, p.checkRefunds(ctx), p.checkBills(ctx), psp.CheckNotifyURL(Name, p.config.NotifyURL))
@@ -58,7 +58,7 @@ func (p *Provider) checkRefunds(ctx context.Context) []psp.Trouble {
 	case trouble.Kind == psp.TroubleContract:
 		trouble.Kind, trouble.Do = psp.TroublePermission, "have refunds enabled for the merchant: "+platform
 	case reported.Code != "" && reported.Code != "SYSTEM_ERROR":
-		return nil // the request got as far as the missing order
+		return nil // the request passed every check before the order look-up
 	}
 	trouble.What, trouble.Affects = trouble.What+", for a refund", psp.Refunding
 	return []psp.Trouble{trouble}

@@ -10,7 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// A refund that the buyer's card does not take waits until it is told where to go.
+// A refund that the buyer's card does not accept is held until the merchant names
+// another destination.
 func TestDeliver(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*wechat.Config, *pspsim.Options){
@@ -51,7 +52,7 @@ func TestDeliver(t *testing.T) {
 	}
 }
 
-// What WeChat Pay does not take leaves the refund where it is.
+// If WeChat Pay rejects the new destination, the refund stays undelivered.
 func TestDeliverRefused(t *testing.T) {
 	t.Parallel()
 	waits := refunded(t, map[string]any{"status": "ABNORMAL"})

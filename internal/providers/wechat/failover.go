@@ -49,9 +49,9 @@ func (c Config) newHTTPClient() (*http.Client, error) {
 	return client, nil
 }
 
-// failover switches between WeChat Pay's two domains (page 4012075113). It repeats a request that was never
-// sent, and one that moves no money. A rejection of any other repeat would hide that the first may have been
-// applied, so such a failure only chooses the domain of the next request.
+// failover switches between WeChat Pay's two domains (page 4012075113). It retries a request on the other domain
+// only if the request was never sent or moves no money. For any other request, a rejected retry would hide that the
+// first attempt may have been applied, so its failure only switches the domain for the next request.
 type failover struct {
 	primary, backup http.RoundTripper
 	primaryFailedAt atomic.Pointer[time.Time]
@@ -79,7 +79,7 @@ func (f *failover) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	response, errRepeat := f.send(repeat, !useBackup)
 	if errRepeat != nil && !unsent {
-		return nil, err // the repeat may be unsent, but the first request was not
+		return nil, err // the retry may be unsent, but the first attempt was sent
 	}
 	return response, errRepeat
 }

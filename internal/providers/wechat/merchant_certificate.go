@@ -17,7 +17,7 @@ var _ psp.CertificateHolder = (*Provider)(nil)
 // CertificateExpiry implements psp.CertificateHolder.
 func (p *Provider) CertificateExpiry() time.Time { return p.certExpiry }
 
-// readCert reads the merchant's API certificate, which must belong to the private key and to a serial number that is set too.
+// readCert reads the merchant's API certificate, which must match the private key, and also CertSerial if that is set.
 func (c Config) readCert(key *rsa.PrivateKey) (serial string, expiry time.Time, err error) {
 	cert, err := utils.LoadCertificate(c.Cert)
 	if err != nil {

@@ -145,7 +145,8 @@ func (p *Provider) ParseNotification(ctx context.Context, header http.Header, bo
 		return psp.Notification{}, err
 	}
 	if strings.HasPrefix(eventType, complaintPrefix) {
-		// Its content names no merchant, but it opened with this merchant's APIv3 key.
+		// A complaint's content names no merchant, but it was decrypted with this merchant's APIv3 key, so it
+		// is ours.
 		return psp.Notification{Event: psp.EventOther, Warning: fmt.Sprintf(
 			"%s: respond to the buyer's complaint %.64q on %s", eventType, reported.ComplaintID, platform)}, nil
 	}
@@ -229,8 +230,7 @@ func (p *Provider) payment(n psp.Notification, reported webhookContent) (psp.Not
 	return n, nil
 }
 
-// refunded is the event of one refund. One that did not arrive (ABNORMAL) may
-// succeed later.
+// refunded builds the event of one refund. An undelivered refund (ABNORMAL) may succeed later.
 func refunded(n psp.Notification, eventType string, reported webhookContent) (psp.Notification, error) {
 	state, known := refundEvents[eventType]
 	switch {

@@ -23,13 +23,13 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// delivery is a notification as it arrives.
+// delivery is a webhook as it was received.
 type delivery struct {
 	header http.Header
 	body   []byte
 }
 
-// inbox answers notifications like a shop and hands them out.
+// inbox acknowledges webhooks as a shop does, and passes them to the test.
 func inbox(t *testing.T) (address string, received chan delivery) {
 	t.Helper()
 	received = make(chan delivery, 10)
@@ -91,7 +91,8 @@ func TestNotifications(t *testing.T) {
 		require.Equal(t, "order-1-"+test.name, first.RefundID)
 	}
 
-	// A refund of ours is told under our number, to where the request said.
+	// The webhook of our own refund has our refund reference, and goes to the URL
+	// that the request named.
 	request := refundOf("r1", 300)
 	request.Trade.Money = cny(1001)
 	require.Equal(t, psp.Pending, provider.Refund(t.Context(), request).Verdict)
@@ -104,7 +105,7 @@ func TestNotifications(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 2)
 }
 
-// FF-26: the bytes of the acknowledgement.
+// FF-26: the acknowledgement must have exactly these bytes.
 func TestFF26_WeChatAcknowledgement(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)
@@ -168,7 +169,7 @@ func TestForgedNotifications(t *testing.T) {
 	}
 }
 
-// A notification is believed for five minutes, whichever clock is behind.
+// A webhook's timestamp may be up to five minutes ahead of or behind our clock.
 func TestToleranceBothWays(t *testing.T) {
 	t.Parallel()
 	provider := newForPlatform(t, "http://"+freeport.Closed())
@@ -181,8 +182,8 @@ func TestToleranceBothWays(t *testing.T) {
 	}
 }
 
-// sealed is a notification's body as WeChat Pay writes it; content and
-// resource change what it says.
+// sealed builds a webhook body as WeChat Pay writes it. The arguments content and
+// resource override its fields.
 func sealed(t *testing.T, eventType string, content map[string]any, resource map[string]any) []byte {
 	t.Helper()
 	made := psptest.Keys(t)
@@ -236,7 +237,8 @@ func TestEventOfEachType(t *testing.T) {
 		"refund closed": {"REFUND.CLOSED", nil, psp.Notification{
 			Event: psp.EventRefundFailed, Key: paidKey + ":refund:5030:CLOSED", RefundID: "r1", RefundTradeNo: "5030", Refunded: cny(300), Code: "CLOSED",
 		}},
-		// It may arrive yet, so that it is no failure, and its success another event.
+		// An undelivered refund may still arrive, so it is not a failure, and its
+		// later success is a separate event.
 		"refund did not arrive": {"REFUND.ABNORMAL", nil, psp.Notification{
 			Event: psp.EventRefundUndelivered, Key: paidKey + ":refund:5030:ABNORMAL", RefundID: "r1", RefundTradeNo: "5030", Refunded: cny(300), Code: "ABNORMAL",
 		}},
@@ -253,7 +255,7 @@ func TestEventOfEachType(t *testing.T) {
 	}
 }
 
-// Signed by WeChat Pay, and still refused.
+// These webhooks have a valid signature from WeChat Pay, but must still be rejected.
 func TestRefusedNotifications(t *testing.T) {
 	t.Parallel()
 	const paid, refund = "TRANSACTION.SUCCESS", "REFUND.SUCCESS"

@@ -31,7 +31,7 @@ var (
 	storeID     = regexp.MustCompile(`^[A-Za-z0-9]+$`)
 )
 
-// validatePaymentCode never repeats the code in its error.
+// validatePaymentCode checks the fields of a payment by payment code. Its errors never contain the code.
 func validatePaymentCode(fields map[string]string) error {
 	switch {
 	case !paymentCode.MatchString(fields[fieldAuthCode]):
@@ -39,7 +39,8 @@ func validatePaymentCode(fields map[string]string) error {
 	case !storeID.MatchString(fields[fieldStoreID]):
 		return &psp.FieldError{Field: fieldStoreID, Problem: "must be your own code for the store, in letters and digits, for method codepay"}
 	}
-	// A reversal must name the payment's application, which is not stored, so both use the first one.
+	// A reversal must name the same app ID as its payment. The app ID is not stored, so both calls use the first
+	// configured one.
 	for _, name := range []string{fieldAppID, fieldClientIP, fieldTimeExpire} {
 		if fields[name] != "" {
 			return &psp.FieldError{Field: name, Problem: "is not for method codepay"}
@@ -128,8 +129,8 @@ var (
 	ambiguousCodes = []string{codeInvalidRequest, codeAuthCodeInvalid, codeAuthCodeError, codeTradeError}
 )
 
-// examineCodeRejection queries the reference after a rejection that an earlier request can cause, such as one whose row
-// a failover lost. Such a rejection says nothing about the money of that request.
+// examineCodeRejection queries the merchant reference after a rejection that an earlier request could have caused, such
+// as a request whose row was lost in a failover. The rejection does not say whether that earlier request moved money.
 func (p *Provider) examineCodeRejection(ctx context.Context, trade psp.Trade, rejection psp.Result) psp.Result {
 	isUsed := slices.Contains(usedReferenceCodes, rejection.Code)
 	if !isUsed && !slices.Contains(ambiguousCodes, rejection.Code) {
@@ -148,7 +149,8 @@ func (p *Provider) examineCodeRejection(ctx context.Context, trade psp.Trade, re
 	return rejection
 }
 
-// awaitBuyer marks a payment by code that must be reversed unless it is paid within a time after its request.
+// awaitBuyer marks a payment by payment code as waiting for its buyer. It must be reversed unless it is paid within the
+// given time after its request.
 func awaitBuyer(result psp.Result, trade psp.Trade, within time.Duration) psp.Result {
 	result.Verdict, result.Debiting, result.PayableUntil = psp.Pending, true, lastSentAt(trade).Add(within)
 	return result
@@ -161,8 +163,8 @@ func lastSentAt(trade psp.Trade) time.Time {
 	return trade.StartedAt
 }
 
-// closePaymentCode only queries. It marks the result as reversible unless the charge has ended, its state is unknown, or
-// WeChat Pay advises against a reversal yet.
+// closePaymentCode only queries the charge. It marks the result as reversible unless the charge has ended, its state is
+// unknown, or it is too early for a reversal by WeChat Pay's advice.
 func (p *Provider) closePaymentCode(ctx context.Context, trade psp.Trade) psp.Result {
 	status := p.Query(ctx, trade)
 	status.Reversible = status.Verdict != psp.Terminal && status.Verdict != psp.InDoubt && clock.Now().Sub(lastSentAt(trade)) >= earliestReversal

@@ -12,7 +12,8 @@ const (
 	queryLag       = 25 * time.Second
 	// passwordTime is how long a payment by payment code is polled before it is reversed (v2 page 4011937125).
 	passwordTime = 45 * time.Second
-	// earliestReversal is how long after the payment request WeChat Pay wants a reversal at the earliest (v2 page 4011937361).
+	// earliestReversal is how long WeChat Pay asks merchants to wait between a payment request and its reversal (v2
+	// page 4011937361).
 	earliestReversal = 15 * time.Second
 )
 

@@ -13,11 +13,11 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// outRefundNo is the rule of page 4013071036.
+// outRefundNo matches a valid out_refund_no (page 4013071036).
 var outRefundNo = regexp.MustCompile(`^[0-9A-Za-z_\-|*@]{1,64}$`)
 
-// maxReason is the length of a refund's reason in bytes, so that it is within
-// the 80 of page 4013071036 however they are counted.
+// maxReason limits a refund's reason, in bytes. Counting bytes satisfies the limit of 80 on page 4013071036
+// whichever unit that page means.
 const maxReason = 80
 
 // Refund implements psp.Provider. Pending means that WeChat Pay accepted the refund; a webhook or status
@@ -94,8 +94,8 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 	return annotate(refundResult(request, reported), response)
 }
 
-// refundResult classifies a refund that WeChat Pay returned. One with another amount or order leaves ours in
-// doubt.
+// refundResult classifies a refund that WeChat Pay returned. If it has another amount or order than the
+// request, our refund stays in doubt.
 func refundResult(request psp.RefundRequest, reported *refunddomestic.Refund) psp.Result {
 	if reported.Status == nil || reported.Amount == nil || reported.Amount.Refund == nil ||
 		text(reported.OutRefundNo) != request.RefundID || text(reported.OutTradeNo) != request.Trade.Number {

@@ -13,7 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/wechat"
 )
 
-// refunded is a refund as WeChat Pay tells it.
+// refunded builds WeChat Pay's response about a refund.
 func refunded(t *testing.T, change map[string]any) told {
 	t.Helper()
 	content := map[string]any{

@@ -27,7 +27,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// platform is WeChat Pay's key where a test speaks for WeChat Pay itself.
+// platform is the key with which tests sign as WeChat Pay.
 var platform = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
 
 const (
@@ -35,7 +35,7 @@ const (
 	notifyURL     = "https://shop.example/webhooks/wechat"
 )
 
-// simulatedConfig is what the simulator's merchant is configured with.
+// simulatedConfig returns the configuration of the simulator's merchant.
 func simulatedConfig(t *testing.T) wechat.Config {
 	t.Helper()
 	made := psptest.Keys(t)
@@ -46,8 +46,8 @@ func simulatedConfig(t *testing.T) wechat.Config {
 	}
 }
 
-// setup makes the adapter and the simulator that it talks to. Nobody is
-// notified unless a test says so.
+// setup makes the adapter and the simulator that it talks to. No webhooks are
+// sent unless a test enables them.
 func setup(t *testing.T, change func(*wechat.Config, *pspsim.Options)) (*wechat.Provider, *pspsim.Simulator, *httptest.Server) {
 	t.Helper()
 	options := pspsim.Options{Keys: psptest.Keys(t), Quiet: true}
@@ -64,15 +64,15 @@ func setup(t *testing.T, change func(*wechat.Config, *pspsim.Options)) (*wechat.
 	return provider, simulator, server
 }
 
-// told is an answer as WeChat Pay gives it.
+// told is a response from the fake WeChat Pay.
 type told struct {
 	status int
 	body   string
-	// forge changes the signed answer's headers.
+	// forge changes the response's headers after it has been signed.
 	forge func(http.Header)
 }
 
-// asked is a request as WeChat Pay gets it.
+// asked is a request that the fake WeChat Pay received.
 type asked struct {
 	method, path string
 	host         string
@@ -80,8 +80,8 @@ type asked struct {
 	body         string
 }
 
-// server speaks for WeChat Pay with fixed answers, signed, and keeps the
-// requests.
+// server is a fake WeChat Pay that gives fixed, signed responses and records
+// the requests.
 type server struct {
 	provider *wechat.Provider
 	address  string
@@ -95,7 +95,8 @@ func (s *server) requests() []asked {
 	return slices.Clone(s.got)
 }
 
-// newServer answers each call by method and the start of its path.
+// newServer returns a server that chooses each response by the request's method
+// and path prefix.
 func newServer(t *testing.T, answers map[string]told, changes ...func(*wechat.Config)) *server {
 	t.Helper()
 	s := &server{}
@@ -128,7 +129,7 @@ func newServer(t *testing.T, answers map[string]told, changes ...func(*wechat.Co
 	return s
 }
 
-// newForPlatform makes an adapter that trusts platform.
+// newForPlatform creates an adapter that trusts the key platform.
 func newForPlatform(t *testing.T, address string, changes ...func(*wechat.Config)) *wechat.Provider {
 	t.Helper()
 	config := simulatedConfig(t)
@@ -146,7 +147,8 @@ func newForPlatform(t *testing.T, address string, changes ...func(*wechat.Config
 	return provider
 }
 
-// signedHeader is platform's signature over a body at a time.
+// signedHeader returns the headers that sign a body at the given time with the
+// key platform.
 func signedHeader(t *testing.T, body string, at time.Time) http.Header {
 	t.Helper()
 	key, err := platform()

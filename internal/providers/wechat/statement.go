@@ -28,8 +28,8 @@ var bills = map[string]string{
 	"fundflowbill": "/v3/bill/fundflowbill?account_type=BASIC",
 }
 
-// StatementReports implements psp.Statements: what buyers paid, and each change of
-// the account's balance.
+// StatementReports implements psp.Statements. The first report lists the buyers' payments, and the second
+// lists each change of the account's balance.
 func (p *Provider) StatementReports() []string { return []string{"tradebill", "fundflowbill"} }
 
 // billLocation is a bill's download URL and the hash of its uncompressed content.

@@ -102,7 +102,8 @@ func readTradeEntry(r statements.Row, e *statements.Entry, tally *statements.Tal
 	return nil
 }
 
-// fundsKinds omits 退款关闭, a refund that came back, because no trade bill repeats it.
+// fundsKinds maps the line types of the funds report to kinds. It omits 退款关闭, a
+// refund whose money came back, because the trade bill has no matching line.
 var fundsKinds = map[string]statements.Kind{
 	"交易": statements.Payment, "退款": statements.Refund, "提现": statements.Payout,
 	"扣除交易手续费": statements.Fee, "退还交易手续费": statements.Fee,

@@ -13,7 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// The file has no signature: only its hash tells that it is the right one.
+// The file is not signed, so only its hash proves that it is authentic.
 func TestStatementHash(t *testing.T) {
 	t.Parallel()
 	const text = "交易时间,公众账号ID\r\n"

@@ -17,7 +17,7 @@ func redirected(base *http.Client, address string) (*http.Client, error) {
 		return nil, errors.New("wechat: the base URL is not an address such as https://api2.mch.weixin.qq.com")
 	}
 	if to.Path == "" {
-		to.Path = "/" // JoinPath makes a relative path of none
+		to.Path = "/" // JoinPath would turn an empty path into a relative one
 	}
 	if base == nil {
 		base = http.DefaultClient

@@ -44,8 +44,8 @@ type Config struct {
 	AppID string
 	// APIv3Key decrypts webhooks. It has 32 bytes and is set on the merchant platform.
 	APIv3Key string
-	// PrivateKey is that of the merchant's API certificate, PEM of PKCS#8, and
-	// CertSerial the certificate's serial number.
+	// PrivateKey is the private key of the merchant's API certificate (PKCS#8, PEM). CertSerial is that
+	// certificate's serial number.
 	PrivateKey string
 	CertSerial string
 	// Cert is that certificate as PEM. It is optional, and supplies CertSerial and the certificate's expiry.
@@ -63,7 +63,8 @@ type Config struct {
 	// BaseURL is empty for WeChat Pay's own server. A path in it is prefixed to the API's paths and is not
 	// signed.
 	BaseURL string
-	// BackupURL is used when BaseURL fails. WeChat Pay's own server has a default.
+	// BackupURL is used when BaseURL fails. It defaults to WeChat Pay's backup domain if BaseURL is WeChat
+	// Pay's own server.
 	BackupURL string
 	// NotifyURL is where WeChat Pay sends its webhooks.
 	NotifyURL string
