@@ -10,8 +10,8 @@ import (
 
 // Account describes how the merchant's accounts are set up at the providers. The zero value permits everything.
 type Account struct {
-	// Forbidden lists the calls without permission, each by the start of its name: "stripe POST /v1/refunds",
-	// "wechat GET /v3/bill" or "alipay alipay.data".
+	// Forbidden lists the calls that the account may not make. Each entry is a prefix of a call's name, such as "stripe
+	// POST /v1/refunds", "wechat GET /v3/bill" or "alipay alipay.data".
 	Forbidden []string
 	// ManagedPayments makes Stripe the merchant of record of each Checkout Session that does not opt out
 	// (docs.stripe.com/changelog/dahlia/2026-04-22/managed-payments).
@@ -30,7 +30,8 @@ type Account struct {
 	OmitAlipayRefundStatus bool
 }
 
-// unseenSubject is the subject of the charges that payonce shows to nobody, so no buyer pays them.
+// unseenSubject is the subject of payonce's probe charges. They are never shown to a buyer, so no simulated buyer pays
+// them.
 const unseenSubject = "payonce check, not for payment"
 
 func (a Account) forbids(provider, call string) bool {

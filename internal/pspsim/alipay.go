@@ -17,7 +17,7 @@ import (
 
 const alipayName = "alipay"
 
-// Alipay's side of the simulated trades.
+// These are the fixed values that Alipay reports in simulated trades.
 const (
 	alipayBuyerID      = "2088000000000001"
 	alipayBuyerLogonID = "159****0001"
@@ -29,8 +29,8 @@ var alipayZone = time.FixedZone("CST", 8*60*60)
 // alipayGateway is Alipay's open platform gateway.
 type alipayGateway struct {
 	*Simulator
-	// rollsBack: the call under way is answered as paid, and its deduction is rolled
-	// back; guarded by the simulator's lock.
+	// rollsBack makes the current call respond as paid although its debit is rolled
+	// back. The simulator's lock guards it.
 	rollsBack bool
 	rules     WalletRules // guarded by the same lock
 }
@@ -43,7 +43,7 @@ func (g *alipayGateway) routes(mux *http.ServeMux) {
 	mux.HandleFunc("GET "+alipayBillPath, g.downloadBill)
 }
 
-// alipayNode is the part of an answer that is signed.
+// alipayNode is the signed part of a response.
 type alipayNode map[string]any
 
 func alipayOK(fields alipayNode) alipayNode {
@@ -51,20 +51,21 @@ func alipayOK(fields alipayNode) alipayNode {
 	return fields
 }
 
-// alipayRefusal is a business failure: docs.open.alipay.com/api_1 lists the
+// alipayRefusal builds a business error. docs.open.alipay.com/api_1 lists the
 // sub_codes of each method.
 func alipayRefusal(subCode, subMsg string) alipayNode {
 	return alipayNode{"code": "40004", "msg": "Business Failed", "sub_code": subCode, "sub_msg": subMsg}
 }
 
-// alipaySystemError leaves open whether anything was done.
+// alipaySystemError builds a system error, which does not say whether the request
+// was applied.
 func alipaySystemError() alipayNode {
 	return alipayNode{
 		"code": "20000", "msg": "Service Currently Unavailable", "sub_code": "aop.ACQ.SYSTEM_ERROR", "sub_msg": "系统异常",
 	}
 }
 
-// alipayMethod is what one method does, under the simulator's lock.
+// alipayMethod implements one API method. It runs under the simulator's lock.
 type alipayMethod struct {
 	op string
 	do func(g *alipayGateway, c alipayContent, form url.Values) alipayNode
@@ -85,7 +86,7 @@ var alipayMethods = map[string]alipayMethod{
 	"alipay.open.app.alipaycert.download": {"certificate", (*alipayGateway).downloadCertificate},
 }
 
-// serve is gateway.do: opendocs.alipay.com/common/02kf5q.
+// serve handles requests to gateway.do (opendocs.alipay.com/common/02kf5q).
 func (g *alipayGateway) serve(w http.ResponseWriter, r *http.Request) {
 	if err := r.ParseForm(); err != nil {
 		http.Error(w, "the request is not a form", http.StatusBadRequest)
@@ -134,15 +135,15 @@ func (g *alipayGateway) serve(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// alipayRequired are the common parameters that are looked for once the
-// application is known.
+// alipayRequired maps each required common parameter to the sub_code for its
+// absence. They are checked after the application has been identified.
 var alipayRequired = map[string]string{
 	"sign": "isv.missing-signature", "sign_type": "isv.missing-signature-type",
 	"timestamp": "isv.missing-timestamp", "version": "isv.missing-version",
 }
 
-// check looks at the common parameters and the signature, as the gateway does
-// before any method runs; the application comes before the signature.
+// check validates the common parameters and the signature, as the gateway does
+// before any method runs. The application is checked before the signature.
 // opendocs.alipay.com/common/02km9f lists the codes.
 func (g *alipayGateway) check(form url.Values, knownMethod bool) alipayNode {
 	invalid := func(subCode, subMsg string) alipayNode {
@@ -194,7 +195,7 @@ func alipayDecline(op string) alipayNode {
 	return alipayRefusal("ACQ.BUYER_BALANCE_NOT_ENOUGH", "买家余额不足")
 }
 
-// signed signs the exact bytes of the node that it sends.
+// signed builds a response whose signature covers the exact bytes of its node.
 func (g *alipayGateway) signed(form url.Values, node alipayNode) answer {
 	content, err := g.encode(node)
 	if err != nil {
@@ -212,8 +213,8 @@ func (g *alipayGateway) signed(form url.Values, node alipayNode) answer {
 	return alipayAnswer(fmt.Sprintf(`{"%s":%s%s,"sign":"%s"}`, alipayNodeName(form.Get("method")), content, certificate, signature))
 }
 
-// unsigned is a refusal by the gateway itself, which carries no
-// signature; a method that does not exist has no node of its own.
+// unsigned builds a rejection by the gateway itself, which has no signature. For an
+// unknown method, the response has no node that is named after the method.
 func (g *alipayGateway) unsigned(method string, known bool, node alipayNode) answer {
 	name := "error_response"
 	if known {
@@ -242,8 +243,9 @@ func alipayAnswer(body string) answer {
 	}
 }
 
-// alipaySignedText is what Alipay signs of a form: the parameters that have a
-// value, sorted, but for some names (opendocs.alipay.com/common/02kf5q).
+// alipaySignedText returns the text that a form's signature covers: the non-empty
+// parameters in sorted order, except those named in without
+// (opendocs.alipay.com/common/02kf5q).
 func alipaySignedText(form url.Values, without ...string) string {
 	var pairs []string
 	for name, values := range form {
@@ -255,7 +257,8 @@ func alipaySignedText(form url.Values, without ...string) string {
 	return strings.Join(pairs, "&")
 }
 
-// yuan writes fen as Alipay does. Amounts here were parsed as CNY before.
+// yuan formats an amount in fen as yuan, as Alipay does. All amounts here have
+// already been parsed as CNY.
 func yuan(fen int64) string {
 	text, _ := money.Money{Amount: fen, Currency: "CNY"}.Decimal()
 	return text

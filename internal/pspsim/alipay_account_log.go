@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// listAccountLog is alipay.data.bill.accountlog.query: the changes of balance in a half-open
-// period of at most 31 days (AlipayDataBillAccountlogApi in Alipay's SDK). Their order is not
-// documented; here it is newest first.
+// listAccountLog implements alipay.data.bill.accountlog.query. It lists the changes of
+// balance in a half-open period of at most 31 days (AlipayDataBillAccountlogApi in Alipay's
+// SDK). Their order is not documented; here it is newest first.
 func (g *alipayGateway) listAccountLog(_ alipayContent, form url.Values) alipayNode {
 	request := struct {
 		Start string `json:"start_time"`

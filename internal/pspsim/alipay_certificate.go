@@ -17,8 +17,9 @@ import (
 	"time"
 )
 
-// AlipayCertificates are the files of an application that signs with certificates instead
-// of a key pair, as the platform hands them out, for the keys of a Keys.
+// AlipayCertificates are the certificate files that Alipay's platform issues to an
+// application that uses certificates instead of a plain key pair. They certify the keys of
+// a Keys value.
 type AlipayCertificates struct {
 	// App, Alipay and Root are appCertPublicKey_….crt, alipayCertPublicKey_RSA2.crt and
 	// alipayRootCert.crt.
@@ -28,7 +29,8 @@ type AlipayCertificates struct {
 	seller                 string
 
 	mu sync.Mutex
-	// current signs; all are those that can be downloaded, by number.
+	// current is the SN of the certificate that Alipay signs with. all has every
+	// downloadable certificate by its SN.
 	current string
 	all     map[string]string
 	keys    map[string]*rsa.PrivateKey
@@ -69,24 +71,25 @@ func NewAlipayCertificates(keys *Keys) (*AlipayCertificates, error) {
 	return c, nil
 }
 
-// Renewal is a new certificate of Alipay's.
+// Renewal is a way in which Alipay's certificate can be replaced.
 type Renewal int
 
-// Alipay's renewals have the same key. The root vouches for the second one too, and for the
-// others nobody should fall.
+// SameKey is how Alipay really renews its certificate. AnotherKey is valid too, because it
+// chains to the root. A client must reject all the others.
 const (
 	SameKey Renewal = iota
 	AnotherKey
-	// AnotherMerchant has a name that is not Alipay's.
+	// AnotherMerchant is a certificate whose subject is not Alipay.
 	AnotherMerchant
-	// AnotherRoot was signed by somebody of the same name.
+	// AnotherRoot is a certificate from a different authority that has the same name.
 	AnotherRoot
-	// AnotherSigner was signed by a merchant, whom the root vouches for.
+	// AnotherSigner is a certificate signed by a merchant whose own certificate chains to
+	// the root.
 	AnotherSigner
 )
 
-// Renew has Alipay sign with a new certificate from now on, which the application has to
-// download.
+// Renew makes Alipay sign with a new certificate from now on. The application has to
+// download that certificate.
 func (c *AlipayCertificates) Renew(renewal Renewal) error {
 	c.mu.Lock()
 	key := c.keys[c.current]
@@ -128,15 +131,15 @@ func (c *AlipayCertificates) renew(key *rsa.PrivateKey, issuer authority, seller
 	return c.all[number], nil
 }
 
-// signer is the certificate that Alipay signs with.
+// signer returns the SN and the key of the certificate that Alipay signs with.
 func (c *AlipayCertificates) signer() (number string, key *rsa.PrivateKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.current, c.keys[c.current]
 }
 
-// newAuthority makes one that signs certificates. Like Alipay's own, one below the root is
-// not marked as an authority.
+// newAuthority creates a certificate authority. As at Alipay, an intermediate authority is
+// not marked as a CA.
 func newAuthority(name string, by *authority) (authority, error) {
 	key, err := rsa.GenerateKey(rand.Reader, keyBits)
 	if err != nil {
@@ -150,7 +153,8 @@ func newAuthority(name string, by *authority) (authority, error) {
 	return made, err
 }
 
-// issue signs a certificate; without one of its own, the authority signs itself.
+// issue signs a certificate. If the authority has no certificate yet, the new one is
+// self-signed.
 func (a authority) issue(name string, key *rsa.PublicKey) (made authority, number string, err error) {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 120))
 	if err != nil {
@@ -180,8 +184,9 @@ func alipayNumber(certificate *x509.Certificate) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// checkCertificates wants both numbers of an application that signs with certificates. One
-// that has just changed may still sign with its key pair.
+// checkCertificates verifies the two certificate SNs in a request. A request with neither
+// is accepted, because an application that has just switched to certificates may still sign
+// with its key pair.
 func (g *alipayGateway) checkCertificates(form url.Values) alipayNode {
 	own, root, files := form.Get("app_cert_sn"), form.Get("alipay_root_cert_sn"), g.options.AlipayCertificates
 	subCode := ""
@@ -202,7 +207,7 @@ func (g *alipayGateway) checkCertificates(form url.Values) alipayNode {
 	return alipayNode{"code": "40002", "msg": "Invalid Arguments", "sub_code": subCode, "sub_msg": "证书序列号错误"}
 }
 
-// downloadCertificate is alipay.open.app.alipaycert.download.
+// downloadCertificate implements alipay.open.app.alipaycert.download.
 func (g *alipayGateway) downloadCertificate(c alipayContent, _ url.Values) alipayNode {
 	files := g.options.AlipayCertificates
 	if files == nil {
@@ -217,7 +222,7 @@ func (g *alipayGateway) downloadCertificate(c alipayContent, _ url.Values) alipa
 	return alipayOK(alipayNode{"alipay_cert_content": base64.StdEncoding.EncodeToString([]byte(text))})
 }
 
-// platform is the key that Alipay signs with, and the number of its certificate.
+// platform returns the SN of Alipay's certificate and the key that Alipay signs with.
 func (g *alipayGateway) platform() (number string, key *rsa.PrivateKey) {
 	if files := g.options.AlipayCertificates; files != nil {
 		return files.signer()

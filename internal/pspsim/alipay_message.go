@@ -9,14 +9,16 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// subscribed: unless an application chooses otherwise it hears of TRADE_SUCCESS alone,
-// which is a payment or a refund of a part (opendocs.alipay.com/open/270/105902).
+// subscribed reports whether Alipay sends webhooks for this kind of event. By default
+// an application gets only TRADE_SUCCESS webhooks, which report a payment or a partial
+// refund (opendocs.alipay.com/open/270/105902).
 func (g *alipayGateway) subscribed(kind string) bool {
 	return g.rules.AllAlipayWebhooks || kind == eventPaid || kind == eventRefundPartial
 }
 
-// message is the form that Alipay posts: opendocs.alipay.com/open/270/105902.
-// A refund arrives under the status that the trade then has.
+// message builds the form that Alipay posts as a webhook
+// (opendocs.alipay.com/open/270/105902). A refund's webhook carries the status that
+// the trade has after the refund.
 func (g *alipayGateway) message(t *trade, e event) (message, error) {
 	form := url.Values{}
 	set := func(name, value string) { form.Set(name, value) }
@@ -83,8 +85,8 @@ func (g *alipayGateway) message(t *trade, e event) (message, error) {
 	}, nil
 }
 
-// orCreated is a moment of the trade, or when it was made where the moment has
-// not come: a notification that somebody asks for may run ahead of its trade.
+// orCreated returns moment, or the trade's creation time if moment is zero. POST
+// /notify can request a webhook for an event that has not happened yet.
 func orCreated(t *trade, moment time.Time) time.Time {
 	if moment.IsZero() {
 		return t.createdAt

@@ -12,14 +12,16 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// alipayPage is a payment that the buyer's browser or the shop's app takes to Alipay by a
-// signed link: the shop's server asks nothing, and hears of a mistake from its buyers.
+// alipayPage is a payment method in which the buyer's browser or the shop's app sends a
+// signed link to Alipay. The shop's server makes no API call, so only the buyer sees an
+// error in the link.
 type alipayPage struct {
 	productCode string
-	// begins tells whether the trade is there once the buyer has logged in, and not only
-	// when the password is entered (opendocs.alipay.com/open/028r8t).
+	// begins is true if the trade is created when the buyer logs in, and false if it is
+	// created only when the buyer enters the password (opendocs.alipay.com/open/028r8t).
 	begins bool
-	// unknown are fields of other calls, which this one may refuse.
+	// unknown reports whether a request has fields that belong to other methods, which this
+	// method may reject.
 	unknown func(alipayContent) bool
 }
 
@@ -30,8 +32,8 @@ var alipayPages = map[string]alipayPage{
 	"alipay.trade.app.pay":  {"QUICK_MSECURITY_PAY", false, func(c alipayContent) bool { return c.QRPayMode != "" || c.QuitURL != "" }},
 }
 
-// openPage answers a browser that opens a link. An app's order string, which the wallet
-// would take, is answered alike.
+// openPage responds to a browser that opens a payment link. It handles an app's order
+// string, which would really go to the wallet, in the same way.
 func (g *alipayGateway) openPage(w http.ResponseWriter, r *http.Request, page alipayPage) {
 	g.count(alipayName, opCharge)
 	refused := g.check(r.Form, true)
@@ -50,7 +52,8 @@ func (g *alipayGateway) openPage(w http.ResponseWriter, r *http.Request, page al
 		address, refused = g.pageOf(content, r.Form, page)
 	}
 	if refused != nil {
-		// The buyer sees it, in GBK, whose first half is ASCII.
+		// The buyer sees the error on a page in GBK. The text is ASCII, which is a subset of
+		// GBK.
 		w.Header().Set("Content-Type", "text/html;charset=GBK")
 		_, _ = fmt.Fprintf(w, "<!doctype html><title>Alipay</title><p id=\"error\">%s %s</p>", refused["code"], refused["sub_code"])
 		return
@@ -58,13 +61,15 @@ func (g *alipayGateway) openPage(w http.ResponseWriter, r *http.Request, page al
 	http.Redirect(w, r, address, http.StatusFound)
 }
 
-// pageOf is where the buyer pays. A link can be opened again and again. The caller holds mu.
+// pageOf returns the URL of the page on which the buyer pays. A link can be opened any
+// number of times. The caller holds mu.
 func (g *alipayGateway) pageOf(c alipayContent, form url.Values, page alipayPage) (string, alipayNode) {
 	t, refused := g.offer(c, form)
 	if refused != nil {
 		return "", refused
 	}
-	// The link was signed some time ago, and names its end.
+	// The link contains its own expiry. It may have been signed before the simulated clock
+	// was advanced, so that time counts too.
 	signedAt, _ := time.ParseInLocation(time.DateTime, form.Get("timestamp"), alipayZone)
 	ends, passed := c.ends(alipayLongest), g.passedSince(signedAt)
 	if clock.Now().Add(passed).After(ends) {
@@ -86,8 +91,8 @@ func (g *alipayGateway) pageOf(c alipayContent, form url.Values, page alipayPage
 	return g.payPage(t), nil
 }
 
-// returnTo is the shop's address with what Alipay adds to it, signed. It is for show: only
-// a notification or a query tells whether the trade is paid.
+// returnTo returns the shop's return URL with the signed parameters that Alipay appends.
+// They are only for display: only a webhook or a query proves that the trade is paid.
 func (g *alipayGateway) returnTo(t *trade, address, method string) string {
 	added := url.Values{
 		"charset": {"utf-8"}, "method": {method + ".return"}, "app_id": {g.options.Keys.AlipayAppID}, "version": {"1.0"},
@@ -107,7 +112,8 @@ func (g *alipayGateway) returnTo(t *trade, address, method string) string {
 	return address + separator + added.Encode()
 }
 
-// backTo is where the payment page leads: the shop, or where it wants those who give up.
+// backTo returns the URL to which the payment page sends the buyer: the shop's return URL,
+// or its quit URL if the buyer declined to pay.
 func (t *trade) backTo(asked string) string {
 	switch {
 	case t.quitURL == "":
@@ -115,6 +121,6 @@ func (t *trade) backTo(asked string) string {
 	case t.declined && t.payable():
 		return t.quitURL
 	default:
-		return t.returnURL // asked may be quitURL, which the page before showed
+		return t.returnURL // asked may still be the quitURL from the previous page
 	}
 }

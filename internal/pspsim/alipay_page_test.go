@@ -13,7 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// browse opens a page, or presses one of its buttons, and tells what it shows and where.
+// browse opens a page, or presses one of its buttons, and returns the resulting page and
+// its URL.
 func browse(t *testing.T, address, button string) (page, at string) {
 	t.Helper()
 	open := func() (*http.Response, error) { return http.Get(address) } //nolint:noctx // a test's browser
@@ -39,7 +40,8 @@ func (f *fixture) wapLink(t *testing.T, number string, ends time.Time) string {
 	return link.String()
 }
 
-// A buyer who gives up lands elsewhere than one who pays, and there is no trade before.
+// A buyer who gives up is sent to another URL than a buyer who pays. No trade exists
+// before the payment.
 func TestAlipayPageOfAPhone(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{Buyer: pspsim.BuyerWaits})
@@ -56,7 +58,7 @@ func TestAlipayPageOfAPhone(t *testing.T) {
 	require.Equal(t, []string{"charge 1000 CNY"}, f.moved("alipay", "order-1"))
 }
 
-// A link is dead after its time, whether it was opened before or not.
+// A link stops working when it expires, whether or not it was opened before.
 func TestAlipayLinkEnds(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{Buyer: pspsim.BuyerWaits})

@@ -7,9 +7,9 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// refund gives money back. Without an out_request_no it is for the whole
-// amount; an out_request_no that was used is the same refund, and moves
-// nothing: docs.open.alipay.com/api_1/alipay.trade.refund.
+// refund implements docs.open.alipay.com/api_1/alipay.trade.refund. A refund
+// without an out_request_no is for the whole amount. A repeated out_request_no
+// refers to the same refund and moves no money.
 func (g *alipayGateway) refund(c alipayContent, _ url.Values) alipayNode {
 	t, refused := g.lookUp(c)
 	if refused != nil {
@@ -52,8 +52,9 @@ func (g *alipayGateway) refund(c alipayContent, _ url.Values) alipayNode {
 	return node
 }
 
-// queryRefund succeeds for a refund that was never made, then without a
-// status: docs.open.alipay.com/api_1/alipay.trade.fastpay.refund.query.
+// queryRefund implements
+// docs.open.alipay.com/api_1/alipay.trade.fastpay.refund.query. For a refund that
+// was never made, it returns success without a refund status.
 func (g *alipayGateway) queryRefund(c alipayContent, _ url.Values) alipayNode {
 	t, refused := g.lookUp(c)
 	switch {

@@ -18,7 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// alipayClient is Alipay's protocol as an independent library speaks it.
+// alipayClient returns a client of an independent Alipay library.
 func (f *fixture) alipayClient(t *testing.T, change func(*pspsim.Keys)) *sdk.Client {
 	t.Helper()
 	keys := *f.keys
@@ -32,7 +32,7 @@ func (f *fixture) alipayClient(t *testing.T, change func(*pspsim.Keys)) *sdk.Cli
 	return client
 }
 
-// alipayBuyer is who a trade of create is for.
+// alipayBuyer is the buyer that alipay.trade.create names in these tests.
 const alipayBuyer = "2088102146225135"
 
 func alipayTrade(orderID string, fen int64) sdk.Trade {
@@ -91,8 +91,8 @@ func TestAlipayChargeIsPaidAtOnce(t *testing.T) {
 	require.Equal(t, "created", byTradeNo.OutTradeNo, "trade_no goes before out_trade_no")
 }
 
-// Alipay's documentation of precreate: the trade is made when the buyer scans the
-// code, and neither query nor close knows it before.
+// According to Alipay's documentation of precreate, the trade is created when the
+// buyer scans the code. Neither query nor close finds it before then.
 func TestAlipayCodeIsNoTradeUntilItIsScanned(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{ManualBuyer: true})
@@ -247,7 +247,7 @@ func TestAlipayFaults(t *testing.T) {
 		op, fault string
 		subCode   string
 		cut       bool
-		moved     []string // what the armed call itself moved
+		moved     []string // the money that the faulted call itself moved
 	}{
 		{op: "charge", fault: "error_before", subCode: "aop.ACQ.SYSTEM_ERROR"},
 		{op: "charge", fault: "error_after", subCode: "aop.ACQ.SYSTEM_ERROR", moved: []string{"charge 100 CNY"}},
@@ -321,15 +321,16 @@ func TestAlipayRefusesWhatIsNotSignedRight(t *testing.T) {
 		require.Equal(t, sdk.Code("40002"), problem.Code)
 		require.Equal(t, test.subCode, problem.SubCode)
 	}
-	// The client in turn refuses answers that another key signed.
+	// The client, for its part, rejects responses that are signed with another
+	// key.
 	_, err := f.alipayClient(t, func(k *pspsim.Keys) { k.AlipayPublicKey = other.AlipayPublicKey }).
 		TradeQuery(t.Context(), sdk.TradeQuery{OutTradeNo: "order-1"})
 	require.Error(t, err)
 	require.Empty(t, f.sim.Ledger())
 }
 
-// Every parameter is covered by the signature, and those that the gateway
-// wants are looked at before it.
+// The signature covers every parameter, and the gateway checks its required
+// parameters before the signature.
 func TestAlipayChecksEachParameter(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})
@@ -398,7 +399,7 @@ func TestAlipayRefusesContentThatIsIncomplete(t *testing.T) {
 	require.Empty(t, f.sim.Ledger())
 }
 
-// decoded verifies a notification with the SDK and reads it.
+// alipayDecoded verifies and parses a webhook with the SDK.
 func (f *fixture) alipayDecoded(t *testing.T, got delivery) *sdk.Notification {
 	t.Helper()
 	form, err := url.ParseQuery(got.body)

@@ -14,8 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// yuanAmount is an amount as a caller writes it. Alipay's SDKs send text; its
-// gateway takes a number too.
+// yuanAmount is an amount in a request. Alipay's SDKs send a string, but the gateway also
+// accepts a number.
 type yuanAmount string
 
 func (y *yuanAmount) UnmarshalJSON(text []byte) error {
@@ -23,9 +23,9 @@ func (y *yuanAmount) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// alipayContent is the biz_content of all methods. The names and their limits stand
-// in the official Java SDK: AlipayTradeCreateModel, AlipayTradePayModel,
-// AlipayTradePrecreateModel, AlipayTradeRefundModel.
+// alipayContent is the biz_content of all methods. The field names and limits come from the
+// official Java SDK: AlipayTradeCreateModel, AlipayTradePayModel, AlipayTradePrecreateModel,
+// AlipayTradeRefundModel.
 type alipayContent struct {
 	OutTradeNo           string     `json:"out_trade_no"`
 	TradeNo              string     `json:"trade_no"`
@@ -55,28 +55,28 @@ var (
 	// The documentation allows letters, digits and underscores, and shows an
 	// out_trade_no with a hyphen (opendocs.alipay.com/open/270/105902).
 	alipayOutTradeNo = regexp.MustCompile(`^[A-Za-z0-9_\-]{1,64}$`)
-	// alipayCode is the code of a wallet: 16 to 24 digits that begin with 25 to 30
+	// alipayCode matches a buyer's payment code: 16 to 24 digits that begin with 25 to 30
 	// (AlipayTradePayModel, auth_code).
 	alipayCode = regexp.MustCompile(`^(2[5-9]|30)[0-9]{14,22}$`)
-	// alipayTimeout is 1m to 15d in whole numbers, or 1c, till midnight
-	// (AlipayTradeCreateModel, timeout_express).
+	// alipayTimeout matches a timeout_express: a whole number of minutes, hours or days from
+	// 1m to 15d, or 1c, which means until midnight (AlipayTradeCreateModel).
 	alipayTimeout = regexp.MustCompile(`^([1-9][0-9]{0,4})([mhd])$|^1c$`)
 )
 
 const (
 	alipayMaxAmount = 100_000_000_00
-	// alipayCodeLife is how long a code can be scanned at most
+	// alipayCodeLife is the longest time for which a QR code can be scanned
 	// (opendocs.alipay.com/open/02ekfg).
 	alipayCodeLife = 2 * time.Hour
-	// A trade ends unpaid after three hours where buyer and shop are face to face,
-	// and after 15 days elsewhere, if nothing was asked for.
+	// If the request sets no expiry, an unpaid trade expires after three hours for a
+	// face-to-face payment, and after 15 days otherwise.
 	alipayFaceToFace = 3 * time.Hour
 	alipayLongest    = 15 * 24 * time.Hour
 	// alipayCancelTime is how long a trade can be cancelled: opendocs.alipay.com/open/02ekfi.
 	alipayCancelTime = 24 * time.Hour
 )
 
-// checkOffer refuses the terms of a trade that are outside of the documented limits.
+// checkOffer rejects trade parameters that are outside the documented limits.
 func (c alipayContent) checkOffer() alipayNode {
 	total, err := money.ParseDecimal(string(c.TotalAmount), "CNY")
 	switch {
@@ -100,7 +100,8 @@ func (c alipayContent) checkOffer() alipayNode {
 	return nil
 }
 
-// alipaySpan reads a time such as 15m; 0: it is none, or outside of the limits.
+// alipaySpan parses a duration such as 15m. It returns 0 if the text is invalid or outside
+// the limits.
 func alipaySpan(text string) time.Duration {
 	parts := alipayTimeout.FindStringSubmatch(text)
 	if parts == nil {
@@ -118,8 +119,8 @@ func alipaySpan(text string) time.Duration {
 	return span
 }
 
-// ends is when a trade that begins now ends unpaid: time_expire wins over
-// timeout_express (AlipayTradePrecreateModel).
+// ends returns when a trade that is created now expires if it stays unpaid. time_expire takes
+// precedence over timeout_express (AlipayTradePrecreateModel).
 func (c alipayContent) ends(otherwise time.Duration) time.Time {
 	if ends, err := time.ParseInLocation(time.DateTime, c.TimeExpire, alipayZone); err == nil {
 		return ends
@@ -130,8 +131,8 @@ func (c alipayContent) ends(otherwise time.Duration) time.Time {
 	return clock.Now().Add(otherwise)
 }
 
-// create makes a trade for a buyer who is known; one of the fields that name
-// the buyer is needed (opendocs.alipay.com/open/02ekfj).
+// create creates a trade for a known buyer. One of the fields that identify the buyer is
+// required (opendocs.alipay.com/open/02ekfj).
 func (g *alipayGateway) create(c alipayContent, form url.Values) alipayNode {
 	if c.BuyerID == "" && c.BuyerOpenID == "" && (c.OpBuyerOpenID == "" || c.OpAppID == "") {
 		return alipayRefusal("ACQ.INVALID_PARAMETER", "参数无效：买家不能为空")
@@ -148,8 +149,8 @@ func (g *alipayGateway) create(c alipayContent, form url.Values) alipayNode {
 	return alipayOK(alipayNode{"out_trade_no": t.outTradeNo, "trade_no": t.tradeNo})
 }
 
-// precreate makes a code. The trade begins when the buyer scans it, and no call
-// knows it before. Earlier codes of the number stay good
+// precreate creates a QR code. The trade exists only once the buyer scans the code, and no
+// API call finds it before then. Earlier codes for the same out_trade_no stay valid
 // (opendocs.alipay.com/open/02ekfg).
 func (g *alipayGateway) precreate(c alipayContent, form url.Values) alipayNode {
 	t, refused := g.offer(c, form)
@@ -177,13 +178,13 @@ func (g *alipayGateway) precreate(c alipayContent, form url.Values) alipayNode {
 	return alipayOK(alipayNode{"out_trade_no": t.outTradeNo, "qr_code": code})
 }
 
-// AlipayCodeNoPassword begins the payment codes that are debited without any action
-// of the buyer.
+// AlipayCodeNoPassword is the prefix of the payment codes that are debited without any action
+// by the buyer.
 const AlipayCodeNoPassword = "29"
 
-// payCode charges by the code that the buyer shows. A buyer who has yet to enter a
-// password is 10003. 10000 is not the end either: the deduction can still be rolled
-// back, and only a trade_status counts (opendocs.alipay.com/open/00f7ns).
+// payCode debits the payment code that the buyer shows. It responds with code 10003 if the
+// buyer has yet to enter a password. Code 10000 is not final either: the debit can still be
+// rolled back, and only a trade_status proves the payment (opendocs.alipay.com/open/00f7ns).
 func (g *alipayGateway) payCode(c alipayContent, form url.Values) alipayNode {
 	switch {
 	case c.Scene != "bar_code" && c.Scene != "wave_code":
@@ -216,7 +217,7 @@ func (g *alipayGateway) payCode(c alipayContent, form url.Values) alipayNode {
 	return node
 }
 
-// tellBuyer names the buyer of the trade.
+// tellBuyer adds the fields that identify the trade's buyer to a response.
 func tellBuyer(node alipayNode, t *trade) {
 	node["buyer_logon_id"] = alipayBuyerLogonID
 	if strings.HasPrefix(t.payer, "2088") || t.payer == "" {
@@ -226,7 +227,7 @@ func tellBuyer(node alipayNode, t *trade) {
 	}
 }
 
-// charge opens the trade, or finds the one that the same request opened before.
+// charge creates the trade, or returns the trade that an identical request created before.
 func (g *alipayGateway) charge(c alipayContent, form url.Values, life time.Duration) (*trade, alipayNode) {
 	t, refused := g.offer(c, form)
 	if refused == nil && g.byNumber[t.tradeKey] != t {
@@ -236,9 +237,9 @@ func (g *alipayGateway) charge(c alipayContent, form url.Values, life time.Durat
 	return t, refused
 }
 
-// offer finds the trade that the same request opened before, or makes one that is
-// not open yet. The codes for what does not fit stand at
-// docs.open.alipay.com/api_1/alipay.trade.create.
+// offer returns the trade that an identical request created before, or builds a new trade
+// without recording it. docs.open.alipay.com/api_1/alipay.trade.create lists the codes for a
+// request that conflicts with an existing trade.
 func (g *alipayGateway) offer(c alipayContent, form url.Values) (*trade, alipayNode) {
 	if refused := c.checkOffer(); refused != nil {
 		return nil, refused
@@ -246,7 +247,7 @@ func (g *alipayGateway) offer(c alipayContent, form url.Values) (*trade, alipayN
 	if refused := g.options.Account.checkAlipayTerms(form.Get("method"), c, clock.Now()); refused != nil {
 		return nil, refused
 	}
-	total, _ := money.ParseDecimal(string(c.TotalAmount), "CNY") // checked
+	total, _ := money.ParseDecimal(string(c.TotalAmount), "CNY") // checkOffer has validated it
 	key := tradeKey{alipayName, c.OutTradeNo}
 	terms := fingerprint(yuan(total.Amount), c.Subject, c.BuyerID, cmp.Or(c.BuyerOpenID, c.OpBuyerOpenID))
 	t, exists := g.byNumber[key]
@@ -267,7 +268,7 @@ func (g *alipayGateway) offer(c alipayContent, form url.Values) (*trade, alipayN
 	return t, nil
 }
 
-// lookUp finds the trade; trade_no goes before out_trade_no.
+// lookUp finds the trade. trade_no takes precedence over out_trade_no.
 func (g *alipayGateway) lookUp(c alipayContent) (*trade, alipayNode) {
 	if c.TradeNo == "" && c.OutTradeNo == "" {
 		return nil, alipayRefusal("ACQ.INVALID_PARAMETER", "参数无效")
@@ -308,8 +309,8 @@ func (g *alipayGateway) query(c alipayContent, _ url.Values) alipayNode {
 	return node
 }
 
-// close ends a trade that waits for its buyer, and no other:
-// docs.open.alipay.com/api_1/alipay.trade.close.
+// close implements docs.open.alipay.com/api_1/alipay.trade.close. Only a trade that waits for
+// its buyer can be closed.
 func (g *alipayGateway) close(c alipayContent, _ url.Values) alipayNode {
 	t, refused := g.lookUp(c)
 	if refused != nil {
@@ -327,9 +328,9 @@ func (g *alipayGateway) close(c alipayContent, _ url.Values) alipayNode {
 	return alipayOK(alipayNode{"trade_no": t.tradeNo, "out_trade_no": t.outTradeNo})
 }
 
-// cancel ends a trade, and gives the money back if it was paid. It succeeds for
-// a trade that does not exist, then without an action:
-// docs.open.alipay.com/api_1/alipay.trade.cancel.
+// cancel implements docs.open.alipay.com/api_1/alipay.trade.cancel. It ends a trade, and
+// refunds it if it was paid. For an unknown trade, it returns success without an action
+// field.
 func (g *alipayGateway) cancel(c alipayContent, _ url.Values) alipayNode {
 	node := alipayOK(alipayNode{"out_trade_no": c.OutTradeNo, "retry_flag": "N"})
 	t, refused := g.lookUp(c)
@@ -359,7 +360,7 @@ func (g *alipayGateway) cancel(c alipayContent, _ url.Values) alipayNode {
 
 const alipayClosed = "TRADE_CLOSED"
 
-// alipayStatus is closed also for a trade that was refunded in full.
+// alipayStatus returns a trade's trade_status. A fully refunded trade is reported as closed.
 func alipayStatus(t *trade) string {
 	switch {
 	case t.status == waiting:

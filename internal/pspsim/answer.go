@@ -2,12 +2,13 @@ package pspsim
 
 import "net/http"
 
-// answer is what a provider answers to one request.
+// answer is a provider's HTTP response to one request.
 type answer struct {
 	status int
 	header http.Header
 	body   []byte
-	// isList marks a response that also has objects which the caller is not looking for.
+	// isList marks a list response, which may include objects that the caller is not
+	// looking for.
 	isList bool
 }
 
@@ -19,10 +20,10 @@ func (a answer) write(w http.ResponseWriter) {
 	_, _ = w.Write(a.body)
 }
 
-// cutConnection ends the connection at the beginning of the answer. Without
-// these few bytes, an HTTP client may take a connection that it used before for
-// one that was closed while idle, and repeat the request by itself, as Go's
-// does for a GET and for any request with an Idempotency-Key.
+// cutConnection sends the first bytes of a response and then closes the connection.
+// Without those bytes, an HTTP client may assume that a reused connection was closed
+// while idle, and retry the request by itself. Go's client does so for a GET and for any
+// request with an Idempotency-Key.
 func cutConnection(w http.ResponseWriter) {
 	conn, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {

@@ -14,20 +14,21 @@ import (
 // Buyer is how the simulated buyer behaves.
 type Buyer string
 
-// The buyers. All but BuyerEager act only on a code or link whose response reached the shop.
+// These are the buyer behaviors. All except BuyerEager act only on a code or link whose response reached the
+// shop.
 const (
 	// BuyerAtOnce pays while the response is on its way, so the webhook may arrive first.
 	BuyerAtOnce Buyer = "at-once"
-	// BuyerSoon pays after a moment, and an order only once.
+	// BuyerSoon pays after a short delay, and never pays an order twice.
 	BuyerSoon Buyer = "soon"
-	// BuyerWaits does nothing until POST /buyer or the payment page has him pay.
+	// BuyerWaits does nothing until told to pay through POST /buyer or the payment page.
 	BuyerWaits Buyer = "waits"
-	// BuyerDeclines looks at the payment after a moment and changes his mind.
+	// BuyerDeclines opens the payment after a short delay and declines to pay.
 	BuyerDeclines Buyer = "declines"
-	// BuyerTwice pays whatever he is offered after a moment, also what another
-	// provider offers for an order that he has paid.
+	// BuyerTwice pays every offered payment after a short delay, even if the order was already paid through
+	// another provider.
 	BuyerTwice Buyer = "twice"
-	// BuyerLate pays in the very moment in which the shop gives the order up.
+	// BuyerLate pays just as the shop's request to close the trade arrives.
 	BuyerLate Buyer = "late"
 	// BuyerDriven acts only through Act. Unlike BuyerWaits, it lets a card be debited at once.
 	BuyerDriven Buyer = "driven"
@@ -36,12 +37,12 @@ const (
 	BuyerEager Buyer = "eager"
 )
 
-// BuyersHelp describes the buyers in a line of help.
+// BuyersHelp describes the buyer behaviors for the command-line help.
 const BuyersHelp = "at-once, soon, waits (for the payment page or POST /buyer), declines, twice (also what is paid already), late (when the shop gives up)"
 
 var buyers = []Buyer{BuyerAtOnce, BuyerSoon, BuyerWaits, BuyerDeclines, BuyerTwice, BuyerLate}
 
-// ParseBuyer reads the name of a buyer; auto and manual are at-once and waits.
+// ParseBuyer parses the name of a buyer behavior. auto is an alias of at-once, and manual an alias of waits.
 func ParseBuyer(name string) (Buyer, error) {
 	switch buyer := Buyer(name); {
 	case name == "auto":
@@ -54,11 +55,11 @@ func ParseBuyer(name string) (Buyer, error) {
 	return "", fmt.Errorf("the buyer is %q; he may be one of %q", name, buyers)
 }
 
-// moment is how long a buyer takes to find out his phone.
+// moment is the short delay before a simulated buyer acts.
 const moment = time.Second
 
-// putBuyer changes how buyers behave whom a payment is offered from now on: all, or
-// those of orders whose number begins with a text.
+// putBuyer sets the buyer behavior for payments that are offered from now on, either for all orders or for
+// those whose merchant reference has a given prefix.
 func (s *Simulator) putBuyer(w http.ResponseWriter, r *http.Request) {
 	var request struct {
 		Buyer  string `json:"buyer"`
@@ -83,7 +84,7 @@ func (s *Simulator) buyerOf(t *trade) Buyer {
 	if t.subject == unseenSubject {
 		return BuyerWaits
 	}
-	orders := "" // the longest text that the number begins with
+	orders := "" // the longest prefix that matches the merchant reference
 	for text := range s.buyers {
 		if strings.HasPrefix(t.outTradeNo, text) && len(text) > len(orders) {
 			orders = text
@@ -92,8 +93,8 @@ func (s *Simulator) buyerOf(t *trade) Buyer {
 	return s.buyers[orders]
 }
 
-// offerToBuyer offers a payment that the provider itself shows to the buyer, whatever becomes of the response.
-// The caller holds mu.
+// offerToBuyer offers a payment that the provider itself shows to the buyer, so the buyer sees it even if the
+// response to the shop is lost. The caller holds mu.
 func (s *Simulator) offerToBuyer(t *trade) { s.offerTo(s.buyerOf(t), t) }
 
 func (s *Simulator) offerTo(buyer Buyer, t *trade) {
@@ -114,8 +115,7 @@ func (s *Simulator) offerTo(buyer Buyer, t *trade) {
 	}
 }
 
-// after does something later, under mu, unless the simulator is closed before.
-// The caller holds mu.
+// after runs do under mu after a delay, unless the simulator has been closed by then. The caller holds mu.
 func (s *Simulator) after(d time.Duration, do func()) {
 	if s.stopped.Err() != nil {
 		return
@@ -138,8 +138,9 @@ func (s *Simulator) after(d time.Duration, do func()) {
 	})
 }
 
-// givenUp is told before the shop's request to close a trade is carried out, or
-// after it was refused because the code was not scanned yet. The caller holds mu.
+// givenUp lets a BuyerLate pay at the last moment. It is called just before the shop's request to close a
+// trade is applied, or after that request was rejected because the code had not been scanned. The caller holds
+// mu.
 func (s *Simulator) givenUp(t *trade) {
 	if s.buyerOf(t) == BuyerLate && t.payable() && !s.isUnseen(t) {
 		_ = s.buyerPays(t)
@@ -150,12 +151,12 @@ var errNotWaiting = errors.New("the trade does not wait for its buyer any more")
 
 var errTooLate = errors.New("the code or link does not work any more; the shop can get a new one")
 
-// tooLate tells whether the code or link has stopped to work. The caller holds mu.
+// tooLate reports whether the trade's code or link has expired. The caller holds mu.
 func (s *Simulator) tooLate(t *trade) bool {
 	return !t.payUntil.IsZero() && clock.Now().Add(s.ahead).After(t.payUntil)
 }
 
-// buyerPays has the buyer scan, if there is a code, and pay. The caller holds mu.
+// buyerPays makes the buyer pay, after scanning the QR code if there is one. The caller holds mu.
 func (s *Simulator) buyerPays(t *trade) error {
 	if err := s.scan(t); err != nil {
 		return err
@@ -171,7 +172,7 @@ func (s *Simulator) buyerPays(t *trade) error {
 	return nil
 }
 
-// buyerCancels has the buyer end the trade unpaid. The caller holds mu.
+// buyerCancels makes the buyer cancel the unpaid trade. The caller holds mu.
 func (s *Simulator) buyerCancels(t *trade) error {
 	if err := s.scan(t); err != nil {
 		return err
@@ -184,30 +185,29 @@ func (s *Simulator) buyerCancels(t *trade) error {
 	return nil
 }
 
-// ownActions is a provider whose buyers can do more than pay and turn away. act
-// carries an action out on a trade in any state, under the simulator's lock, and
-// announces it; kind is what POST /buyer answers as the status. ok is false for an
-// action that it does not know.
+// ownActions is implemented by a provider that has more buyer actions than paying and cancelling. act applies
+// an action to a trade in any state, under the simulator's lock, and sends its webhook. kind is the status
+// that POST /buyer returns, and ok is false for an unknown action.
 type ownActions interface {
 	act(t *trade, action string) (kind string, ok bool)
 }
 
-// declines has the buyer refuse to pay. A trade of a wallet goes on waiting then,
-// until it is closed or its time is over; other providers have it fail.
+// declines makes the buyer refuse to pay. At Alipay and WeChat Pay, the trade then keeps waiting until it is
+// closed or expires. At the other providers, it fails.
 func (s *Simulator) declines(t *trade) {
 	if own, ok := s.providers[t.provider].(ownActions); ok && t.payable() {
 		_, _ = own.act(t, "decline")
 	}
 }
 
-// paidOtherwise tells whether the order was paid by another trade.
+// paidOtherwise reports whether another trade has paid the same order.
 func (s *Simulator) paidOtherwise(t *trade) bool {
 	return slices.ContainsFunc(s.trades, func(other *trade) bool {
 		return other != t && other.outTradeNo == t.outTradeNo && other.status == paid
 	})
 }
 
-// lapse ends the trades whose time is over. The caller holds mu.
+// lapse closes the trades that have expired. The caller holds mu.
 func (s *Simulator) lapse() {
 	now := clock.Now().Add(s.ahead)
 	s.lapsing = slices.DeleteFunc(s.lapsing, func(t *trade) bool {
@@ -222,8 +222,8 @@ func (s *Simulator) lapse() {
 	})
 }
 
-// expires has a trade end by itself if it is not paid by then, at which POST /clock
-// can arrive early. The caller holds mu.
+// expires schedules an unpaid trade to expire at the given time. POST /clock can make that time arrive early.
+// The caller holds mu.
 func (s *Simulator) expires(t *trade, at time.Time) {
 	if t.expiresAt.IsZero() {
 		s.lapsing = append(s.lapsing, t)
@@ -231,7 +231,7 @@ func (s *Simulator) expires(t *trade, at time.Time) {
 	t.expiresAt = at.Add(s.ahead)
 }
 
-// postClock lets time pass for the orders that wait for their buyers.
+// postClock advances the simulated clock, by which unpaid trades expire.
 func (s *Simulator) postClock(w http.ResponseWriter, r *http.Request) {
 	var request struct {
 		Pass string `json:"pass"`
@@ -247,8 +247,8 @@ func (s *Simulator) postClock(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, map[string]string{"ahead": s.Pass(passed).String()})
 }
 
-// Pass lets time pass for the orders that wait for their buyers, and for statements. It
-// returns how far the clock is ahead.
+// Pass advances the simulated clock, by which unpaid trades expire and statements are published. It returns
+// how far that clock is ahead of real time.
 func (s *Simulator) Pass(d time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -258,13 +258,13 @@ func (s *Simulator) Pass(d time.Duration) time.Duration {
 	return s.ahead
 }
 
-// pass is how far the orders' clock was put forward, and when.
+// pass records one advance of the simulated clock: when it happened and how large it was.
 type pass struct {
 	at time.Time
 	by time.Duration
 }
 
-// passedSince is how far the clock was put forward since then. The caller holds mu.
+// passedSince returns how far the simulated clock has been advanced since the given time. The caller holds mu.
 func (s *Simulator) passedSince(then time.Time) time.Duration {
 	var passed time.Duration
 	for _, each := range s.passes {

@@ -10,7 +10,7 @@ const (
 	actRefundFails    = "refund_fails"
 )
 
-// Actions that submit a payment whose money takes days, and that end one.
+// Actions that submit a delayed payment, such as a bank transfer, or that complete or fail it.
 const (
 	actTransfer      = "transfer"
 	actDebitSucceeds = "debit_succeeds"

@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// control is the interface that tests and demonstrations drive the simulator
-// by; no provider has it.
+// control registers the routes through which tests and demos drive the simulator.
+// No real provider has them.
 func (s *Simulator) control(mux *http.ServeMux) {
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, http.StatusOK, map[string]string{"status": "ok"})
@@ -28,7 +28,7 @@ func (s *Simulator) control(mux *http.ServeMux) {
 	s.merchant(mux)
 }
 
-// getLedger lists the ledger, or what of it has the given provider and
+// getLedger lists the ledger entries, optionally filtered by provider and
 // out_trade_no.
 func (s *Simulator) getLedger(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
@@ -59,8 +59,8 @@ type buyerRequest struct {
 	Action     string `json:"action"`
 }
 
-// postBuyer has the buyer of a trade pay, turn away, or do what only buyers of its
-// provider can.
+// postBuyer makes a trade's buyer pay, cancel, or take an action that is specific
+// to the provider.
 func (s *Simulator) postBuyer(w http.ResponseWriter, r *http.Request) {
 	var request buyerRequest
 	if !readJSON(w, r, &request) {
@@ -82,7 +82,8 @@ func (s *Simulator) postBuyer(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// errOtherBuyer is Alipay's ACQ.TRADE_BUYER_NOT_MATCH, which the second buyer sees.
+// errOtherBuyer is Alipay's ACQ.TRADE_BUYER_NOT_MATCH, which a buyer gets when
+// another buyer has already opened the trade.
 var errOtherBuyer = errors.New("the trade belongs to the buyer who opened it")
 
 var errNoAction = errors.New("it may be pay or cancel, or what only buyers of the provider can do")

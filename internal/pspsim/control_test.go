@@ -92,7 +92,8 @@ func TestFaultsFollowEachOther(t *testing.T) {
 	require.Equal(t, []string{"charge 100 CNY"}, f.moved("alipay", "order-1"))
 }
 
-// The merchant's program keeps a message once, however often it comes.
+// The simulated shop keeps a merchant webhook once, however often it is
+// delivered.
 func TestMessagesAreKeptOnce(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})

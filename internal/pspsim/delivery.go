@@ -22,7 +22,8 @@ func (s *Simulator) offerOnDelivery(t *trade, code string) {
 		s.forgetCodes(t)
 		s.offerTo(buyer, t)
 	default:
-		// The trade's earlier codes stay, because the response with one of them may be on its way.
+		// The trade's earlier undelivered codes are kept, because a response that contains one of them may still reach
+		// the shop.
 		s.unseen = append(s.unseen, undeliveredCode{trade: t, buyer: buyer, code: []byte(code)})
 	}
 }
@@ -44,8 +45,8 @@ func (s *Simulator) isReplaced(t *trade) bool {
 	})
 }
 
-// writeResponse sends a response, or with cut drops the connection. The buyers get the codes in it only if the
-// caller is still waiting.
+// writeResponse sends a response, or drops the connection if cut is set. Codes in the response reach their buyers only
+// if the client is still waiting for it.
 func (s *Simulator) writeResponse(w http.ResponseWriter, r *http.Request, response answer, cut bool) {
 	if cut {
 		cutConnection(w)
@@ -55,7 +56,8 @@ func (s *Simulator) writeResponse(w http.ResponseWriter, r *http.Request, respon
 	if r.Context().Err() == nil {
 		s.unseen = slices.DeleteFunc(s.unseen, func(u undeliveredCode) bool { return !u.trade.payable() })
 		for _, u := range slices.Clone(s.unseen) {
-			// A list that is read for another order shows a lost code too, but the shop does not pass it on.
+			// A list response may contain a code whose own response was lost. If the buyer already has another code for
+			// that order, the shop is reading the list for some other order and does not show this code to the buyer.
 			if bytes.Contains(response.body, u.code) && s.isUnseen(u.trade) && (!response.isList || !s.isReplaced(u.trade)) {
 				s.forgetCodes(u.trade)
 				s.offerTo(u.buyer, u.trade)

@@ -20,8 +20,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// loseCharge sends a charge whose response the fault keeps from the caller, and returns once its trade exists.
-// Under a delay, the caller hangs up first.
+// loseCharge sends a charge whose response is lost through the given fault, and returns once its trade exists.
+// If the fault is a delay, the caller disconnects before the response.
 func loseCharge(t *testing.T, buyer pspsim.Buyer, name, fault string, request psp.ChargeRequest) (*pspsim.Simulator, psp.Provider) {
 	t.Helper()
 	keys := psptest.Keys(t)
@@ -56,7 +56,7 @@ func loseCharge(t *testing.T, buyer pspsim.Buyer, name, fault string, request ps
 	return sim, provider
 }
 
-// hangUpAtEOF makes the caller leave once its whole request has arrived.
+// hangUpAtEOF makes the caller disconnect once its whole request has arrived.
 type hangUpAtEOF struct {
 	io.ReadCloser
 	hangUp func()
@@ -126,7 +126,8 @@ func TestLateBuyerCannotPayALostCode(t *testing.T) {
 	require.Empty(t, sim.Ledger())
 }
 
-// The wallet itself asks the buyer to confirm a payment code.
+// The wallet itself asks the buyer to confirm a payment by payment code, so the buyer can pay even if the
+// response is lost.
 func TestPaymentCodeNeedsNoResponse(t *testing.T) {
 	t.Parallel()
 	request := newChargeRequest("alipay", "pay", map[string]string{"auth_code": "28763443825664394"})
@@ -134,7 +135,8 @@ func TestPaymentCodeNeedsNoResponse(t *testing.T) {
 	require.Len(t, sim.Ledger(), 1)
 }
 
-// The chaos checker excuses a case only with this record.
+// The trade must record a declined refund, because the chaos checker excuses the resulting case only with that
+// record.
 func TestTradeRecordsADeclinedRefund(t *testing.T) {
 	t.Parallel()
 	for name, method := range map[string]string{"alipay": "precreate", "wechat": "native", "stripe": "element", "2c2p": "CC"} {

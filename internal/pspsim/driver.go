@@ -13,9 +13,9 @@ import (
 // Driver decides when things happen, which makes a run repeatable. Its methods may
 // be called under the simulator's lock and must not call the simulator.
 type Driver interface {
-	// Schedule takes work that the provider does after a delay.
+	// Schedule receives work that the provider would do after a delay.
 	Schedule(after time.Duration, run func())
-	// Enqueue takes a webhook, which the driver may delay, repeat or lose.
+	// Enqueue receives a webhook, which the driver may delay, repeat or lose.
 	Enqueue(webhook Webhook)
 	// Observe reports a request that is about to run, and its fault if it has one.
 	Observe(provider, op, fault string)
@@ -57,7 +57,8 @@ type Trade struct {
 	Page string
 	// Payable is false once the trade is paid or closed.
 	Payable bool
-	// RefundDeclined means that the fault decline met a refund of it.
+	// RefundDeclined means that the injected fault "decline" rejected a refund of this
+	// trade.
 	RefundDeclined bool
 	// OpenRefunds are the references that EndWeChatRefund takes.
 	OpenRefunds []string
@@ -65,7 +66,7 @@ type Trade struct {
 	Processing bool
 	// PendingRefunds are the amounts of the accepted refunds that are not in the ledger yet.
 	PendingRefunds []int64
-	// Entries are its part of the ledger.
+	// Entries are the trade's ledger entries.
 	Entries []Entry
 }
 

@@ -1,9 +1,9 @@
 package pspsim
 
-// Environment holds the variables that configure payonce for the simulator at an
-// address, such as http://127.0.0.1:9090. server is the address of the payonce
-// that gets WeChat Pay's and 2C2P's notifications; those of the others go where
-// Options.NotifyURL says.
+// Environment returns the variables that configure payonce for a simulator at
+// the given address, such as http://127.0.0.1:9090. server is the address of the
+// payonce server that receives WeChat Pay's and 2C2P's webhooks. The other
+// providers send theirs to Options.NotifyURL.
 func (k *Keys) Environment(simulator, server string) map[string]string {
 	return map[string]string{
 		"PAYONCE_ALIPAY_APP_ID":      k.AlipayAppID,
@@ -35,7 +35,8 @@ func (k *Keys) Environment(simulator, server string) map[string]string {
 	}
 }
 
-// Configure is Environment as a lookup, which providers.Configured takes.
+// Configure returns Environment as the lookup function that providers.Configured
+// takes.
 func (k *Keys) Configure(simulator, server string) func(name string) string {
 	environment := k.Environment(simulator, server)
 	return func(name string) string { return environment[name] }

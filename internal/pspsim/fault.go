@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// The operations that faults are armed for. Requests are counted by them, and
-// by a provider's further ones, such as void.
+// These are the operations into which faults can be injected. Requests are counted by these operations, and by
+// provider-specific ones such as void.
 const (
 	opCharge = "charge"
 	opQuery  = "query"
@@ -21,29 +21,28 @@ const (
 	opClose  = "close"
 )
 
-// Fault is armed for the next Times calls of an operation.
+// Fault is a failure that is injected into the next Times calls of an operation.
 type Fault struct {
 	Provider string `json:"provider"`
 	// Op is charge, query, refund or close; 2C2P has no close.
 	Op string `json:"op"`
-	// Fault is error_before, error_after, drop_after, delay or decline; of a refund
-	// also low_balance and undelivered, whose money is taken and does not reach the buyer;
-	// of a charge rolled_back, which is answered as paid although the buyer's money stays
-	// with him. Also rate_limit; error_then_apply, which responds with a system error and
-	// applies the request DelayMS later; drop_then_apply, the same without a response;
-	// stale, a query that misses the last DelayMS; and pending, a refund that is only accepted.
+	// Fault is the kind of failure: error_before, error_after, drop_after, delay, decline or rate_limit.
+	// error_then_apply responds with a system error and applies the request DelayMS later, and drop_then_apply
+	// does the same without a response. For a query, stale hides the changes of the last DelayMS. For a charge,
+	// rolled_back responds as paid although the buyer keeps the money. For a refund, low_balance rejects it,
+	// pending only accepts it, and undelivered takes the merchant's money without delivering it to the buyer.
 	Fault string `json:"fault"`
-	// Code is the provider's code for a decline; empty: the usual one.
+	// Code is the provider's error code for a decline. If it is empty, the provider's usual code is used.
 	Code string `json:"code,omitempty"`
-	// Times is how many calls it is for; 0 is 1.
+	// Times is the number of calls that the fault affects. Zero means one.
 	Times int `json:"times"`
 	// DelayMS is how long a delay takes, in milliseconds.
 	DelayMS int `json:"delay_ms,omitempty"`
-	// RetryAfter is the pause that Stripe asks for with rate_limit, in seconds; 0 is 30.
+	// RetryAfter is the pause that Stripe asks for with rate_limit, in seconds. Zero means 30.
 	RetryAfter uint16 `json:"retry_after,omitempty"`
 }
 
-// The faults.
+// These are the values of Fault.Fault.
 const (
 	errorBefore = "error_before"
 	errorAfter  = "error_after"
@@ -121,8 +120,8 @@ func (s *Simulator) checkProvider(name string) error {
 	return fmt.Errorf("provider is %q; it may be one of %q", name, slices.Sorted(maps.Keys(s.providers)))
 }
 
-// Arm makes the next calls of an operation fail, or says what is wrong with
-// the fault. Faults for one operation follow each other as they were armed.
+// Arm injects a fault into the next calls of an operation, and returns an error if the fault is invalid. Faults
+// for the same operation apply in the order in which they were armed.
 func (s *Simulator) Arm(fault Fault) error {
 	if err := s.checkFault(fault); err != nil {
 		return err
@@ -134,14 +133,14 @@ func (s *Simulator) Arm(fault Fault) error {
 	return nil
 }
 
-// Disarm takes back every fault that no call has met yet.
+// Disarm removes all faults that have not been triggered yet.
 func (s *Simulator) Disarm() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.faults = nil
 }
 
-// takeFault takes the fault that is armed for a call, if any.
+// takeFault consumes and returns the next armed fault for an operation, if there is one.
 func (s *Simulator) takeFault(provider, op string) Fault {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -158,8 +157,7 @@ func (s *Simulator) takeFault(provider, op string) Fault {
 	return Fault{}
 }
 
-// Requests tells how often each operation was called, well-formed or not, by
-// provider and operation: alipay/charge.
+// Requests counts the calls of each operation, including malformed ones. Its keys have the form alipay/charge.
 func (s *Simulator) Requests() map[string]int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -172,39 +170,38 @@ func (s *Simulator) count(provider, op string) {
 	s.requests[provider+"/"+op]++
 }
 
-// call is one authentic request.
+// call is one authenticated request, with the provider's response for each kind of fault.
 type call struct {
 	provider, op string
 	// payment names the trade that a refund is for, by merchant reference or transaction ID.
 	payment string
-	// systemError and refused write the provider's own answers to a failure
-	// of its own and to a call that it refuses for good.
+	// systemError builds the provider's response to an internal failure, and refused builds its permanent
+	// rejection.
 	systemError, refused func() answer
-	// lowBalance refuses a refund until the merchant has filled the account; nil:
-	// as refused does.
+	// lowBalance rejects a refund because the merchant's balance is too low. If it is nil, refused is used.
 	lowBalance func() answer
-	// rolledBack does the work of a charge that is answered as paid and is not.
+	// rolledBack processes a charge that is reported as paid although no money moves.
 	rolledBack func() answer
-	// undelivered does the work of a refund that does not reach the buyer.
+	// undelivered processes a refund whose money does not reach the buyer.
 	undelivered func() answer
-	// rejected declines with the given code; nil: as refused does.
+	// rejected declines the request with the given code. If it is nil, refused is used.
 	rejected func(code string) answer
-	// rateLimited rejects the request before processing; nil: as systemError does.
+	// rateLimited rejects the request before processing it. If it is nil, systemError is used.
 	rateLimited func(Fault) answer
-	// pending accepts a refund without completing it, under the lock; nil: as do does.
+	// pending accepts a refund without completing it, under the simulator's lock. If it is nil, do is used.
 	pending func() answer
-	// do does the work and moves the money, under the simulator's lock.
+	// do processes the request normally and moves the money, under the simulator's lock.
 	do func() answer
 }
 
-// respond runs a call and answers it.
+// respond runs a call and writes its response.
 func (s *Simulator) respond(w http.ResponseWriter, r *http.Request, c call) {
 	answer, cut := s.perform(c)
 	s.writeResponse(w, r, answer, cut)
 }
 
-// perform runs a call under the fault that is armed for it. With cut, the
-// connection is to be cut instead of answering.
+// perform runs a call and applies the fault that is armed for it. If cut is true, the connection must be dropped
+// instead of sending the response.
 func (s *Simulator) perform(c call) (a answer, cut bool) {
 	fault := s.takeFault(c.provider, c.op)
 	if s.options.Driver != nil {

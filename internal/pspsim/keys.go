@@ -16,18 +16,18 @@ import (
 	"sync"
 )
 
-// Keys are both sides' development keys: the merchant's own and the providers'.
-// They are made on first use and are worth nothing outside the simulator.
-// Private keys are PEM of PKCS#8, public keys PEM of PKIX.
+// Keys are both sides' development keys: the merchant's own and the providers'. They
+// are generated on first use and work only with the simulator. Private keys are
+// PKCS#8 and public keys PKIX, both in PEM.
 type Keys struct {
-	// What the Alipay adapter is configured with.
+	// These are the settings of the Alipay adapter.
 	AlipayAppID              string
 	AlipaySellerID           string
 	AlipayMerchantPrivateKey string
 	AlipayPublicKey          string
 
-	// What the WeChat Pay adapter is configured with: a merchant that verifies
-	// with WeChat Pay's public key, not with platform certificates.
+	// These are the settings of the WeChat Pay adapter. The merchant verifies with
+	// WeChat Pay's public key, not with platform certificates.
 	WeChatAppID              string
 	WeChatMchID              string
 	WeChatMerchantSerial     string // of the merchant's certificate
@@ -36,13 +36,13 @@ type Keys struct {
 	WeChatPublicKeyID        string // PUB_KEY_ID_…
 	WeChatPublicKey          string
 
-	// What the Stripe adapter is configured with.
+	// These are the settings of the Stripe adapter.
 	StripeSecretKey     string // sk_test_…
 	StripeWebhookSecret string // whsec_…
 
-	// What the 2C2P adapter is configured with. The secret key signs payment
-	// requests and notifications, the RSA keys are for payment maintenance:
-	// each side signs with its own and encrypts to the other's.
+	// These are the settings of the 2C2P adapter. The secret key signs payment
+	// requests and webhooks. The RSA keys are for payment maintenance, where each
+	// side signs with its own key and encrypts to the other side's.
 	TwoCTwoPMerchantID         string
 	TwoCTwoPSecretKey          string
 	TwoCTwoPMerchantPrivateKey string
@@ -55,8 +55,8 @@ type Keys struct {
 
 const keyBits = 2048
 
-// keyFile is one key in the folder: an RSA key, or a secret of random
-// hexadecimal digits behind a prefix.
+// keyFile is one file in the key folder. It holds an RSA key, or a secret that
+// consists of a prefix and random hexadecimal digits.
 type keyFile struct {
 	name   string
 	rsa    func(*Keys) **rsa.PrivateKey
@@ -64,8 +64,8 @@ type keyFile struct {
 	prefix string
 }
 
-// secretBytes makes secrets of 32 digits: the length that WeChat Pay wants of
-// an APIv3 key (pay.weixin.qq.com/doc/v3/merchant/4012071382).
+// secretBytes gives secrets of 32 hexadecimal digits, the length that WeChat Pay
+// requires of an APIv3 key (pay.weixin.qq.com/doc/v3/merchant/4012071382).
 const secretBytes = 16
 
 var keyFiles = []keyFile{
@@ -81,7 +81,7 @@ var keyFiles = []keyFile{
 	{name: "2c2p-secret-key.txt", secret: func(k *Keys) *string { return &k.TwoCTwoPSecretKey }},
 }
 
-// NewKeys makes keys that are kept nowhere.
+// NewKeys generates keys in memory, without storing them.
 func NewKeys() (*Keys, error) {
 	return collectKeys(keyFile.generate)
 }
@@ -90,9 +90,9 @@ func NewKeys() (*Keys, error) {
 // RSA keys is slow. Callers must not change them.
 var SharedKeys = sync.OnceValues(NewKeys)
 
-// LoadOrCreateKeys reads the keys of a folder, and makes those that are not
-// there yet. Processes may do so at once: all of them get the same keys. The
-// providers' public keys are written besides, for a server that reads files.
+// LoadOrCreateKeys reads the keys in a folder and generates the missing ones.
+// Processes that call it concurrently all get the same keys. It also writes the
+// providers' public keys to files, for a server that reads its keys from files.
 func LoadOrCreateKeys(dir string) (*Keys, error) {
 	err := os.MkdirAll(filepath.Dir(dir), 0o755) //nolint:gosec // PostgreSQL's account has its folder beside this one
 	if err == nil {
@@ -123,8 +123,8 @@ func (k *Keys) writePublic(dir string) error {
 	return nil
 }
 
-// collectKeys gets the content of every key file at the same time, since an
-// RSA key takes its time to make.
+// collectKeys gets the content of all key files concurrently, because generating an
+// RSA key is slow.
 func collectKeys(content func(keyFile) ([]byte, error)) (*Keys, error) {
 	keys := &Keys{
 		AlipayAppID: "2021000000000001", AlipaySellerID: "2088000000000002",
@@ -149,7 +149,7 @@ func collectKeys(content func(keyFile) ([]byte, error)) (*Keys, error) {
 	return keys, keys.encode()
 }
 
-// encode fills in what follows from the parsed keys.
+// encode sets the fields that are derived from the parsed keys.
 func (k *Keys) encode() error {
 	var problems []error
 	private := func(key *rsa.PrivateKey) string {
@@ -175,7 +175,7 @@ func (k *Keys) encode() error {
 	return nil
 }
 
-// fingerprint gives numbers that follow from a text: equal texts, equal numbers.
+// fingerprint hashes its parts, so that equal inputs always give the same result.
 func fingerprint(parts ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(parts, "\n")))
 	return hex.EncodeToString(sum[:])
@@ -197,7 +197,7 @@ func (f keyFile) generate() ([]byte, error) {
 	return []byte(f.prefix + hex.EncodeToString(secret) + "\n"), nil
 }
 
-// parse puts the content of a key file into its place.
+// parse reads the content of a key file into the matching field of keys.
 func (f keyFile) parse(keys *Keys, content []byte) error {
 	if f.rsa != nil {
 		key, err := parsePrivate(content)
@@ -216,9 +216,9 @@ func (f keyFile) parse(keys *Keys, content []byte) error {
 	return nil
 }
 
-// loadOrCreate reads the key file, or puts a new one in its place. A hard link
-// never replaces a file, so of two processes at once one makes the key and the
-// other reads it, complete.
+// loadOrCreate reads the key file, or creates it if it is missing. The new file is
+// put in place by a hard link, which never replaces a file. If two processes race,
+// one creates the key and the other reads the complete file.
 func (f keyFile) loadOrCreate(dir string) ([]byte, error) {
 	path := filepath.Join(dir, f.name)
 	content, err := os.ReadFile(path) //nolint:gosec // the operator names the folder
@@ -285,7 +285,8 @@ func parsePrivate(content []byte) (*rsa.PrivateKey, error) {
 	return key, nil
 }
 
-// randomHex is twice as many hexadecimal digits. crypto/rand never fails.
+// randomHex returns the given number of random bytes in hexadecimal. crypto/rand
+// never fails.
 func randomHex(bytes int) string {
 	random := make([]byte, bytes)
 	_, _ = rand.Read(random)

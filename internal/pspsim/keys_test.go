@@ -15,7 +15,7 @@ func TestKeysAreMadeOnceAndKeptPrivate(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "state", "keys")
 
-	// As processes that start at the same time.
+	// Load the keys concurrently, as processes do that start at the same time.
 	loaded := make([]*pspsim.Keys, 4)
 	var starts sync.WaitGroup
 	for i := range loaded {
@@ -48,8 +48,9 @@ func TestKeysAreMadeOnceAndKeptPrivate(t *testing.T) {
 	}
 }
 
-// PostgreSQL runs as another account where payonce runs as root, and has its
-// files beside the keys.
+// If payonce runs as root, PostgreSQL runs under another account and keeps its
+// files beside the keys. That account must be able to enter the parent folder,
+// but not the key folder.
 func TestOthersPassByTheKeys(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")

@@ -21,7 +21,8 @@ type Entry struct {
 	At       time.Time `json:"at"`
 }
 
-// tradeKey names a trade by the number that is unique at the provider.
+// tradeKey identifies a trade by its provider and the reference that is unique
+// there.
 type tradeKey struct{ provider, number string }
 
 type tradeStatus int
@@ -30,23 +31,24 @@ const (
 	waiting tradeStatus = iota
 	paid
 	closed
-	// unscanned is a code that is no trade yet.
+	// unscanned is a QR code that nobody has scanned, so the provider has no
+	// trade for it yet.
 	unscanned
 )
 
-// trade is an order as the provider has it.
+// trade is the provider's record of an order.
 type trade struct {
 	tradeKey
-	outTradeNo string // the merchant's number
-	tradeNo    string // the provider's number
+	outTradeNo string // the merchant reference
+	tradeNo    string // the provider's transaction ID
 	amount     int64
 	currency   string
-	terms      string // what a duplicate has to repeat
+	terms      string // a hash of the parameters that a retry must repeat
 	subject    string
 	notifyURL  string
-	method     string // how the buyer pays, in the provider's words
-	attach     string // what the merchant gets back in notifications
-	payer      string // who the request says will pay
+	method     string // the provider's name for the payment method
+	attach     string // passback metadata, returned in webhooks
+	payer      string // the buyer that the request names
 	app        string // the merchant's application that the buyer uses
 	status     tradeStatus
 	createdAt  time.Time
@@ -54,35 +56,35 @@ type trade struct {
 	closedAt   time.Time
 	reversedAt time.Time // when WeChat Pay reversed it, whether or not it was paid
 	expiresAt  time.Time // zero: never
-	payUntil   time.Time // when the code or link stops to work; zero: never
+	payUntil   time.Time // when the code or link expires; zero: never
 	returnURL  string    // where the payment page sends the buyer back to
-	quitURL    string    // where it sends one who declines
-	beginsPaid bool      // it is no trade before it is paid
+	quitURL    string    // where the page sends a buyer who declines
+	beginsPaid bool      // the trade is created only when it is paid
 	page       string    // names the payment page, once there is one
 	declined   bool      // the buyer has seen it and did not want to pay
 	refunds    []refund  // in the order in which they were made
-	entries    []Entry   // its part of the ledger
-	differs    string    // what statements say otherwise, see Difference
+	entries    []Entry   // the trade's ledger entries
+	differs    string    // the discrepancy in its statements, see Difference
 
-	refundDeclined bool // by the fault decline
+	refundDeclined bool // the fault "decline" rejected one of its refunds
 }
 
 // refund is one refund of a trade.
 type refund struct {
-	number    string // the merchant's, unique within the trade
-	ownNumber string // the provider's
+	number    string // the merchant's reference, unique within the trade
+	ownNumber string // the provider's refund ID
 	amount    int64
-	total     int64 // refunded in all, this refund included
+	total     int64 // the total refunded, including this refund
 	notifyURL string
 	at        time.Time
-	// undelivered: the buyer's account does not take it.
+	// undelivered means that the buyer's account did not accept the money.
 	undelivered bool
 }
 
 // payable tells whether the buyer can still pay.
 func (t *trade) payable() bool { return t.status == waiting || t.status == unscanned }
 
-// refunded is what was given back so far.
+// refunded returns the total that has been refunded so far.
 func (t *trade) refunded() int64 {
 	if len(t.refunds) == 0 {
 		return 0
@@ -112,8 +114,9 @@ func (s *Simulator) open(t *trade) {
 	s.byNumber[t.tradeKey] = t
 }
 
-// scan makes a code the trade that it stands for, or tells why it leads nowhere:
-// another code of the same number was scanned before. The caller holds mu.
+// scan creates the trade for a QR code, as the buyer's scan does. It fails if
+// another code with the same merchant reference was scanned earlier. The caller
+// holds mu.
 func (s *Simulator) scan(t *trade) error {
 	if t.status != unscanned {
 		return nil
@@ -128,9 +131,9 @@ func (s *Simulator) scan(t *trade) error {
 
 var errScannedBefore = errors.New("another code of the order was scanned before")
 
-// find is the newest trade of a merchant's number; the one whose money moved
-// goes first, then one that can still be paid. The provider's transaction ID
-// finds exactly its trade. The caller holds mu.
+// find returns the trade with a provider transaction ID or a merchant reference.
+// Among several trades with the same reference, it prefers a paid one, then one
+// that can still be paid, then the newest. The caller holds mu.
 func (s *Simulator) find(provider, outTradeNo string) *trade {
 	var found *trade
 	for _, t := range slices.Backward(s.trades) {
@@ -150,7 +153,8 @@ func (s *Simulator) find(provider, outTradeNo string) *trade {
 	return found
 }
 
-// nextNumber makes numbers of trades and refunds. The caller holds mu.
+// nextNumber generates the provider's ID of a trade or refund. The caller holds
+// mu.
 func (s *Simulator) nextNumber() string {
 	s.number++
 	return fmt.Sprintf("%s%014d", clock.Now().UTC().Format("20060102150405"), s.number)
@@ -168,7 +172,7 @@ func (s *Simulator) pay(t *trade) {
 // paymentObserver is a provider that has more to do when a trade is paid.
 type paymentObserver interface{ paid(*trade) }
 
-// turnAway ends a trade that was never paid. The caller holds mu.
+// turnAway closes an unpaid trade. The caller holds mu.
 func (s *Simulator) turnAway(t *trade) {
 	t.status, t.closedAt = closed, clock.Now()
 }

@@ -6,17 +6,18 @@ import (
 	"slices"
 )
 
-// maxMessages bounds what is kept; the oldest go first.
+// maxMessages limits how many merchant webhooks are kept. The oldest are dropped
+// first.
 const maxMessages = 1000
 
-// told is a message that payonce posted to the merchant.
+// told is a merchant webhook that payonce posted.
 type told struct {
 	id   string
 	body json.RawMessage
 }
 
-// merchant plays the merchant's own program, which payonce tells of paid orders,
-// refunds and cases. Like a real one, it drops a message that comes twice.
+// merchant simulates the shop's endpoint for payonce's webhooks about paid
+// orders, refunds and cases. Like a real shop, it drops duplicates.
 func (s *Simulator) merchant(mux *http.ServeMux) {
 	mux.HandleFunc("POST /messages", func(w http.ResponseWriter, r *http.Request) {
 		got := told{id: r.Header.Get("Idempotency-Key")}

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// The events that notifications tell. Not every provider has every one.
+// These are the events that webhooks report. Not every provider has all of them.
 const (
 	eventWaiting       = "waiting"
 	eventPaid          = "paid"
@@ -24,24 +24,25 @@ const (
 	eventRefundFull    = "refund_full"
 )
 
-// event is what one notification tells of a trade.
+// event is what one webhook reports about a trade.
 type event struct {
 	kind   string
-	refund refund // of refund events
+	refund refund // set only for refund events
 }
 
-// message is one notification, ready to be sent any number of times.
+// message is one webhook, ready to be sent any number of times.
 type message struct {
 	url  string
 	also []string // further endpoints that get it
 	body string
-	// header is called for each delivery: some providers sign the time of it.
+	// header is called for each delivery, because some providers sign the delivery
+	// time.
 	header func() (http.Header, error)
-	// accepted tells whether the provider stops sending after this answer.
+	// accepted reports whether the provider stops retrying after this response.
 	accepted func(acknowledgement) bool
 }
 
-// acknowledgement is how the server answered one notification.
+// acknowledgement is the server's response to one webhook.
 type acknowledgement struct {
 	Status      int    `json:"status"`
 	ContentType string `json:"content_type"`
@@ -49,8 +50,8 @@ type acknowledgement struct {
 	Error       string `json:"error,omitempty"`
 }
 
-// Notifications are sent again after a growing wait, as providers do, though
-// not for days: 8 times within a minute.
+// Webhooks are retried with growing pauses, as real providers do, but only for 8
+// deliveries within a minute instead of for days.
 const (
 	deliveries      = 8
 	firstWait       = 200 * time.Millisecond
@@ -59,8 +60,8 @@ const (
 	maxAnswerBytes  = 64 << 10
 )
 
-// newNotifier makes the client that sends notifications. Providers follow no
-// redirects.
+// newNotifier creates the HTTP client that sends webhooks. Like real providers, it
+// follows no redirects.
 func newNotifier() *http.Client {
 	return &http.Client{
 		Timeout:       deliveryTimeout,
@@ -87,8 +88,8 @@ type notifyRequest struct {
 	Parallel   bool   `json:"parallel"`
 }
 
-// postNotify sends signed notifications now and tells how they were answered.
-// It moves no money: it repeats, delays and reorders messages.
+// postNotify sends signed webhooks immediately and returns the server's responses. It
+// moves no money; tests use it to repeat, delay and reorder webhooks.
 func (s *Simulator) postNotify(w http.ResponseWriter, r *http.Request) {
 	var request notifyRequest
 	if !readJSON(w, r, &request) {
@@ -131,12 +132,13 @@ func (s *Simulator) requestedMessage(request notifyRequest) (message, error) {
 	return m, err
 }
 
-// ownEvents is a provider that has further events than those of this file.
+// ownEvents is implemented by a provider that has more events than those declared in
+// this file.
 type ownEvents interface{ events() []string }
 
-// requestedEvent is an event as somebody asks for it. What it tells follows
-// from the trade alone, so that asking again repeats it. Its refund is no real
-// one: half of the amount, or all of it.
+// requestedEvent builds the event that POST /notify asks for. Its content depends
+// only on the trade, so a second request produces a duplicate. A refund event
+// describes an invented refund of half or all of the amount.
 func (s *Simulator) requestedEvent(t *trade, kind string) (event, error) {
 	invent := func(amount int64) event {
 		number := t.outTradeNo + "-" + kind
@@ -163,7 +165,7 @@ func (s *Simulator) requestedEvent(t *trade, kind string) (event, error) {
 	}
 }
 
-// inventedNumber is a number of 28 digits that follows from the parts.
+// inventedNumber derives a number of 28 digits from the parts.
 func inventedNumber(parts ...string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 'a' {
@@ -195,12 +197,13 @@ func refundEvent(t *trade, r refund) event {
 	return event{kind: eventRefundFull, refund: r}
 }
 
-// subscriptions is a provider that sends some of its notifications only to shops that
-// asked for them in its console. POST /notify sends them all.
+// subscriptions is implemented by a provider that sends some webhooks only to shops
+// that enabled them in its console. POST /notify can send all of them.
 type subscriptions interface{ subscribed(kind string) bool }
 
-// announce sends the notification of an event in the background until it is
-// acknowledged, if the provider has one. The caller holds mu.
+// announce sends an event's webhook in the background and retries it until it is
+// acknowledged. It does nothing if the provider has no webhook for the event. The
+// caller holds mu.
 func (s *Simulator) announce(t *trade, e event) {
 	if stripe, ok := s.providers[t.provider].(*stripeAPI); ok {
 		stripe.keepEvent(t, e)
@@ -250,8 +253,8 @@ func (s *Simulator) deliverUntilAccepted(m message, log *slog.Logger) {
 	log.Warn("nobody acknowledged the notification", "status", answer.Status, "error", answer.Error)
 }
 
-// target is where a provider's notifications go: where the request said, or
-// the configured server.
+// target returns the URL for a provider's webhooks: the one that the request named,
+// or else the configured server's.
 func (s *Simulator) target(provider, requested string) string {
 	if requested != "" || s.options.NotifyURL == "" {
 		return requested

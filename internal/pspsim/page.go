@@ -11,16 +11,17 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// The payment pages stand in for what a buyer sees: the wallet after a code was
-// scanned, the page that a link opens. They need no script, so that a person and a
-// test can pay alike.
+// The payment pages simulate what a buyer sees: the wallet after scanning a QR code,
+// or the page that a link opens. They need no JavaScript, so a test can pay on them
+// just as a person does.
 
 //go:embed pages/pay.html
 var pageFiles embed.FS
 
 var payTemplate = template.Must(template.ParseFS(pageFiles, "pages/pay.html"))
 
-// pagePath is where the payment pages are; the page itself lists what is open.
+// pagePath is the path prefix of the payment pages. The path itself lists the open
+// payments.
 const pagePath = "/pay/"
 
 // maxOpenShown is how many payments the list shows.
@@ -30,7 +31,7 @@ var providerTitles = map[string]string{
 	alipayName: "Alipay", wechatName: "WeChat Pay", stripeName: "Stripe", twoctwopName: "2C2P",
 }
 
-// page is what the template shows: one payment, or those that are open.
+// page is the template's data: either one payment or the list of open payments.
 type page struct {
 	Title   string
 	Payment *payment
@@ -39,10 +40,11 @@ type page struct {
 
 type payment struct {
 	Provider, Amount, Subject, Order, Page, Back string
-	// Posts is the form that the buyer comes back to the shop with; none: by a link.
+	// Posts has the fields of the form that takes the buyer back to the shop. If it
+	// is empty, a link does that.
 	Posts map[string]string
-	// State is unscanned, waiting, declined, paid or closed; Says is the same for
-	// a person.
+	// State is unscanned, waiting, declined, paid or closed. Says describes the state
+	// in words for the buyer.
 	State, Says string
 	Actions     []button
 }
@@ -73,14 +75,15 @@ func (s *Simulator) payPage(t *trade) string {
 	return strings.TrimSuffix(base, "/") + pagePath + t.page
 }
 
-// renewPage ends the address that the payment page had. The caller holds mu.
+// renewPage invalidates the URL of a trade's payment page, so that the trade gets a
+// new one. The caller holds mu.
 func (s *Simulator) renewPage(t *trade) {
 	delete(s.pages, t.page)
 	t.page = ""
 }
 
-// listOpen is for trades that no link or code leads to, such as those that a shop's
-// app hands to the wallet.
+// listOpen shows the open payments. It gives access to trades that have no link or QR
+// code, such as those that a shop's app passes to the wallet.
 func (s *Simulator) listOpen(w http.ResponseWriter, _ *http.Request) {
 	shown := page{Title: "Simulated payments"}
 	s.mu.Lock()
@@ -101,7 +104,7 @@ func (s *Simulator) getPage(w http.ResponseWriter, r *http.Request) {
 	s.showPage(w, r, func(*trade) error { return nil })
 }
 
-// postPage is a button of the page.
+// postPage handles a click on one of the payment page's buttons.
 func (s *Simulator) postPage(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxControlBytes)
 	does := map[string]func(*trade) error{
@@ -124,8 +127,8 @@ func (s *Simulator) buyerDeclines(t *trade) error {
 	return nil
 }
 
-// showPage shows a payment after its buyer has done something. A page that was
-// left open too long is told so by what it shows.
+// showPage applies a buyer's action and then shows the payment. If the trade expired
+// while the page was open, the page shows that.
 func (s *Simulator) showPage(w http.ResponseWriter, r *http.Request, do func(*trade) error) {
 	s.mu.Lock()
 	s.lapse()
@@ -136,7 +139,8 @@ func (s *Simulator) showPage(w http.ResponseWriter, r *http.Request, do func(*tr
 		return
 	}
 	status, err := http.StatusOK, do(t)
-	// A shop adds its own address to some links: redirect_url of WeChat Pay's h5_url.
+	// A shop can append its return URL to some links, such as redirect_url on WeChat
+	// Pay's h5_url.
 	told := s.described(t, t.backTo(cmp.Or(r.FormValue("back"), r.FormValue("redirect_url"))))
 	s.mu.Unlock()
 	if err != nil {
@@ -145,12 +149,13 @@ func (s *Simulator) showPage(w http.ResponseWriter, r *http.Request, do func(*tr
 	writePage(w, status, page{Title: told.Provider + ", simulated", Payment: &told})
 }
 
-// posts is a provider whose buyers come back to the shop by a form.
+// posts is implemented by a provider whose payment page returns the buyer to the shop
+// by posting a form.
 type posts interface {
 	posted(t *trade) map[string]string
 }
 
-// described is a trade for its buyer. The caller holds mu.
+// described returns a trade as its payment page shows it. The caller holds mu.
 func (s *Simulator) described(t *trade, back string) payment {
 	amount, _ := money.Money{Amount: t.amount, Currency: t.currency}.Decimal()
 	told := payment{

@@ -93,8 +93,8 @@ func TestPageKeepsTextText(t *testing.T) {
 	require.Contains(t, f.page(made.QRCode+"?redirect_url=https%3A%2F%2Fshop.example%2Fthanks").body, `href="https://shop.example/thanks"`)
 }
 
-// Alipay's codes last for two hours at most; a trade that was scanned ends three hours
-// after it, unless the shop asked for another time.
+// Alipay's QR codes are valid for at most two hours. A scanned trade expires three
+// hours after the scan, unless the shop set another expiry.
 func TestAlipayTradesEnd(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{Buyer: pspsim.BuyerWaits})
@@ -119,7 +119,7 @@ func TestAlipayTradesEnd(t *testing.T) {
 	require.Empty(t, f.sim.Ledger())
 }
 
-// Each buyer behaves as he was chosen to.
+// Each kind of simulated buyer behaves as documented.
 func TestBuyers(t *testing.T) {
 	t.Parallel()
 	for buyer, moved := range map[pspsim.Buyer]int{

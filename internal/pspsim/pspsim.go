@@ -1,6 +1,6 @@
-// Package pspsim simulates payment service providers over their real
-// protocols: it verifies every request as strictly as they do, signs its
-// answers and notifications, and keeps a ledger of the money that moved.
+// Package pspsim simulates payment service providers over their real protocols: it verifies
+// every request as strictly as they do, signs its responses and webhooks, and keeps a ledger
+// of the money that moved.
 //
 // It shares no code with the adapters: each side is written from the
 // provider's documentation, so that each checks the other.
@@ -20,36 +20,38 @@ import (
 type Options struct {
 	Keys    *Keys
 	Account Account
-	// NotifyURL is the base address of the server that gets notifications,
-	// such as http://127.0.0.1:8080. A request's own notify_url goes first.
-	// With neither, no notification is sent.
+	// NotifyURL is the base address of the server that receives webhooks, such as
+	// http://127.0.0.1:8080. A request's own notify_url takes precedence. If neither is set,
+	// no webhook is sent.
 	NotifyURL string
-	// Quiet sends only the notifications that POST /notify asks for.
+	// Quiet suppresses all webhooks except those that POST /notify asks for.
 	Quiet bool
-	// Buyer is how buyers behave, until PUT /buyer changes it; empty: BuyerEager.
+	// Buyer is how buyers behave until PUT /buyer changes it. The default is BuyerEager.
 	Buyer Buyer
-	// ManualBuyer is BuyerWaits.
+	// ManualBuyer has the same effect as setting Buyer to BuyerWaits.
 	ManualBuyer bool
-	// PublicURL is the address at which buyers' browsers reach the simulator;
-	// empty: the one that the first request named.
+	// PublicURL is the address at which buyers' browsers reach the simulator. The default is
+	// the host of the first request.
 	PublicURL string
-	// StripeVersion is the API version of Stripe's webhook endpoint, which its
-	// events have; empty: the account's.
+	// StripeVersion is the API version of Stripe's webhook endpoint, and therefore of its
+	// events. The default is the account's version.
 	StripeVersion string
-	// AlipayCertificates lets the application at Alipay sign with certificates; nil: it
-	// has a key pair only.
+	// AlipayCertificates lets the Alipay application sign with certificates. If it is nil,
+	// the application has only a key pair.
 	AlipayCertificates *AlipayCertificates
-	// WeChatCertificates are for a merchant who has platform certificates; nil: there is
-	// WeChat Pay's public key alone.
+	// WeChatCertificates gives the merchant platform certificates. If it is nil, the
+	// merchant verifies only with WeChat Pay's public key.
 	WeChatCertificates *WeChatCertificates
-	// Unsettled leaves 2C2P's payments as they are before the acquirer's cut-off:
-	// they can be voided and not yet refunded.
+	// Unsettled keeps 2C2P's payments unsettled, as before the acquirer's cut-off. They can
+	// then be voided, but not refunded.
 	Unsettled bool
 	// StripeEndpoints are further webhook URLs of the Stripe account. Each gets every event.
 	StripeEndpoints []string
-	// Driver takes over timers and webhook delivery; nil: both run in the background.
+	// Driver takes over timers and webhook delivery. If it is nil, both run in the
+	// background.
 	Driver Driver
-	// Logger gets the notifications that nobody acknowledged; nil: no log.
+	// Logger records the webhooks that were never acknowledged. If it is nil, nothing is
+	// logged.
 	Logger *slog.Logger
 }
 
@@ -66,21 +68,21 @@ type Simulator struct {
 	faults   []*Fault
 	requests map[string]int
 	number   int64
-	buyers   map[string]Buyer // by what the order's number begins with; empty: all others
-	lapsing  []*trade         // those that end by themselves
-	ahead    time.Duration    // how far the orders' clock was put forward
-	passes   []pass           // how it got there
+	buyers   map[string]Buyer // by prefix of the merchant reference; "" is the default
+	lapsing  []*trade         // the trades that have an expiry
+	ahead    time.Duration    // how far the simulated clock is ahead of real time
+	passes   []pass           // each advance of that clock
 	pages    map[string]*trade
 	unseen   []undeliveredCode
-	messages []told // to the merchant, oldest first
+	messages []told // merchant webhooks received, oldest first
 
 	listLags map[string]time.Duration // by provider, see SetListLag
 
 	address atomic.Pointer[string] // the host of the first request
 
-	hurried context.Context // ends with stopped, too
+	hurried context.Context // ends on Hurry, and also when stopped ends
 	hurry   context.CancelFunc
-	slow    atomic.Int64 // calls that are delayed, until they are answered
+	slow    atomic.Int64 // counts the delayed calls that are still running
 
 	stopped context.Context
 	stop    context.CancelFunc
@@ -89,10 +91,10 @@ type Simulator struct {
 
 // provider is one simulated payment service provider.
 type provider interface {
-	// routes adds the provider's addresses, each below the provider's own path.
+	// routes registers the provider's routes below the provider's own path prefix.
 	routes(mux *http.ServeMux)
-	// message writes the notification of an event, or says that the provider
-	// has no such notification. The caller holds the simulator's lock.
+	// message builds the webhook for an event, or returns an error if the provider has no
+	// such webhook. The caller holds the simulator's lock.
 	message(t *trade, e event) (message, error)
 }
 
@@ -119,8 +121,8 @@ func New(options Options) *Simulator {
 	return s
 }
 
-// Hurry ends the delays of calls, for good, and returns when those that were delayed
-// have done their work.
+// Hurry cancels the current and all future delays of calls, and returns once the delayed
+// calls have finished.
 func (s *Simulator) Hurry() {
 	s.hurry()
 	for s.slow.Load() > 0 {
@@ -128,7 +130,7 @@ func (s *Simulator) Hurry() {
 	}
 }
 
-// Close ends delayed answers and notifications that are still on their way.
+// Close ends the delayed responses and the webhook deliveries that are still in progress.
 func (s *Simulator) Close() {
 	s.mu.Lock()
 	s.stop()
@@ -137,8 +139,8 @@ func (s *Simulator) Close() {
 	s.client.CloseIdleConnections()
 }
 
-// Handler serves the providers, the payment pages and the control interface. Each
-// provider is there below its own path, and at the addresses that its SDKs know.
+// Handler serves the providers, the payment pages and the control interface. Each provider
+// is served both below its own path prefix and at the paths that its SDKs use.
 func (s *Simulator) Handler() http.Handler {
 	mux := http.NewServeMux()
 	s.control(mux)

@@ -16,8 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// Keys are made once: RSA keys take their time.
-// fixture is a simulator behind real HTTP.
+// fixture is a simulator behind a real HTTP server. Its keys are generated only
+// once, because RSA keys are slow to generate.
 type fixture struct {
 	t    *testing.T
 	keys *pspsim.Keys
@@ -48,7 +48,7 @@ func (f *fixture) moved(provider, outTradeNo string) []string {
 	return lines
 }
 
-// send sends a request to the simulator and reads the answer.
+// send sends a request to the simulator and reads the response.
 func (f *fixture) send(method, path string, header http.Header, body string) (int, http.Header, string) {
 	f.t.Helper()
 	got := apiclient.Client{URL: f.url, Header: header}.Send(f.t.Context(), method, path, "", body)
@@ -62,7 +62,8 @@ func (f *fixture) control(path, body string) (int, string) {
 	return status, answer
 }
 
-// acknowledgement is how POST /notify tells that a message was answered.
+// acknowledgement is the result of one webhook delivery, as POST /notify
+// reports it.
 type acknowledgement struct {
 	Status      int    `json:"status"`
 	ContentType string `json:"content_type"`
@@ -79,15 +80,15 @@ func (f *fixture) notify(body string) []acknowledgement {
 	return told.Acknowledgements
 }
 
-// delivery is a notification as a server gets it.
+// delivery is a webhook as a server receives it.
 type delivery struct {
 	path   string
 	header http.Header
 	body   string
 }
 
-// inbox is a server for notifications. It hands on every delivery and answers
-// with reply.
+// inbox is a webhook endpoint. It passes every delivery to the test, and
+// responds with reply.
 type inbox struct {
 	url        string
 	deliveries chan delivery
@@ -123,7 +124,8 @@ func (b *inbox) next(t *testing.T) delivery {
 	}
 }
 
-// acknowledge answers as the provider wants it.
+// acknowledge returns a reply that sends the acknowledgement that a provider
+// expects.
 func acknowledge(body string) func(http.ResponseWriter, delivery) {
 	return func(w http.ResponseWriter, _ delivery) { _, _ = io.WriteString(w, body) }
 }

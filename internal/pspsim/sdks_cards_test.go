@@ -11,7 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// Stripe's library for Node.js runs its usual flows, by the address alone.
+// Stripe's library for Node.js runs its usual flows against the simulator, with
+// only its address changed.
 func TestStripeForNode(t *testing.T) {
 	t.Parallel()
 	events, err := freeport.Address(t.Context())
@@ -21,8 +22,8 @@ func TestStripeForNode(t *testing.T) {
 		"STRIPE_WEBHOOK_SECRET="+f.keys.StripeWebhookSecret, "API_VERSION=2026-05-27.dahlia")
 }
 
-// jose makes and opens 2C2P's tokens, and what is in them is compared with the
-// documented forms.
+// The library jose creates and verifies 2C2P's tokens, and their content is
+// compared with the documented formats.
 func TestTwoCTwoPByJose(t *testing.T) {
 	t.Parallel()
 	events, err := freeport.Address(t.Context())

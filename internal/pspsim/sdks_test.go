@@ -16,8 +16,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// drives runs a program of a folder whose package-lock.json names the libraries of
-// others that judge the simulator. It wants as many lines as things have to hold.
+// drives runs a Node.js program that checks the simulator with the third-party
+// libraries in its folder's package-lock.json. The program prints a line for each
+// check that passed, and things is the expected number of lines.
 func drives(t *testing.T, folder, program string, things int, environment ...string) {
 	t.Helper()
 	printed, err := exec.CommandContext(t.Context(), "../../scripts/npm-packages.sh", folder, "path").Output()
@@ -32,7 +33,7 @@ func drives(t *testing.T, folder, program string, things int, environment ...str
 	require.Equal(t, things, strings.Count(string(told), "\n"), "%s", told)
 }
 
-// Alipay's SDK for Node.js takes the simulator for Alipay.
+// Alipay's SDK for Node.js works against the simulator as it does against Alipay.
 func TestAlipayForNode(t *testing.T) {
 	t.Parallel()
 	events, err := freeport.Address(t.Context())
@@ -44,7 +45,8 @@ func TestAlipayForNode(t *testing.T) {
 		"PRIVATE_KEY="+f.keys.AlipayMerchantPrivateKey, "PUBLIC_KEY="+f.keys.AlipayPublicKey)
 }
 
-// wechatpay-axios-plugin takes the simulator for WeChat Pay.
+// wechatpay-axios-plugin works against the simulator as it does against WeChat
+// Pay.
 func TestWeChatForNode(t *testing.T) {
 	t.Parallel()
 	events, err := freeport.Address(t.Context())

@@ -14,12 +14,12 @@ import (
 type booking struct {
 	*trade
 	kind   string
-	refund refund // of a refund
+	refund refund // set only for a refund
 	at     time.Time
-	amount int64 // what came in; what went out is negative
-	fee    int64 // what the provider kept; what it gave back is negative
+	amount int64 // negative if money went out
+	fee    int64 // negative if the provider returned a fee
 	coupon int64 // the part of amount that the merchant funded
-	// balance is the account's before the booking.
+	// balance is the account's balance before the booking.
 	balance int64
 }
 
@@ -45,27 +45,28 @@ const (
 // openingBalance is what an account holds at first, in minor units.
 const openingBalance = 100_000
 
-// zones are where the providers count days.
+// zones are the time zones of the providers' statement days.
 var zones = map[string]*time.Location{
 	alipayName: alipayZone, wechatName: wechatZone, stripeName: time.UTC, twoctwopName: time.FixedZone("ICT", 7*60*60),
 }
 
-// published tells whether a day's statement is out: at an hour of the next day, by
-// the clock that POST /clock puts forward. The caller holds mu.
+// published reports whether a day's statement is available. It appears at the
+// given hour of the next day, by the simulated clock that POST /clock advances.
+// The caller holds mu.
 func (s *Simulator) published(provider, day string, hour int) bool {
 	begins, err := time.ParseInLocation(time.DateOnly, day, zones[provider])
 	return err == nil && !clock.Now().Add(s.ahead).Before(begins.AddDate(0, 0, 1).Add(time.Duration(hour)*time.Hour))
 }
 
-// booked lists a day of a provider's. The caller holds mu.
+// booked returns a provider's bookings of one day. The caller holds mu.
 func (s *Simulator) booked(provider, day string) []booking {
 	return slices.DeleteFunc(s.bookings(provider), func(b booking) bool {
 		return b.at.In(zones[provider]).Format(time.DateOnly) != day
 	})
 }
 
-// bookings lists all that a provider books, the oldest first; at each day's end it
-// pays out what came in. The caller holds mu.
+// bookings returns all of a provider's bookings, oldest first. Each day ends with
+// a payout of that day's income. The caller holds mu.
 func (s *Simulator) bookings(provider string) []booking {
 	var all []booking
 	for _, t := range s.trades {
@@ -100,8 +101,8 @@ func (s *Simulator) bookings(provider string) []booking {
 	return all
 }
 
-// bookingsOf are a payment and all that became of it, with the difference that was
-// planted.
+// bookingsOf returns the bookings of a payment and of its refunds and disputes,
+// with any planted discrepancy applied.
 func (s *Simulator) bookingsOf(t *trade) []booking {
 	payment := booking{trade: t, kind: bookedPayment, at: t.paidAt, amount: t.amount, fee: simulatedFee(t.provider, t.amount)}
 	var all []booking
@@ -140,7 +141,8 @@ func (s *Simulator) bookingsOf(t *trade) []booking {
 	return all
 }
 
-// simulatedFee is a usual one: 0.6 % of a Chinese wallet, 3 % of a card.
+// simulatedFee returns a typical fee: 0.6% at Alipay and WeChat Pay, and 3% for a
+// card.
 func simulatedFee(provider string, amount int64) int64 {
 	if provider == alipayName || provider == wechatName {
 		return (amount*6 + 500) / 1000

@@ -17,17 +17,18 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// alipayAccount is whose bills they are.
+// alipayAccount is the merchant's account number in Alipay's bills.
 const alipayAccount = "20880000000000020156"
 
 const (
 	alipayBillMethod = "alipay.data.dataservice.bill.downloadurl.query"
 	alipayBillPath   = "/alipay/downloadBillFile.resource"
-	// alipayAskedHost is a field of the form that holds the host which was asked.
+	// alipayAskedHost is an internal form field in which the simulator passes on the
+	// request's host.
 	alipayAskedHost = "simulator host"
 )
 
-// bill tells where the bill of a day is
+// bill returns the download URL of a day's bill
 // (opendocs.alipay.com/open/api_15/alipay.data.dataservice.bill.downloadurl.query).
 func (g *alipayGateway) bill(_ alipayContent, form url.Values) alipayNode {
 	var asked struct {
@@ -57,12 +58,13 @@ func (g *alipayGateway) bill(_ alipayContent, form url.Values) alipayNode {
 
 }
 
-// billTicket makes an address good for 30 seconds at least.
+// billTicket returns the token that keeps a download URL valid for at least 30
+// seconds.
 func (g *alipayGateway) billTicket(kind, day string, at time.Time) string {
 	return fingerprint(g.options.Keys.AlipayMerchantPrivateKey, kind, day, at.Truncate(30*time.Second).String())
 }
 
-// downloadBill is where a bill is. It asks for no signature.
+// downloadBill serves a bill's file. The request needs no signature.
 func (g *alipayGateway) downloadBill(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	day, err := time.Parse("20060102", query.Get("bizDates"))
@@ -95,8 +97,8 @@ var alipayBills = map[string]struct {
 	"signcustomer": {"账务明细", alipayFundBill},
 }
 
-// alipayZip packs a bill and its summary. The names are GBK, as the texts are, and
-// nothing in the zip says so.
+// alipayZip packs a bill and its summary into a zip file. The file names are in GBK
+// like the contents, and the zip does not declare that encoding.
 func alipayZip(name string, day time.Time, lines []string) ([]byte, error) {
 	title := func(what string) []string {
 		return []string{
@@ -133,7 +135,7 @@ func alipayZip(name string, day time.Time, lines []string) ([]byte, error) {
 
 var oneLine = strings.NewReplacer("\r", " ", "\n", " ")
 
-// alipayTradeBill is what buyers paid and got back. Text cells end in a tab.
+// alipayTradeBill writes the bill of payments and refunds. Text cells end in a tab.
 func alipayTradeBill(booked []booking) []string {
 	lines := []string{"支付宝交易号,商户订单号,业务类型,商品名称,创建时间,完成时间,门店编号,门店名称,操作员,终端号,对方账户,订单金额（元）,商家实收（元）," +
 		"支付宝红包（元）,集分宝（元）,支付宝优惠（元）,商家优惠（元）,券核销金额（元）,券名称,商家红包消费金额（元）,卡消费金额（元）,退款批次号/请求号,服务费（元）,分润（元）,备注"}
@@ -159,7 +161,8 @@ func alipayTradeBill(booked []booking) []string {
 		"#导出时间：["+clock.Now().In(alipayZone).Format("2006年01月02日 15:04:05")+"]")
 }
 
-// alipayFundBill is each change of the account's balance; fees are lines of their own.
+// alipayFundBill writes the bill that lists each change of the account's balance. Fees
+// have their own lines.
 func alipayFundBill(booked []booking) []string {
 	lines := []string{"账务流水号,业务流水号,商户订单号,商品名称,发生时间,对方账号,收入金额（+元）,支出金额（-元）,账户余额（元）,交易渠道,业务类型,备注"}
 	var balance, income, expenses int64

@@ -14,20 +14,21 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// Difference makes a provider's statements say of a payment what is not in the
-// ledger, or makes something of it that nobody is notified of.
+// Difference plants a discrepancy: either a provider's statements report a payment
+// differently from the ledger, or something happens to the payment without a webhook.
 type Difference struct {
 	Provider   string `json:"provider"`
 	OutTradeNo string `json:"out_trade_no"`
-	// Difference is missing (the payment is left out), amount, fee (both are higher
-	// than they were), late (it is booked on the next day), refund_missing, disputed,
-	// or refunded: half of it is given back as if in the provider's dashboard.
-	// Three are ordinary business: coupon (the merchant funds a tenth, at the wallets),
-	// converted (Stripe settles it in EUR) and debit_failed (Stripe reverses it a day later).
+	// Difference is one of these discrepancies: missing (the payment is left out), amount or
+	// fee (the value is too high), late (the payment is booked on the next day),
+	// refund_missing, disputed, or refunded (half is refunded, as if in the provider's
+	// dashboard). Three more values are ordinary business: coupon (the merchant funds a
+	// tenth, at Alipay and WeChat Pay), converted (Stripe settles the payment in EUR) and
+	// debit_failed (Stripe reverses it a day later).
 	Difference string `json:"difference"`
 }
 
-// The differences.
+// These are the values of Difference.Difference.
 const (
 	differsMissing       = "missing"
 	differsAmount        = "amount"
@@ -46,13 +47,14 @@ var differences = []string{
 	differsCoupon, differsConverted, differsDebitFailed,
 }
 
-// differenceProviders lists the providers of the differences that not all have.
+// differenceProviders lists the providers that support a discrepancy, for the discrepancies
+// that only some providers support.
 var differenceProviders = map[string][]string{
 	differsDisputed: {stripeName, twoctwopName}, differsCoupon: {alipayName, wechatName},
 	differsConverted: {stripeName}, differsDebitFailed: {stripeName},
 }
 
-// Differ plants a difference, or says why it cannot.
+// Differ plants a discrepancy, or returns an error if it does not apply.
 func (s *Simulator) Differ(d Difference) error {
 	if err := s.checkProvider(d.Provider); err != nil {
 		return err
@@ -76,17 +78,17 @@ func (s *Simulator) Differ(d Difference) error {
 	return nil
 }
 
-// Refund is one that came past the simulator's API, as those of the provider's
-// dashboard do.
+// Refund is a refund that was made without the provider's API, for example in its dashboard.
 type Refund struct {
 	Provider   string `json:"provider"`
 	OutTradeNo string `json:"out_trade_no"`
-	// RefundNo is the merchant's number of it; empty: the provider gives one.
+	// RefundNo is the merchant's refund reference. If it is empty, the provider generates
+	// one.
 	RefundNo string `json:"refund_no"`
 	Amount   int64  `json:"amount"`
 }
 
-// GiveBack makes a refund right after the payment. Nobody is notified.
+// GiveBack books a refund dated right after the payment. It sends no webhook.
 func (s *Simulator) GiveBack(r Refund) error {
 	if err := s.checkProvider(r.Provider); err != nil {
 		return err
@@ -118,20 +120,21 @@ func (s *Simulator) giveBackUntold(t *trade, number string, amount int64) error 
 	return nil
 }
 
-// Payment is one that came past the simulator's API: another program's at the same
-// merchant account, or one of a server whose database was lost.
+// Payment is a payment that is booked without a request to the simulator's API. It represents
+// another program's payment on the same merchant account, or a payment of a server whose
+// database was lost.
 type Payment struct {
 	Provider   string `json:"provider"`
 	OutTradeNo string `json:"out_trade_no"`
 	Amount     int64  `json:"amount"`
 	Currency   string `json:"currency"`
-	// Mark is what the merchant's program gave the provider with it.
+	// Mark is the payment's passback metadata.
 	Mark string `json:"mark"`
-	// At is when it was paid; zero: now.
+	// At is the payment time. Zero means now.
 	At time.Time `json:"at"`
 }
 
-// Pay books a payment and tells the provider's number of it. Nobody is notified.
+// Pay books a payment and returns the provider's transaction ID. It sends no webhook.
 func (s *Simulator) Pay(p Payment) (tradeNo string, err error) {
 	if err := s.checkProvider(p.Provider); err != nil {
 		return "", err
@@ -161,8 +164,8 @@ func (s *Simulator) Pay(p Payment) (tradeNo string, err error) {
 	return t.tradeNo, nil
 }
 
-// statements is the part of the control interface that is about them. A file that a
-// provider does not hand out by its API is there for a person to take.
+// statements registers the control routes for statements. They also offer the files that a
+// provider does not deliver through its API, so that a person can download them.
 func (s *Simulator) statements(mux *http.ServeMux) {
 	mux.HandleFunc("POST /differences", serveControl(s.Differ))
 	mux.HandleFunc("POST /refunds", serveControl(s.GiveBack))
@@ -176,7 +179,8 @@ func (s *Simulator) statements(mux *http.ServeMux) {
 	})
 }
 
-// Settlement is 2C2P's file of a day, which it hands out by SFTP.
+// Settlement returns 2C2P's settlement file for a day, which the real provider delivers by
+// SFTP.
 func (s *Simulator) Settlement(day, currency string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

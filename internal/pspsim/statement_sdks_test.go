@@ -11,7 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// Clients of others fetch and read the wallets' statements.
+// Third-party clients can download and parse the simulated statements of Alipay
+// and WeChat Pay.
 func TestStatementsForNode(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{Quiet: true})

@@ -9,8 +9,8 @@ import (
 // stripeDisputeFee is what a dispute costs: docs.stripe.com/disputes/how-disputes-work.
 const stripeDisputeFee = 1500
 
-// books adds what only Stripe does: a refund that failed comes back, and some cards
-// dispute each payment.
+// books adds the bookings that only Stripe has: the reversal of a failed refund, and
+// the disputes that some test cards raise for every payment.
 func (a *stripeAPI) books(t *trade, booked []booking) []booking {
 	for _, r := range a.refunds {
 		if r.trade != t {
@@ -38,7 +38,8 @@ func (a *stripeAPI) books(t *trade, booked []booking) []booking {
 	return booked
 }
 
-// paidElsewhere makes the intent of a payment that no request made.
+// paidElsewhere creates the intent for a payment that was booked without an API
+// request.
 func (a *stripeAPI) paidElsewhere(t *trade) {
 	number := "pi_" + fingerprint(a.nextNumber(), t.outTradeNo)[:24]
 	t.tradeKey, t.tradeNo = tradeKey{stripeName, number}, number
@@ -49,7 +50,8 @@ func (a *stripeAPI) paidElsewhere(t *trade) {
 	a.intents[number] = &stripeIntent{trade: t, stripeParams: stripeParams{metadata}, phase: stripeNeedsMethod}
 }
 
-// refundedElsewhere makes the object of a refund that no request made.
+// refundedElsewhere creates the refund object for a refund that was booked without an
+// API request.
 func (a *stripeAPI) refundedElsewhere(t *trade, made refund, number string) {
 	asked := stripeParams{map[string][]string{}}
 	if number != "" {
@@ -58,8 +60,8 @@ func (a *stripeAPI) refundedElsewhere(t *trade, made refund, number string) {
 	a.refunds = append(a.refunds, &stripeRefund{refund: made, stripeIntent: a.intents[t.number], asked: asked, status: stripeSucceeded})
 }
 
-// stripeTransactions are what bookings are at Stripe
-// (docs.stripe.com/reports/balance-transaction-types).
+// stripeTransactions maps each kind of booking to Stripe's type, reporting category and
+// source ID prefix (docs.stripe.com/reports/balance-transaction-types).
 var stripeTransactions = map[string]struct{ kind, category, source string }{
 	bookedPayment:     {"charge", "charge", "ch_"},
 	bookedRefund:      {"refund", "refund", "re_"},
@@ -70,7 +72,7 @@ var stripeTransactions = map[string]struct{ kind, category, source string }{
 	bookedPayout:      {"payout", "payout", "po_"},
 }
 
-// listTransactions is docs.stripe.com/api/balance_transactions/list.
+// listTransactions implements docs.stripe.com/api/balance_transactions/list.
 func (a *stripeAPI) listTransactions(r stripeRequest, _ bool) answer {
 	var items []map[string]any
 	for _, b := range slices.Backward(a.bookings(stripeName)) {
@@ -83,7 +85,8 @@ func (a *stripeAPI) listTransactions(r stripeRequest, _ bool) answer {
 	return stripePage("/v1/balance_transactions", items, r.stripeParams)
 }
 
-// transaction is docs.stripe.com/api/balance_transactions/object.
+// transaction builds the object described at
+// docs.stripe.com/api/balance_transactions/object.
 func (a *stripeAPI) transaction(b booking, expand []string) map[string]any {
 	is := stripeTransactions[b.kind]
 	id := fingerprint(b.kind, b.tradeNo, b.refund.ownNumber)[:24]

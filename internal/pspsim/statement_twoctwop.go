@@ -7,7 +7,8 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// books leaves out what was voided before it was settled, and adds a chargeback that stands.
+// books omits a payment that was voided before settlement, and adds a chargeback that has
+// not been rejected.
 func (a *twoctwopAPI) books(t *trade, booked []booking) []booking {
 	if a.invoices[t].voided {
 		return nil
@@ -22,7 +23,8 @@ func (a *twoctwopAPI) books(t *trade, booked []booking) []booking {
 	return booked
 }
 
-// paidElsewhere gives a payment that no request made what the others have.
+// paidElsewhere creates the invoice record for a payment that was booked without an API
+// request.
 func (a *twoctwopAPI) paidElsewhere(t *trade) {
 	a.invoices[t] = &twoctwopInvoice{asked: twoctwopClaims{"userDefined2": t.attach}}
 }
@@ -34,9 +36,9 @@ const twoctwopWidth = 67
 // (batch-services-reconcile-report-non-ipp).
 var twoctwopTypes = map[string]string{bookedPayment: "001", bookedRefund: "005", bookedDispute: "008"}
 
-// settlement is the file of a day and a currency, which 2C2P puts on an SFTP
-// server: a record H with the totals, then a record D for each transaction.
-// The caller holds mu.
+// settlement writes the settlement file of a day and a currency, which 2C2P puts on an SFTP
+// server. It has a header record (H) with the totals, then a detail record (D) for each
+// transaction. The caller holds mu.
 func (a *twoctwopAPI) settlement(currency, of string) string {
 	const tax = 7 // percent on the fee
 	var details strings.Builder
@@ -78,7 +80,7 @@ func (a *twoctwopAPI) settlement(currency, of string) string {
 	return head + details.String()
 }
 
-// padDecimals writes five decimals.
+// padDecimals pads an amount with zeros to five decimals.
 func padDecimals(amount string) string {
 	whole, decimals, _ := strings.Cut(amount, ".")
 	return whole + "." + decimals + strings.Repeat("0", 5-len(decimals))

@@ -18,7 +18,7 @@ import (
 // wechatBills are the kinds of bills, by the last part of their paths.
 var wechatBills = map[string]struct {
 	write func(*wechatAPI, []booking) string
-	// choice is the parameter that says what is in it.
+	// choice is the name of the parameter that selects the bill's content.
 	choice  string
 	choices []string
 }{
@@ -34,7 +34,7 @@ func (a *wechatAPI) billRoutes() map[string]func(wechatRequest) answer {
 	return routes
 }
 
-// bill tells where the bill of a day is (pages 4012084430 and 4013071254).
+// bill returns the download URL of a day's bill (pages 4012084430 and 4013071254).
 func (a *wechatAPI) bill(kind string, query url.Values) answer {
 	bill, day := wechatBills[kind], query.Get("bill_date")
 	if _, err := time.Parse(time.DateOnly, day); err != nil {
@@ -59,7 +59,7 @@ func (a *wechatAPI) bill(kind string, query url.Values) answer {
 	})
 }
 
-// downloadBill is the file, which has no signature.
+// downloadBill serves a bill's file. The response is not signed.
 func (a *wechatAPI) downloadBill(r wechatRequest) answer {
 	kind, day, _ := strings.Cut(r.URL.Query().Get("token"), ".")
 	bill, known := wechatBills[kind]
@@ -77,15 +77,15 @@ func (a *wechatAPI) downloadBill(r wechatRequest) answer {
 	return answer{status: http.StatusOK, header: http.Header{"Content-Type": {"application/octet-stream"}}, body: text}
 }
 
-// wechatLine writes a line whose cells each begin with a backtick. Line breaks in texts
-// come as two characters.
+// wechatLine writes a line whose cells each begin with a backtick. A line break inside
+// a cell is written as a two-character escape.
 func wechatLine(cells ...string) string {
 	return "`" + strings.NewReplacer("\r", `\r`, "\n", `\n`).Replace(strings.Join(cells, ",`")) + "\r\n"
 }
 
 func wechatBillTime(at time.Time) string { return at.In(wechatZone).Format(time.DateTime) }
 
-// tradeBill is what buyers paid and got back.
+// tradeBill writes the bill of payments and refunds.
 func (a *wechatAPI) tradeBill(booked []booking) string {
 	var text strings.Builder
 	text.WriteString("\ufeff交易时间,公众账号ID,商户号,特约商户号,设备号,微信订单号,商户订单号,用户标识,交易类型,交易状态,付款银行,货币种类,应结订单金额,代金券金额," +
@@ -122,7 +122,7 @@ func (a *wechatAPI) tradeBill(booked []booking) string {
 	return text.String()
 }
 
-// fundBill is each change of the account's balance.
+// fundBill writes the bill that lists each change of the account's balance.
 func (a *wechatAPI) fundBill(booked []booking) string {
 	var text strings.Builder
 	text.WriteString("\ufeff记账时间,微信支付业务单号,资金流水单号,业务名称,业务类型,收支类型,收支金额(元),账户结余(元),资金变更提交申请人,备注,业务凭证号\r\n")
@@ -147,7 +147,7 @@ func (a *wechatAPI) fundBill(booked []booking) string {
 			if b.fee > 0 {
 				add(b, "交易", "扣除交易手续费", b.outTradeNo, -b.fee)
 			}
-		case bookedRefund: // with the fee that comes back
+		case bookedRefund: // includes the returned fee
 			add(b, "退款", "退款", b.refund.number, b.amount-b.fee)
 		case bookedPayout:
 			add(b, "提现", "提现", "", b.amount)

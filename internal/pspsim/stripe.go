@@ -15,8 +15,8 @@ import (
 
 const stripeName = "stripe"
 
-// stripeVersion is the API version of the simulated account, which answers have
-// unless the request names another.
+// stripeVersion is the API version of the simulated account. Responses use it unless the request
+// names another version.
 const stripeVersion = "2026-05-27.dahlia"
 
 const (
@@ -51,7 +51,7 @@ type stripeParams struct{ url.Values }
 
 func (p stripeParams) metadata() map[string]string { return p.group("metadata") }
 
-// group has the parameters that are sent as name[…].
+// group returns the parameters that are sent as name[…].
 func (p stripeParams) group(name string) map[string]string {
 	found := map[string]string{}
 	for each := range p.Values {
@@ -73,7 +73,7 @@ func (p stripeParams) list(name string) []string {
 	return found
 }
 
-// types are the payment method types to which either parameter limits an intent.
+// types returns the payment method types from payment_method_types or allowed_payment_method_types.
 func (p stripeParams) types() []string {
 	return append(p.list("payment_method_types"), p.list("allowed_payment_method_types")...)
 }
@@ -90,29 +90,30 @@ func (p stripeParams) typesParameter() string {
 
 func (p stripeParams) confirms() bool { return p.Get("confirm") == "true" }
 
-// stripeRequest is a request with the right api key.
+// stripeRequest is a request with a valid API key.
 type stripeRequest struct {
 	stripeParams
 	pathID string
-	// refundEnd, if set, overrides how the card's refunds begin and end.
+	// refundEnd, if set, overrides the first and the final status that the test card gives its
+	// refunds.
 	refundEnd stripeRefundEnd
 }
 
 // stripeEndpoint is one method of the API.
 type stripeEndpoint struct {
 	op       func(stripeParams) string
-	params   []string // the names it knows
+	params   []string // the accepted parameter names
 	validate func(stripeRequest) *stripeError
-	// do executes the request under the simulator's lock. A declined one is
-	// refused for good where money would move.
+	// do executes the request under the simulator's lock. If declined is true, a request that would
+	// move money is rejected permanently.
 	do func(r stripeRequest, declined bool) answer
 }
 
 func stripeOp(op string) func(stripeParams) string { return func(stripeParams) string { return op } }
 
-// stripeCreateOp: an intent is a charge when money moves by it, at once or by
-// the buyer who pays with its client_secret; one that the server still has to
-// confirm is not.
+// stripeCreateOp returns the operation that a request to create an intent counts as. It is a charge
+// if the request confirms the intent, or if the buyer will pay it with its client_secret. An intent
+// that the server still has to confirm is only a create.
 func stripeCreateOp(p stripeParams) string {
 	if p.confirms() || p.forBuyer() {
 		return opCharge
@@ -120,11 +121,10 @@ func stripeCreateOp(p stripeParams) string {
 	return "create"
 }
 
-// forBuyer tells whether the simulated buyer pays the intent with its
-// client_secret. That shows in no parameter of Stripe's: the simulated one uses
-// the Payment Element, which wants no types of payment methods named
-// (docs.stripe.com/payments/accept-a-payment), so that an intent with its own
-// types, or with a payment method, waits for the server.
+// forBuyer reports whether the simulated buyer pays the intent with its client_secret. No Stripe
+// parameter says so, so the simulator assumes the Payment Element, for which an intent names no
+// payment method types (docs.stripe.com/payments/accept-a-payment). An intent that names types or a
+// payment method waits for the server to confirm it.
 func (p stripeParams) forBuyer() bool {
 	return p.Get("payment_method") == "" && p.Get("confirmation_method") != "manual" &&
 		len(p.types()) == 0
@@ -191,13 +191,13 @@ func (a *stripeAPI) routes(mux *http.ServeMux) {
 	mux.HandleFunc("/v1/", unknown)
 }
 
-// serve answers one request: first who asks and with which parameters, then
-// the idempotency layer, then the execution.
+// serve handles one request in three steps: authentication and parameter checks, the idempotency
+// layer, and execution.
 func (a *stripeAPI) serve(endpoint stripeEndpoint) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		id := "req_" + randomHex(7)
 		w.Header().Set("Request-Id", id)
-		// An answer has the version that the request names: docs.stripe.com/api/versioning.
+		// A response uses the API version that the request names: docs.stripe.com/api/versioning.
 		w.Header().Set("Stripe-Version", cmp.Or(r.Header.Get("Stripe-Version"), stripeVersion))
 		r.Body = http.MaxBytesReader(w, r.Body, maxStripeBytes)
 		if err := r.ParseForm(); err != nil {
@@ -243,9 +243,9 @@ func (a *stripeAPI) serve(endpoint stripeEndpoint) http.HandlerFunc {
 	}
 }
 
-// once executes a request, or gives what its idempotency key came to before.
-// GET requests have no such key. A request whose connection was cut holds its key
-// until its work calls store.
+// once executes a request, or replays the stored response for its idempotency key. GET requests have
+// no idempotency key. If the connection is cut, the key stays in use until the execution calls
+// store.
 func (a *stripeAPI) once(r *http.Request, id string, execute func(store func(answer)) (answer, bool)) (answer, bool) {
 	key := r.Header.Get("Idempotency-Key")
 	if key == "" || r.Method != http.MethodPost {
@@ -271,7 +271,7 @@ func (a *stripeAPI) once(r *http.Request, id string, execute func(store func(ans
 	return result, cut
 }
 
-// checkKey looks for the secret key: docs.stripe.com/api/authentication.
+// checkKey authenticates a request by its secret key: docs.stripe.com/api/authentication.
 func (a *stripeAPI) checkKey(r *http.Request) *stripeError {
 	key, bearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	if user, _, basic := r.BasicAuth(); basic {

@@ -129,8 +129,8 @@ func (a *stripeAPI) sendReceipt(i *stripeIntent) bool {
 	return true
 }
 
-// endNewestRefund ends the newest refund that can take this end. A successful refund
-// can fail for 30 days (docs.stripe.com/refunds#failed-refunds).
+// endNewestRefund moves the newest refund that allows it to the given final status. A successful
+// refund can still fail for 30 days (docs.stripe.com/refunds#failed-refunds).
 func (a *stripeAPI) endNewestRefund(i *stripeIntent, end stripeRefundEnd) bool {
 	for _, r := range slices.Backward(a.refunds) {
 		final := r.status == stripeSucceeded && clock.Now().Sub(r.at) > 30*24*time.Hour

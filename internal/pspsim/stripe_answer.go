@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// stripeError is the error of an answer: docs.stripe.com/api/errors.
+// stripeError is the error object of a response: docs.stripe.com/api/errors.
 type stripeError struct {
 	Type          string         `json:"type"`
 	Code          string         `json:"code,omitempty"`
@@ -24,7 +24,8 @@ func stripeInvalid(param, code, message string) *stripeError {
 	return &stripeError{Type: "invalid_request_error", Code: code, Param: param, Message: message}
 }
 
-// stripeNoMethods refuses a payment that its buyer would have to choose a method for.
+// stripeNoMethods is the error for an intent for which no payment method type is
+// available.
 func stripeNoMethods() *stripeError {
 	return stripeInvalid("", "", "No valid payment method types for this Payment Intent. Please ensure that you have activated "+
 		"payment methods compatible with your chosen currency in your dashboard.")
@@ -34,8 +35,8 @@ func stripeFailure(status int, problem stripeError) answer {
 	return stripeJSON(status, map[string]any{"error": problem})
 }
 
-// stripeSystemError asks not to try again: a repetition with the key would get
-// the same 500.
+// stripeSystemError builds a 500 response that tells the client not to retry, because a
+// retry with the same idempotency key would get the same 500.
 func stripeSystemError() answer {
 	a := stripeFailure(http.StatusInternalServerError, stripeError{
 		Type: "api_error", Message: "An unexpected error occurred. We have been notified of the problem.",
@@ -53,7 +54,8 @@ func stripeJSON(status int, content any) answer {
 	return answer{status: status, header: header, body: body}
 }
 
-// stripeMissing is an id that does not exist: 404 in a path, 400 in a parameter.
+// stripeMissing builds the error for an unknown ID: 404 if the ID is in the path, and 400
+// if it is in a parameter.
 func stripeMissing(param, what, id string) answer {
 	status := http.StatusBadRequest
 	if param == "intent" || param == "id" {

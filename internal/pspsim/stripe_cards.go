@@ -5,27 +5,30 @@ import (
 	"strings"
 )
 
-// stripeCard is what a test PaymentMethod does: docs.stripe.com/testing.
+// stripeCard is the behavior of a test PaymentMethod: docs.stripe.com/testing.
 type stripeCard struct {
-	// code and declineCode refuse each payment; docs.stripe.com/testing#declined-payments.
+	// code and declineCode, if set, are the codes with which every payment is declined
+	// (docs.stripe.com/testing#declined-payments).
 	code, declineCode string
-	// authenticates: the buyer is asked first; docs.stripe.com/testing#regulatory-cards.
+	// authenticates means that the buyer must authenticate the payment first
+	// (docs.stripe.com/testing#regulatory-cards).
 	authenticates bool
-	// exempt: once the card is saved, an off-session payment needs no authentication.
+	// exempt means that once the card is saved, an off-session payment needs no authentication.
 	exempt bool
-	// slow: an off-session payment stays processing; docs.stripe.com/india-recurring-payments.
+	// slow means that an off-session payment stays in the status processing (docs.stripe.com/india-recurring-payments).
 	slow bool
-	// nineDigits: amounts have at most so many; docs.stripe.com/currencies#minimum-and-maximum-charge-amounts.
+	// nineDigits limits amounts to nine digits (docs.stripe.com/currencies#minimum-and-maximum-charge-amounts).
 	nineDigits bool
-	// disputed: the buyer disputes the payment at once, after which it cannot be refunded;
+	// disputed means that the buyer disputes the payment at once, after which it cannot be refunded;
 	// docs.stripe.com/testing#disputes.
 	disputed bool
-	// refunds end later, and otherwise than they began; docs.stripe.com/testing#refunds.
+	// refunds, if set, makes the card's refunds start in one status and later change to another
+	// (docs.stripe.com/testing#refunds).
 	refunds stripeRefundEnd
 }
 
-// stripeRefundEnd is a status that a refund begins with, and the one that it
-// turns to. reason is why it is pending, or why it fails.
+// stripeRefundEnd is a refund's initial status and the final status that it changes to. reason says why it is pending
+// or why it fails.
 type stripeRefundEnd struct{ first, last, reason string }
 
 var (
@@ -34,8 +37,7 @@ var (
 	stripeDeclinedCard = regexp.MustCompile(`^(?:visa_)?chargeDeclined([A-Za-z]*)$`)
 )
 
-// stripeDeclines are the codes of the cards that are declined, by the end of
-// their names.
+// stripeDeclines maps the suffix of each declined test card's name to its error code and decline code.
 var stripeDeclines = map[string][2]string{
 	"":                      {"card_declined", "generic_decline"},
 	"InsufficientFunds":     {"card_declined", "insufficient_funds"},
@@ -54,7 +56,7 @@ var stripeAdvice = map[string]string{
 	"expired_card": "confirm_card_data", "incorrect_cvc": "confirm_card_data",
 }
 
-// stripeSpecialCards are those whose names say no more than what they are for.
+// stripeSpecialCards are the test cards that are named after a behavior instead of a card brand.
 var stripeSpecialCards = map[string]stripeCard{
 	"authenticationRequired":        {authenticates: true},
 	"authenticationRequiredOnSetup": {authenticates: true, exempt: true},

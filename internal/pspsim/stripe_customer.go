@@ -8,7 +8,7 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// createCustomer is docs.stripe.com/api/customers/create.
+// createCustomer implements docs.stripe.com/api/customers/create.
 func (a *stripeAPI) createCustomer(r stripeRequest, _ bool) answer {
 	return stripeJSON(http.StatusOK, a.customers[a.addCustomer(r.stripeParams)])
 }
@@ -29,14 +29,16 @@ type stripeToken struct {
 	types string
 	// usage is the option setupFutureUsage of those Elements.
 	usage string
-	// anyIntent is set if the token comes from Stripe's test helper, and so from no Elements.
+	// anyIntent is set if the token comes from Stripe's test helper instead of from Elements, so that it matches any
+	// intent.
 	anyIntent bool
 }
 
-// stripeTokenLife: docs.stripe.com/api/confirmation_tokens/object#confirmation_token_object-expires_at.
+// stripeTokenLife is how long a ConfirmationToken is valid:
+// docs.stripe.com/api/confirmation_tokens/object#confirmation_token_object-expires_at.
 const stripeTokenLife = 12 * time.Hour
 
-// createToken makes the ConfirmationToken that Stripe.js makes of what a buyer typed
+// createToken creates a ConfirmationToken, as Stripe.js does from the card details that a buyer enters
 // (docs.stripe.com/api/confirmation_tokens/test_create).
 func (a *stripeAPI) createToken(r stripeRequest, _ bool) answer {
 	method := r.Get("payment_method")
@@ -55,7 +57,7 @@ func (a *stripeAPI) createToken(r stripeRequest, _ bool) answer {
 // stripeEndpointEvents are the events that each endpoint of the account is sent.
 var stripeEndpointEvents = []string{"*"}
 
-// listEndpoints is docs.stripe.com/api/webhook_endpoints/list.
+// listEndpoints implements docs.stripe.com/api/webhook_endpoints/list.
 func (a *stripeAPI) listEndpoints(r stripeRequest, _ bool) answer {
 	var items []map[string]any
 	for _, address := range append([]string{a.target(stripeName, "")}, a.options.StripeEndpoints...) {

@@ -18,7 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// description is Stripe's own description of its API, which stripe-mock brings.
+// description is Stripe's OpenAPI description, which comes with stripe-mock.
 type description struct {
 	compiler *jsonschema.Compiler
 	compiled map[string]*jsonschema.Schema
@@ -43,9 +43,9 @@ func stripeDescription(t *testing.T) *description {
 	return d
 }
 
-// nullable writes OpenAPI's "nullable" as JSON Schema has it. Objects that are
-// told by their id unless they are asked for are not described again inside: by
-// them each object leads to every other.
+// nullable rewrites OpenAPI's "nullable" as JSON Schema. It also lets an
+// expandable field be any string or object, because through such fields every
+// object's schema would include every other.
 func nullable(node any) any {
 	switch node := node.(type) {
 	case []any:
@@ -67,7 +67,7 @@ func nullable(node any) any {
 	return node
 }
 
-// holds that each object in a text fits the description of its kind.
+// holds asserts that each object in a JSON text matches the schema of its type.
 func (d *description) holds(t *testing.T, text []byte) {
 	t.Helper()
 	object, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
@@ -105,7 +105,8 @@ func (d *description) fits(t *testing.T, node any) {
 	}
 }
 
-// Whatever the simulated Stripe answers and tells fits Stripe's description.
+// Every response and event of the simulated Stripe matches Stripe's OpenAPI
+// description.
 func TestStripeFitsItsDescription(t *testing.T) {
 	t.Parallel()
 	described := stripeDescription(t)

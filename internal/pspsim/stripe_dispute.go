@@ -25,11 +25,13 @@ const (
 	stripeChargeback = "needs_response"
 )
 
-// stripeDispute is a dispute over all of a payment: docs.stripe.com/api/disputes/object.
+// stripeDispute is a dispute over a payment's full amount:
+// docs.stripe.com/api/disputes/object.
 type stripeDispute struct {
 	status        string
 	at, changedAt time.Time
-	// funds are the withdrawal and, after it, the reinstatement.
+	// funds are the dispute's bookings: the withdrawal, and later the reinstatement if there
+	// is one.
 	funds []booking
 }
 
@@ -99,7 +101,7 @@ func (a *stripeAPI) events() []string {
 
 func (i *stripeIntent) disputeID() string { return "du_" + fingerprint(i.number)[:24] }
 
-// retrieveDispute is docs.stripe.com/api/disputes/retrieve.
+// retrieveDispute implements docs.stripe.com/api/disputes/retrieve.
 func (a *stripeAPI) retrieveDispute(r stripeRequest, _ bool) answer {
 	for _, i := range a.intents {
 		if i.dispute != nil && i.disputeID() == r.pathID {

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// Stripe's own events: a refund is told by events of its own and of its charge
-// (docs.stripe.com/api/events/types).
+// These events exist only at Stripe, which reports a refund both through refund
+// events and through events of its charge (docs.stripe.com/api/events/types).
 const (
 	eventChargeRefunded      = "charge_refunded"
 	eventReceiptSent         = "receipt_sent"
@@ -32,12 +32,13 @@ var stripeEventTypes = map[string]string{
 	eventDisputeEnded:     "charge.dispute.closed",
 }
 
-// The API versions that changed what events tell.
+// These API versions changed the content of events.
 const (
-	// stripeOwnRefunds: from here on the refund of a charge has events of its own
+	// stripeOwnRefunds is the first version in which every refund has its own events
 	// (docs.stripe.com/changelog/acacia/2024-10-28/refund-webhook-update).
 	stripeOwnRefunds = "2024-10-28"
-	// stripeNoCharges: until here an intent has the list of its charges
+	// stripeNoCharges is the first version in which an intent no longer lists its
+	// charges
 	// (docs.stripe.com/changelog/2022-11-15/removes-charges-attribute-paymentintent).
 	stripeNoCharges = "2022-11-15"
 )
@@ -47,7 +48,7 @@ const (
 // (docs.stripe.com/webhooks/versioning).
 func (a *stripeAPI) endpointVersion() string { return cmp.Or(a.options.StripeVersion, stripeVersion) }
 
-// message is an event: docs.stripe.com/api/events/object.
+// message builds the webhook for an event: docs.stripe.com/api/events/object.
 func (a *stripeAPI) message(t *trade, e event) (message, error) {
 	i := a.intents[t.number]
 	kind, object := a.told(i, e)
@@ -78,8 +79,8 @@ func (a *stripeAPI) message(t *trade, e event) (message, error) {
 	}, nil
 }
 
-// told is the type of an event and its object, in the endpoint's version; no
-// type where Stripe has no such event.
+// told returns an event's type and object in the endpoint's API version. The type is
+// empty if Stripe has no such event.
 func (a *stripeAPI) told(i *stripeIntent, e event) (kind string, object map[string]any) {
 	switch e.kind {
 	case eventWaiting:
@@ -115,7 +116,8 @@ func (a *stripeAPI) told(i *stripeIntent, e event) (kind string, object map[stri
 	return "", nil
 }
 
-// toldRefund: an endpoint of an older version gets no event of the refund itself.
+// toldRefund returns the type and object of a refund's own event. An endpoint with an
+// older API version gets no such event.
 func (a *stripeAPI) toldRefund(i *stripeIntent, e event) (kind string, object map[string]any) {
 	r := a.findRefund(i, e.refund)
 	switch {
@@ -130,7 +132,7 @@ func (a *stripeAPI) toldRefund(i *stripeIntent, e event) (kind string, object ma
 	}
 }
 
-// versioned is an intent as the endpoint's version has it.
+// versioned converts an intent object to the endpoint's API version.
 func (a *stripeAPI) versioned(i *stripeIntent, object map[string]any) map[string]any {
 	if a.endpointVersion() >= stripeNoCharges {
 		return object
@@ -162,7 +164,8 @@ func (a *stripeAPI) eventTime(i *stripeIntent, e event) time.Time {
 	}
 }
 
-// signature signs a body as it is sent now: docs.stripe.com/webhooks#verify-manually.
+// signature signs a webhook body with the current time:
+// docs.stripe.com/webhooks#verify-manually.
 func (a *stripeAPI) signature(body []byte) string {
 	timestamp := strconv.FormatInt(time.Now().Unix(), 10)
 	mac := hmac.New(sha256.New, []byte(a.options.Keys.StripeWebhookSecret))

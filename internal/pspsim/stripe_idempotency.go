@@ -6,28 +6,29 @@ import (
 	"time"
 )
 
-// stripeKeys is Stripe's idempotency layer: docs.stripe.com/api/idempotent_requests
-// and docs.stripe.com/error-low-level. What a request came to is kept once its
-// execution began, a failure and a 500 too, and never changes. What was refused
-// before that (no api key, parameters that are not valid) is not kept. A key is
-// forgotten after a day, and makes something new then.
+// stripeKeys is Stripe's idempotency layer: docs.stripe.com/api/idempotent_requests and
+// docs.stripe.com/error-low-level. Once a request has started to execute, its response
+// is stored and never changes, even if it is an error or a 500. A request that is
+// rejected earlier, for a missing API key or invalid parameters, is not stored. A key
+// expires after a day, and a request with it then counts as new.
 type stripeKeys struct {
 	mu      sync.Mutex
 	records map[string]*stripeRecord
 }
 
-// stripeRecord is a key that was used. A nil answer: still executing.
+// stripeRecord is the record of a used idempotency key. Its answer is nil while the
+// request is still executing.
 type stripeRecord struct {
 	request string // endpoint and parameters
-	id      string // of the first request
+	id      string // the ID of the first request
 	at      time.Time
 	answer  *answer
 }
 
 const stripeKeyLife = 24 * time.Hour
 
-// begin takes a key for a request. It returns nothing when the request may
-// execute, and otherwise the answer that it gets instead.
+// begin claims an idempotency key for a request. It returns nil if the request may
+// execute, and otherwise the response to send instead.
 func (k *stripeKeys) begin(key, request, id string, now time.Time) *answer {
 	k.mu.Lock()
 	defer k.mu.Unlock()

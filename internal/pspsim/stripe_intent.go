@@ -14,15 +14,15 @@ import (
 // stripeIntent is a PaymentIntent.
 type stripeIntent struct {
 	*trade
-	stripeParams  // of its creation
+	stripeParams  // the parameters that it was created with
 	secret        string
 	paymentMethod string
 	receiptNumber string
-	phase         string // its status while it waits
+	phase         string // its status while it is unpaid
 	reason        string // why it was cancelled
-	attempts      int    // declined ones
+	attempts      int    // the number of declined attempts
 	lastError     *stripeError
-	session       *stripeSession // whose page it is paid on
+	session       *stripeSession // the Checkout Session that made it, if any
 	dispute       *stripeDispute
 	declinedAt    time.Time
 	submittedAt   time.Time // when a bank debit or transfer began; zero: none is in progress
@@ -51,7 +51,7 @@ func (i *stripeIntent) intentStatus() string {
 		return stripeSucceeded
 	case closed:
 		if i.session != nil && i.session.submitted && i.phase == stripeNeedsMethod {
-			return i.phase // its debit failed
+			return i.phase // the session's bank debit failed
 		}
 		return stripeCanceled
 	default:
@@ -59,8 +59,7 @@ func (i *stripeIntent) intentStatus() string {
 	}
 }
 
-// chargeID is the charge of the present attempt, of the last one once it is
-// paid.
+// chargeID returns the ID of the Stripe charge object for one of the intent's attempts.
 func (i *stripeIntent) chargeID(attempt int) string {
 	return "ch_" + fingerprint(i.number, strconv.Itoa(attempt))[:24]
 }
@@ -110,7 +109,8 @@ func (a *stripeAPI) openIntent(p stripeParams) *stripeIntent {
 	return i
 }
 
-// checkIDs refuses what names nothing.
+// checkIDs rejects a request that names an unknown payment method, customer or confirmation
+// token.
 func (a *stripeAPI) checkIDs(p stripeParams) *answer {
 	method, customer, token := p.Get("payment_method"), p.Get("customer"), p.Get("confirmation_token")
 	var missing answer
@@ -129,8 +129,9 @@ func (a *stripeAPI) checkIDs(p stripeParams) *answer {
 	return nil
 }
 
-// findIntent is the intent of a path. There is none of a page on which nobody has tried to
-// pay (docs.stripe.com/api/checkout/sessions/object#checkout_session_object-payment_intent).
+// findIntent returns the intent with the ID from a request's path. A Checkout Session has no
+// intent until the buyer has tried to pay
+// (docs.stripe.com/api/checkout/sessions/object#checkout_session_object-payment_intent).
 func (a *stripeAPI) findIntent(id string) (*stripeIntent, *answer) {
 	i := a.intents[id]
 	if i == nil || !i.begun() {
@@ -144,8 +145,8 @@ func (i *stripeIntent) begun() bool {
 	return i.session == nil || i.session.submitted || i.status == paid || i.attempts > 0
 }
 
-// ofPage refuses what only the page of an intent may do
-// (docs.stripe.com/api/payment_intents/cancel).
+// ofPage returns a rejection if the intent belongs to a Checkout Session, because such an
+// intent cannot be changed directly (docs.stripe.com/api/payment_intents/cancel).
 func (i *stripeIntent) ofPage() *answer {
 	if i.session == nil {
 		return nil
@@ -181,7 +182,7 @@ func (a *stripeAPI) confirm(r stripeRequest, declined bool) answer {
 	}
 	if method := cmp.Or(r.Get("payment_method"), token.method); method != "" && i.status == waiting {
 		i.paymentMethod = method
-		delete(a.tokens, r.Get("confirmation_token")) // one is used once
+		delete(a.tokens, r.Get("confirmation_token")) // a token can be used only once
 	}
 	if i.status == waiting && r.Has("setup_future_usage") {
 		i.Values = maps.Clone(i.Values)
@@ -221,7 +222,7 @@ func (a *stripeAPI) charge(i *stripeIntent, p stripeParams, declined bool) answe
 		a.announce(i.trade, event{kind: eventWaiting})
 		return a.answerIntent(i, p)
 	case p.isOffSession(): // there is no buyer to wait for
-	case card.authenticates || (a.buyerOf(i.trade) == BuyerWaits && !p.Has("client_secret")): // who confirms on a page is there
+	case card.authenticates || (a.buyerOf(i.trade) == BuyerWaits && !p.Has("client_secret")): // a client_secret means that the buyer is confirming
 		if p.Get("error_on_requires_action") == "true" {
 			return a.decline(i, "authentication_required", "")
 		}
@@ -236,15 +237,15 @@ func (a *stripeAPI) charge(i *stripeIntent, p stripeParams, declined bool) answe
 	return a.answerIntent(i, p)
 }
 
-// unexpected refuses what the state of the intent does not allow.
+// unexpected builds the error for a request that the intent's status does not allow.
 func (i *stripeIntent) unexpected(message string) answer {
 	problem := stripeInvalid("", "payment_intent_unexpected_state", message)
 	problem.PaymentIntent = i.object(i.intentStatus())
 	return stripeFailure(http.StatusBadRequest, *problem)
 }
 
-// decline is what the card's issuer refused. The intent then waits for another
-// payment method.
+// decline records that the card's issuer declined the payment. The intent then waits for
+// another payment method.
 func (a *stripeAPI) decline(i *stripeIntent, code, declineCode string) answer {
 	problem := stripeDeclined(i.chargeID(i.attempts), code, declineCode)
 	i.attempts++
@@ -283,7 +284,7 @@ func (a *stripeAPI) cancel(r stripeRequest, _ bool) answer {
 	return a.answerIntent(i, r.stripeParams)
 }
 
-// update changes what describes an intent: docs.stripe.com/api/payment_intents/update.
+// update changes an intent's descriptive fields: docs.stripe.com/api/payment_intents/update.
 func (a *stripeAPI) update(r stripeRequest, _ bool) answer {
 	i, missing := a.findIntent(r.pathID)
 	if missing != nil {
@@ -292,7 +293,7 @@ func (a *stripeAPI) update(r stripeRequest, _ bool) answer {
 	if missing := a.checkIDs(r.stripeParams); missing != nil {
 		return *missing
 	}
-	changed := maps.Clone(i.Values) // a request that was replayed shows them as they were
+	changed := maps.Clone(i.Values) // copy, so that a replayed request still shows the original parameters
 	for name, values := range r.Values {
 		if name != "expand" {
 			changed[name] = values

@@ -30,7 +30,8 @@ func (a *stripeAPI) listIntents(r stripeRequest, _ bool) answer {
 	return stripePage("/v1/payment_intents", items, r.stripeParams)
 }
 
-// createdWithin compares a time with created, or with created[gt] and the like.
+// createdWithin reports whether a time passes the request's filter: created, created[gt] and
+// so on.
 func (p stripeParams) createdWithin(created int64) bool {
 	for name, holds := range map[string]func(limit int64) bool{
 		"created":      func(limit int64) bool { return created == limit },
@@ -86,7 +87,7 @@ func stripePage(path string, items []map[string]any, p stripeParams) answer {
 	return page
 }
 
-// stripeEvent is an event as it was written.
+// stripeEvent is a stored event, with its content at the time when it occurred.
 type stripeEvent struct {
 	ID         string          `json:"id"`
 	Type       string          `json:"type"`
@@ -106,7 +107,7 @@ func (a *stripeAPI) keepEvent(t *trade, e event) {
 	}
 }
 
-// listEvents goes back 30 days: docs.stripe.com/api/events/list.
+// listEvents lists the events of the last 30 days: docs.stripe.com/api/events/list.
 func (a *stripeAPI) listEvents(r stripeRequest, _ bool) answer {
 	types, oldest := r.list("types"), clock.Now().AddDate(0, 0, -30).Unix()
 	var items []map[string]any
@@ -121,7 +122,8 @@ func (a *stripeAPI) listEvents(r stripeRequest, _ bool) answer {
 	return stripePage("/v1/events", items, r.stripeParams)
 }
 
-// retrieveCharge is docs.stripe.com/api/charges/retrieve, for the charge that paid an intent.
+// retrieveCharge implements docs.stripe.com/api/charges/retrieve, for the charge that paid an
+// intent.
 func (a *stripeAPI) retrieveCharge(r stripeRequest, _ bool) answer {
 	for _, i := range a.intents {
 		if i.status == paid && i.chargeID(i.attempts) == r.pathID {

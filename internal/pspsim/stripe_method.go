@@ -59,7 +59,8 @@ func (a *stripeAPI) saveMethod(customer, card, kind string) string {
 	return id
 }
 
-// attachMethod is docs.stripe.com/api/payment_methods/attach. Unlike Stripe, it also accepts the cards that are always declined.
+// attachMethod implements docs.stripe.com/api/payment_methods/attach. Unlike Stripe, it also accepts the cards that are
+// always declined.
 func (a *stripeAPI) attachMethod(r stripeRequest, _ bool) answer {
 	customer := r.Get("customer")
 	if _, known := findStripeCard(r.pathID); !known {
@@ -71,7 +72,7 @@ func (a *stripeAPI) attachMethod(r stripeRequest, _ bool) answer {
 	return a.answerMethod(a.saveMethod(customer, r.pathID, stripeCardType))
 }
 
-// detachMethod is docs.stripe.com/api/payment_methods/detach.
+// detachMethod implements docs.stripe.com/api/payment_methods/detach.
 func (a *stripeAPI) detachMethod(r stripeRequest, _ bool) answer {
 	if !a.detach(r.pathID) {
 		return stripeMissing("id", "PaymentMethod", r.pathID)

@@ -12,11 +12,12 @@ func (a *stripeAPI) answerIntent(i *stripeIntent, p stripeParams) answer {
 	return stripeJSON(http.StatusOK, a.expanded(i, p, ""))
 }
 
-// expanded is the intent, with its charge inside where expand asks for it.
+// expanded returns the intent object, and embeds its charge if the expand parameter asks for
+// that.
 func (a *stripeAPI) expanded(i *stripeIntent, p stripeParams, prefix string) map[string]any {
 	object := i.object(i.intentStatus())
-	// With a return_url, the server sends the buyer to the page itself
-	// (docs.stripe.com/payments/3d-secure/authentication-flow).
+	// If the intent has a return_url, the merchant's server redirects the buyer to the
+	// authentication page (docs.stripe.com/payments/3d-secure/authentication-flow).
 	if object["status"] == stripeNeedsAction && i.returnURL != "" && i.submittedAt.IsZero() {
 		object["next_action"] = map[string]any{
 			"type": "redirect_to_url", "redirect_to_url": map[string]any{"url": a.payPage(i.trade), "return_url": i.returnURL},
@@ -31,7 +32,8 @@ func (a *stripeAPI) expanded(i *stripeIntent, p stripeParams, prefix string) map
 	return object
 }
 
-// object is the PaymentIntent in a status: docs.stripe.com/api/payment_intents/object.
+// object builds the PaymentIntent object with the given status:
+// docs.stripe.com/api/payment_intents/object.
 func (i *stripeIntent) object(status string) map[string]any {
 	types := i.types()
 	object := map[string]any{
@@ -80,7 +82,8 @@ func (i *stripeIntent) object(status string) map[string]any {
 	return object
 }
 
-// shippingObject is docs.stripe.com/api/payment_intents/object#payment_intent_object-shipping.
+// shippingObject builds the object described at
+// docs.stripe.com/api/payment_intents/object#payment_intent_object-shipping.
 func (i *stripeIntent) shippingObject() any {
 	address := map[string]any{}
 	for _, part := range []string{"line1", "line2", "city", "state", "postal_code", "country"} {
@@ -92,8 +95,8 @@ func (i *stripeIntent) shippingObject() any {
 	return map[string]any{"name": i.Get("shipping[name]"), "phone": stripeNullable(i.Get("shipping[phone]")), "address": address}
 }
 
-// failedObject is the intent after a declined attempt, also where somebody asks
-// to be told of one that never was.
+// failedObject builds the intent object after a declined attempt. If POST /notify asks for a
+// failure that never happened, it invents a generic decline.
 func (i *stripeIntent) failedObject() map[string]any {
 	object := i.object(stripeNeedsMethod)
 	if i.lastError == nil {

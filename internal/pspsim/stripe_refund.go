@@ -17,13 +17,13 @@ type stripeRefund struct {
 	*stripeIntent
 	asked                                stripeParams
 	status, pendingReason, failureReason string
-	endedAt                              time.Time // of its last change of status
+	endedAt                              time.Time // when its status last changed
 }
 
-// lasts tells whether the refund counts against what is left of its charge.
+// lasts reports whether the refund reduces the refundable amount of its charge.
 func (r *stripeRefund) lasts() bool { return r.status == stripePending || r.status == stripeSucceeded }
 
-// givenBack is what the refunds of an intent took from it.
+// givenBack returns the total of an intent's pending and successful refunds.
 func (a *stripeAPI) givenBack(i *stripeIntent) int64 {
 	var sum int64
 	for _, each := range a.refunds {
@@ -34,8 +34,8 @@ func (a *stripeAPI) givenBack(i *stripeIntent) int64 {
 	return sum
 }
 
-// refund gives money back: docs.stripe.com/api/refunds/create. Nothing but the
-// idempotency key tells a repetition from another refund.
+// refund implements docs.stripe.com/api/refunds/create. Only the idempotency
+// key distinguishes a retry from a second refund.
 func (a *stripeAPI) refund(r stripeRequest, declined bool) answer {
 	i, missing := a.refundedIntent(r.stripeParams)
 	if missing != nil {
@@ -74,8 +74,9 @@ func (a *stripeAPI) refund(r stripeRequest, declined bool) answer {
 	return stripeJSON(http.StatusOK, a.makeRefund(i, r.stripeParams, amount, end).object())
 }
 
-// makeRefund begins a refund. One whose end is another status turns to that
-// soon: docs.stripe.com/refunds#failed-refunds.
+// makeRefund creates a refund. If its final status differs from its initial
+// one, the status changes shortly afterwards:
+// docs.stripe.com/refunds#failed-refunds.
 func (a *stripeAPI) makeRefund(i *stripeIntent, asked stripeParams, amount int64, end stripeRefundEnd) *stripeRefund {
 	id := "re_" + fingerprint(a.nextNumber(), randomHex(8))[:24]
 	made := &stripeRefund{
@@ -96,12 +97,12 @@ func (a *stripeAPI) makeRefund(i *stripeIntent, asked stripeParams, amount int64
 	return made
 }
 
-// stripeRefundTime is how long a refund takes that does not end at once. It is
-// days at Stripe, and minutes in its sandbox.
+// stripeRefundTime is how long a refund takes to reach its final status, if it
+// does not do so immediately. Stripe takes days, and its sandbox takes minutes.
 const stripeRefundTime = 500 * time.Millisecond
 
-// endRefund turns a refund to its last status. The money of one that failed is
-// back in the merchant's balance.
+// endRefund moves a refund to its final status. The money of a failed refund
+// returns to the merchant's balance.
 func (a *stripeAPI) endRefund(r *stripeRefund, end stripeRefundEnd) bool {
 	if !r.lasts() || r.status == end.last {
 		return false
@@ -142,7 +143,7 @@ func (a *stripeAPI) refundedIntent(p stripeParams) (*stripeIntent, *answer) {
 	return nil, &missing
 }
 
-// object is docs.stripe.com/api/refunds/object.
+// object builds the object described at docs.stripe.com/api/refunds/object.
 func (r *stripeRefund) object() map[string]any {
 	i := r.stripeIntent
 	object := map[string]any{
@@ -160,9 +161,9 @@ func (r *stripeRefund) object() map[string]any {
 	return object
 }
 
-// findRefund is the refund with an id, or one that somebody asks to be told of
-// and that was never made: as one that was made in the dashboard, it has no
-// metadata.
+// findRefund returns the refund with the wanted ID. If there is none, as when
+// POST /notify asks for a refund that was never made, it invents one without
+// metadata, like a refund from the dashboard.
 func (a *stripeAPI) findRefund(i *stripeIntent, wanted refund) *stripeRefund {
 	for _, each := range a.refunds {
 		if each.ownNumber == wanted.ownNumber {

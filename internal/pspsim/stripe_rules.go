@@ -18,9 +18,8 @@ const (
 	stripeMaxOther      = 99_999_999
 )
 
-// stripeMinimum is the smallest amount of a currency that the account settles
-// in, in Stripe's units, by the same page. One of another currency has to reach
-// a minimum after it was converted, which nothing here knows.
+// stripeMinimum is the smallest amount in each settlement currency, in Stripe's units (from the same page). An amount
+// in another currency must reach the minimum after conversion, which the simulator does not check.
 var stripeMinimum = map[string]int64{
 	"USD": 50, "EUR": 50, "AUD": 50, "CAD": 50, "CHF": 50, "SGD": 50, "NZD": 50, "BRL": 50, "INR": 50, "GBP": 30,
 	"AED": 200, "MYR": 200, "PLN": 200, "RON": 200, "DKK": 250, "NOK": 300, "SEK": 300, "HKD": 400, "MXN": 1000,
@@ -33,8 +32,8 @@ var stripeTypes = strings.Fields(`acss_debit affirm afterpay_clearpay alipay alm
 	kakao_pay klarna konbini kr_card link mobilepay multibanco naver_pay nz_bank_account oxxo p24 pay_by_bank payco paynow
 	paypal pix promptpay revolut_pay samsung_pay satispay sepa_debit sofort swish twint us_bank_account wechat_pay zip`)
 
-// The limits of texts: the description of Stripe's API (github.com/stripe/openapi)
-// and docs.stripe.com/api/metadata.
+// These text limits come from Stripe's OpenAPI description (github.com/stripe/openapi) and
+// docs.stripe.com/api/metadata.
 const (
 	stripeMaxDescription = 1000
 	stripeMaxSuffix      = 22
@@ -43,11 +42,11 @@ const (
 	stripeMaxPairValue   = 500
 )
 
-// stripeOnlyConfirming are parameters of a create that go with confirm=true
-// alone: docs.stripe.com/api/payment_intents/create.
+// stripeOnlyConfirming are the create parameters that are allowed only with confirm=true:
+// docs.stripe.com/api/payment_intents/create.
 var stripeOnlyConfirming = []string{"return_url", "off_session", "error_on_requires_action"}
 
-// validateCreate refuses what Stripe refuses before it executes.
+// validateCreate rejects the create requests that Stripe rejects before execution.
 func (a *stripeAPI) validateCreate(r stripeRequest) *stripeError {
 	currency := strings.ToUpper(r.Get("currency"))
 	switch {
@@ -75,7 +74,8 @@ func (a *stripeAPI) validateCreate(r stripeRequest) *stripeError {
 	return nil
 }
 
-// checkTypes: docs.stripe.com/api/payment_intents/create#create_payment_intent-automatic_payment_methods.
+// checkTypes validates the payment method types:
+// docs.stripe.com/api/payment_intents/create#create_payment_intent-automatic_payment_methods.
 func (p stripeParams) checkTypes(types []string) *stripeError {
 	if p.Get("automatic_payment_methods[enabled]") == "true" && len(types) > 0 {
 		return stripeInvalid("automatic_payment_methods", "parameters_exclusive",
@@ -92,7 +92,7 @@ func (p stripeParams) checkTypes(types []string) *stripeError {
 	return nil
 }
 
-// checkAmount: docs.stripe.com/currencies#minimum-and-maximum-charge-amounts.
+// checkAmount enforces the limits of docs.stripe.com/currencies#minimum-and-maximum-charge-amounts.
 func (p stripeParams) checkAmount(currency string, types []string) *stripeError {
 	amount, problem := stripeAmount(p, currency)
 	most := int64(stripeMaxAmount)
@@ -163,9 +163,8 @@ func (p stripeParams) checkURLs() *stripeError {
 	return nil
 }
 
-// checkReturn: an intent that takes the account's payment methods may send the
-// buyer away, and has to say where to come back to
-// (docs.stripe.com/api/payment_intents/confirm#confirm_payment_intent-return_url).
+// checkReturn requires a return_url for an intent with automatic payment methods, because some of those methods
+// redirect the buyer (docs.stripe.com/api/payment_intents/confirm#confirm_payment_intent-return_url).
 func (p stripeParams) checkReturn(automatic bool, redirects string) *stripeError {
 	if !automatic || redirects == "never" || p.Get("return_url") != "" {
 		return p.checkURLs()
@@ -174,7 +173,7 @@ func (p stripeParams) checkReturn(automatic bool, redirects string) *stripeError
 		"redirect your customer: provide a return_url, or set automatic_payment_methods[allow_redirects] to never.")
 }
 
-// stripeCancelReasons: docs.stripe.com/api/payment_intents/cancel.
+// stripeCancelReasons are the valid cancellation reasons: docs.stripe.com/api/payment_intents/cancel.
 var stripeCancelReasons = []string{"", "duplicate", "fraudulent", "requested_by_customer", "abandoned"}
 
 func (a *stripeAPI) validateCancel(r stripeRequest) *stripeError {
@@ -211,9 +210,8 @@ func stripeFactor(currency string) int64 {
 	return 1
 }
 
-// stripeMinor and stripeUnits convert between Stripe's units and ISO 4217 minor
-// units. MGA has two decimals there and none at Stripe
-// (docs.stripe.com/currencies#zero-decimal).
+// stripeMinor and stripeUnits convert between Stripe's units and ISO 4217 minor units. MGA has two decimals in ISO
+// 4217 and none at Stripe (docs.stripe.com/currencies#zero-decimal).
 func stripeMinor(units int64, currency string) int64 {
 	if currency == "MGA" {
 		return units * 100

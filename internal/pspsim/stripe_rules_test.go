@@ -13,8 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// What Stripe's documentation says that it refuses, as Stripe's own library asks
-// for it.
+// The simulator rejects what Stripe's documentation says Stripe rejects. The requests are
+// made with Stripe's own library.
 func TestStripeRefusesWhatStripeRefuses(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})
@@ -23,7 +23,7 @@ func TestStripeRefusesWhatStripeRefuses(t *testing.T) {
 	card := []*string{text("card")}
 	for name, test := range map[string]struct {
 		change func(*stripe.PaymentIntentCreateParams)
-		want   string // empty: taken
+		want   string // empty: accepted
 	}{
 		"as it should be": {func(*stripe.PaymentIntentCreateParams) {}, ""},
 		"one cent":        {func(p *stripe.PaymentIntentCreateParams) { p.Amount = stripe.Int64(1) }, "amount_too_small"},
@@ -66,8 +66,8 @@ func TestStripeRefusesWhatStripeRefuses(t *testing.T) {
 	}
 }
 
-// An intent that takes the account's payment methods has to say where the buyer
-// comes back to, at its confirmation too.
+// An intent with automatic payment methods needs a return_url, also when it is confirmed
+// later.
 func TestStripeWantsAReturnAddress(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})
@@ -146,7 +146,7 @@ func TestStripeForgetsIdempotencyKeys(t *testing.T) {
 	require.Len(t, f.sim.Ledger(), 2)
 }
 
-// A refund is not over when it has succeeded: docs.stripe.com/refunds#failed-refunds.
+// A refund can still fail after it has succeeded: docs.stripe.com/refunds#failed-refunds.
 func TestStripeRefundsThatEndOtherwise(t *testing.T) {
 	t.Parallel()
 	for card, want := range map[string]struct {
@@ -204,8 +204,8 @@ func TestStripeDisputedPaymentIsNotRefunded(t *testing.T) {
 	require.Equal(t, "400 invalid_request_error charge_disputed", stripeCode(t, err))
 }
 
-// Events have the version of the endpoint, and with it another shape; what reads
-// them has to be made for that: docs.stripe.com/webhooks/versioning.
+// Events use the endpoint's API version, which changes their shape, so their parser must
+// handle each version: docs.stripe.com/webhooks/versioning.
 func TestStripeEventsInTheEndpointsVersion(t *testing.T) {
 	t.Parallel()
 	box := newInbox(t, acknowledge("{}"))
@@ -234,7 +234,7 @@ func TestStripeEventsInTheEndpointsVersion(t *testing.T) {
 	}, kinds)
 }
 
-// Without money in the account a refund waits, and is made once there is some:
+// If the balance is too low, a refund stays pending until the balance suffices:
 // docs.stripe.com/refunds.
 func TestStripeRefundWaitsForTheBalance(t *testing.T) {
 	t.Parallel()
@@ -250,7 +250,8 @@ func TestStripeRefundWaitsForTheBalance(t *testing.T) {
 	require.Eventually(t, func() bool { return len(f.moved("stripe", "order-1")) == 2 }, time.Minute, 10*time.Millisecond)
 }
 
-// A buyer whom the server sends to authenticate does so on a page, and can fail to.
+// A buyer whom the server redirects for authentication gets a page, on which the
+// authentication can succeed or fail.
 func TestStripeAuthenticationPage(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})

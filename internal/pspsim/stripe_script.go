@@ -11,8 +11,9 @@ import (
 //go:embed pages/stripe.js
 var stripeScript []byte
 
-// scripts serves the script and what it asks, from any shop's page. It has no secret key: a
-// client_secret says which payment it may confirm and read (docs.stripe.com/js).
+// scripts serves the Stripe.js replacement and the API calls that it makes, for any origin.
+// These calls have no secret key; a client_secret identifies the payment that they may
+// confirm and read (docs.stripe.com/js).
 func (a *stripeAPI) scripts(mux *http.ServeMux) {
 	mux.HandleFunc("GET /stripe.js", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
@@ -45,8 +46,8 @@ func (a *stripeAPI) bySecret(r stripeRequest, do func(*stripeIntent) answer) ans
 	return stripeMissing("intent", "payment_intent", id)
 }
 
-// confirmByPage: a page confirms what is made for it, and not the cards that wait for the
-// server.
+// confirmByPage confirms an intent from the buyer's browser. It rejects an intent that
+// waits for the server to confirm it.
 func (a *stripeAPI) confirmByPage(r stripeRequest) answer {
 	return a.bySecret(r, func(i *stripeIntent) answer {
 		if !i.forBuyer() {

@@ -22,13 +22,14 @@ type stripeSession struct {
 	submitted bool
 }
 
-// The end of a session: docs.stripe.com/api/checkout/sessions/create#create_checkout_session-expires_at.
+// These are the limits of a session's expiry:
+// docs.stripe.com/api/checkout/sessions/create#create_checkout_session-expires_at.
 const (
 	stripeMinSession = 30 * time.Minute
 	stripeMaxSession = 24 * time.Hour
 )
 
-// stripeLine is the one line that the simulator takes, of those that a session can have.
+// stripeLine is the only line item that the simulator accepts. A real session can have several.
 const stripeLine = "line_items[0]"
 
 func (a *stripeAPI) validateSession(r stripeRequest) *stripeError {
@@ -66,8 +67,8 @@ func (p stripeParams) checkExpiry() *stripeError {
 	return nil
 }
 
-// sessionIntent are the parameters of the intent that a session makes. It has none of the
-// session's metadata, but its own.
+// sessionIntent returns the parameters of the intent that a session creates. The intent gets its
+// metadata from payment_intent_data, not from the session.
 func (p stripeParams) sessionIntent() stripeParams {
 	made := url.Values{
 		"amount": {p.Get(stripeLine + "[price_data][unit_amount]")}, "currency": {p.Get(stripeLine + "[price_data][currency]")},
@@ -131,7 +132,8 @@ func (a *stripeAPI) listSessions(r stripeRequest, _ bool) answer {
 	return stripePage("/v1/checkout/sessions", items, r.stripeParams)
 }
 
-// expireSession works on an open session alone: docs.stripe.com/api/checkout/sessions/expire.
+// expireSession expires a session, which must still be open:
+// docs.stripe.com/api/checkout/sessions/expire.
 func (a *stripeAPI) expireSession(r stripeRequest, _ bool) answer {
 	s := a.sessions[r.pathID]
 	if s == nil {

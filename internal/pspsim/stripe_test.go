@@ -18,8 +18,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// stripeClient is Stripe's API as its own library speaks it, without its
-// retries, which would hide the faults. The library takes no address below a
+// stripeClient returns a client of Stripe's own library, without its retries,
+// which would hide the faults. The library does not accept a base URL with a
 // path.
 func (f *fixture) stripeClient(key string) *stripe.Client {
 	f.t.Helper()
@@ -228,8 +228,8 @@ func TestStripeIdempotencyKeys(t *testing.T) {
 	require.Equal(t, []string{"charge 100 USD"}, f.moved("stripe", "order-1"))
 }
 
-// A failure is an outcome too: a decline and a 500 are replayed, and only
-// another key tries anew.
+// Failures are stored too: a decline and a 500 are replayed, and only a new
+// idempotency key starts a new attempt.
 func TestStripeReplaysFailures(t *testing.T) {
 	t.Parallel()
 	for fault, code := range map[string]string{
@@ -257,7 +257,8 @@ func TestStripeReplaysFailures(t *testing.T) {
 	}
 }
 
-// What is refused before execution leaves the key free.
+// A request that is rejected before execution leaves its idempotency key
+// unused.
 func TestStripeKeepsNoValidationFailures(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})

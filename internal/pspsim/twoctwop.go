@@ -19,12 +19,11 @@ const (
 	maxTwoCTwoPBytes = 1 << 20
 )
 
-// twoctwopZone is the time zone of 2C2P's times: it is a company of Singapore.
+// twoctwopZone is the time zone of 2C2P's times. 2C2P is based in Singapore.
 var twoctwopZone = time.FixedZone("SGT", 8*60*60)
 
-// twoctwopAPI is 2C2P's payment gateway 4.3 and its payment maintenance for
-// one merchant. The pages in the comments are those below
-// developer.2c2p.com/docs/.
+// twoctwopAPI is 2C2P's payment gateway 4.3 and its payment maintenance for one
+// merchant. Page names in comments are relative to developer.2c2p.com/docs/.
 type twoctwopAPI struct {
 	*Simulator
 	invoices map[*trade]*twoctwopInvoice // guarded by the simulator's lock
@@ -38,7 +37,7 @@ func newTwoCTwoP(s *Simulator) *twoctwopAPI {
 }
 
 func (a *twoctwopAPI) routes(mux *http.ServeMux) {
-	// A base address without a path serves as well.
+	// The routes are also served without the path prefix.
 	for _, base := range []string{twoctwopPath, ""} {
 		mux.HandleFunc("POST "+base+"/payment/4.3/paymentToken", a.authentic(opCharge, a.paymentToken))
 		mux.HandleFunc("POST "+base+"/payment/4.3/paymentInquiry", a.authentic(opQuery, a.paymentInquiry))
@@ -54,12 +53,13 @@ func (c twoctwopClaims) text(name string) string {
 	return text
 }
 
-// twoctwopEnvelope is the body of requests, answers and notifications.
+// twoctwopEnvelope is the body of requests, responses and webhooks.
 type twoctwopEnvelope struct {
 	Payload string `json:"payload"`
 }
 
-// authentic verifies a request, and answers it under the fault that is armed.
+// authentic verifies a request, and then runs it with any fault that is armed
+// for it.
 func (a *twoctwopAPI) authentic(op string, do func(twoctwopClaims) answer) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		a.count(twoctwopName, op)
@@ -82,9 +82,9 @@ func (a *twoctwopAPI) authentic(op string, do func(twoctwopClaims) answer) http.
 	}
 }
 
-// open reads the token of a request: HS256 with the merchant's secret key
-// (json-web-tokens-jwt). A refusal at this gate carries no signature, since
-// whose request it was is not known.
+// open verifies a request's token, which is signed by HS256 with the merchant's
+// secret key (json-web-tokens-jwt). A rejection at this stage is unsigned,
+// because the merchant has not been identified.
 func (a *twoctwopAPI) open(body []byte) (twoctwopClaims, answer, bool) {
 	var envelope twoctwopEnvelope
 	if err := json.Unmarshal(body, &envelope); err != nil || envelope.Payload == "" {

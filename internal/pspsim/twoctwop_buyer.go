@@ -7,15 +7,15 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// twoctwopActions are what 2C2P's buyers can do beside paying and turning away,
-// and what is told of it.
+// twoctwopActions are the buyer actions at 2C2P other than paying and cancelling, each with the response code that
+// reports it.
 var twoctwopActions = map[string]struct {
 	told twoctwopRefusal
-	// share is how many hundredths of the amount the buyer pays; 0: none.
+	// share is the percentage of the amount that the buyer pays. Zero means that nothing is paid.
 	share int64
-	// late: only once the payment page has expired, as a bank transfer can arrive.
+	// late means that the action is possible only after the payment page has expired, as with a late bank transfer.
 	late bool
-	// after: only once it is paid.
+	// after means that the action is possible only after the payment.
 	after bool
 }{
 	"pay_more": {told: twoctwopPaidMore, share: 110},
@@ -24,7 +24,7 @@ var twoctwopActions = map[string]struct {
 	"pay_late": {told: twoctwopPaidLate, share: 100, late: true},
 	"decline":  {told: twoctwopDeclined},
 	"unclear":  {told: twoctwopUnclear},
-	// The buyer's bank takes the money back, or does not succeed.
+	// The buyer's bank makes a chargeback, or its chargeback is rejected.
 	"chargeback":          {told: twoctwopChargeback, after: true},
 	"chargeback_rejected": {told: twoctwopChargebackRejected, after: true},
 }
@@ -106,7 +106,7 @@ func (a *twoctwopAPI) endTransfer(t *trade, succeeds bool) bool {
 	return true
 }
 
-// posted implements posts: what the buyer's browser brings is not signed
+// posted implements posts. The form that the buyer's browser posts to the shop is not signed
 // (api-payment-response-front-end-parameter).
 func (a *twoctwopAPI) posted(t *trade) map[string]string {
 	told := map[string]string{"invoiceNo": t.outTradeNo, "channelCode": t.method, "respCode": "2001", "respDesc": "Transaction in progress"}
@@ -120,5 +120,5 @@ func (a *twoctwopAPI) posted(t *trade) map[string]string {
 	return map[string]string{"paymentResponse": base64.URLEncoding.EncodeToString(text)}
 }
 
-// events implements ownEvents: told is how the last try ended.
+// events implements ownEvents. eventTold reports the result of the buyer's last attempt.
 func (a *twoctwopAPI) events() []string { return []string{eventTold, eventDisputed} }

@@ -19,12 +19,14 @@ const (
 	twoctwopRefundStatus = "RS"
 )
 
-// twoctwopOps are the operations that they count as.
+// twoctwopOps maps each kind of payment maintenance to the operation that it
+// counts as.
 var twoctwopOps = map[string]string{
 	twoctwopInquiry: opQuery, twoctwopVoid: "void", twoctwopRefunding: opRefund, twoctwopRefundStatus: opQuery,
 }
 
-// twoctwopOwn are the merchant's own words on a refund.
+// twoctwopOwn holds the user-defined fields that the merchant sends with a
+// refund.
 type twoctwopOwn struct {
 	UserDefined1 string `xml:"userDefined1,omitempty"`
 	UserDefined2 string `xml:"userDefined2,omitempty"`
@@ -33,8 +35,9 @@ type twoctwopOwn struct {
 	UserDefined5 string `xml:"userDefined5,omitempty"`
 }
 
-// twoctwopAction is a request (payment-maintenance-refund-guide,
-// payment-maintenance-void-guide, payment-maintenance-refund-status-guide).
+// twoctwopAction is a payment maintenance request
+// (payment-maintenance-refund-guide, payment-maintenance-void-guide,
+// payment-maintenance-refund-status-guide).
 type twoctwopAction struct {
 	XMLName       xml.Name `xml:"PaymentProcessRequest"`
 	Version       string   `xml:"version"`
@@ -49,8 +52,8 @@ type twoctwopAction struct {
 	hold bool
 }
 
-// twoctwopResult is the answer to one. The values of a refund in its list are
-// attributes (payment-maintenance-refund-status-inquiry).
+// twoctwopResult is a payment maintenance response. Each refund in its list is
+// encoded as XML attributes (payment-maintenance-refund-status-inquiry).
 type twoctwopResult struct {
 	XMLName             xml.Name            `xml:"PaymentProcessResponse"`
 	Version             string              `xml:"version"`
@@ -88,7 +91,8 @@ type twoctwopRefundRecord struct {
 	UserDefined5 string `xml:"userDefined5,attr,omitempty"`
 }
 
-// maintain opens, performs and seals one request of payment maintenance.
+// maintain decrypts and executes one payment maintenance request, and encrypts
+// the response.
 func (a *twoctwopAPI) maintain(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxTwoCTwoPBytes))
 	if err != nil {
@@ -120,8 +124,9 @@ func (a *twoctwopAPI) maintain(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// unseal reads a request: a JWS (PS256) by the merchant around a JWE (RSA-OAEP
-// and A256GCM) to 2C2P around XML (reference-jwt-with-key).
+// unseal reads a request. The XML is encrypted to 2C2P as a JWE (RSA-OAEP and
+// A256GCM), which the merchant then signs as a JWS (PS256); see
+// reference-jwt-with-key.
 func (a *twoctwopAPI) unseal(body string) (twoctwopAction, error) {
 	var action twoctwopAction
 	outer, err := jose.ParseSignedCompact(body, []jose.SignatureAlgorithm{jose.PS256})
@@ -147,7 +152,7 @@ func (a *twoctwopAPI) unseal(body string) (twoctwopAction, error) {
 	return action, nil
 }
 
-// seal is the other way round: encrypted to the merchant, signed by 2C2P.
+// seal encrypts a response to the merchant and signs it as 2C2P.
 func (a *twoctwopAPI) seal(result twoctwopResult) (string, error) {
 	plain, errXML := xml.Marshal(result)
 	encrypter, errKey := jose.NewEncrypter(jose.A256GCM,

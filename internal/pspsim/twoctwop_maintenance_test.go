@@ -33,7 +33,8 @@ type maintenanceAnswer struct {
 	} `xml:"refundList>refund"`
 }
 
-// algorithms are how a maintenance request is sealed.
+// algorithms are the algorithms with which a maintenance request is signed and
+// encrypted.
 type algorithms struct {
 	sign    jose.SignatureAlgorithm
 	key     jose.KeyAlgorithm
@@ -78,7 +79,7 @@ func sealed(t *testing.T, keys *pspsim.Keys, by algorithms, text string) string 
 	return body
 }
 
-// unsealed reads an answer, which has to verify and decrypt.
+// unsealed parses a response, which must verify and decrypt.
 func (f *fixture) unsealed(body string) maintenanceAnswer {
 	f.t.Helper()
 	outer, err := jose.ParseSignedCompact(body, []jose.SignatureAlgorithm{jose.PS256})
@@ -100,8 +101,8 @@ func (f *fixture) maintain(text string) maintenanceAnswer {
 	return f.unsealed(answer)
 }
 
-// action writes a request with the elements of the documentation's sample, and
-// more.
+// action sends a request with the elements of the documentation's sample, plus
+// the XML in more.
 func (f *fixture) action(kind, invoiceNo, amount, more string) maintenanceAnswer {
 	f.t.Helper()
 	return f.maintain("<PaymentProcessRequest><version>4.3</version><merchantID>" + f.keys.TwoCTwoPMerchantID + "</merchantID>" +

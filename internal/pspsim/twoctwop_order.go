@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// twoctwopOrder is what a payment token is asked for
+// twoctwopOrder is the content of a payment token request
 // (api-payment-token-request-parameter).
 type twoctwopOrder struct {
 	invoiceNo, description, idempotencyID string
@@ -29,8 +29,8 @@ var twoctwopInvoiceNo = regexp.MustCompile(`^[A-Za-z0-9]+$`)
 // twoctwopRefusal is a response code with its description.
 type twoctwopRefusal struct{ code, description string }
 
-// twoctwopLimits are those of api-payment-token-request-parameter, in characters.
-// Present pages give the return addresses none.
+// twoctwopLimits are the field lengths of api-payment-token-request-parameter, in characters.
+// The current documentation sets no limit for the return URLs.
 var twoctwopLimits = map[string]int{
 	"invoiceNo": 50, "description": 250, "idempotencyID": 100, "locale": 10, "userDefined1": 150, "userDefined2": 150,
 	"userDefined3": 150, "userDefined4": 150, "userDefined5": 150,
@@ -48,8 +48,8 @@ func (c twoctwopClaims) tooLong() bool {
 	return false
 }
 
-// order reads the fields, or says what the gateway answers to them. A field's
-// type comes before its length.
+// order parses the request's fields, or returns the gateway's rejection. A field's type is
+// checked before its length.
 func (c twoctwopClaims) order() (twoctwopOrder, *twoctwopRefusal) {
 	order := twoctwopOrder{
 		invoiceNo: c.text("invoiceNo"), description: c.text("description"), idempotencyID: c.text("idempotencyID"),
@@ -79,7 +79,7 @@ func (c twoctwopClaims) order() (twoctwopOrder, *twoctwopRefusal) {
 	return order, c.checkChannels(&order)
 }
 
-// twoctwopPageLife is how long the buyer can pay where paymentExpiry says nothing.
+// twoctwopPageLife is how long the buyer can pay if the request has no paymentExpiry.
 const twoctwopPageLife = 20 * time.Minute
 
 // twoctwopTokenLife is how long a buyer can begin to pay: api-payment-token-response-parameter.
@@ -99,12 +99,13 @@ func (c twoctwopClaims) checkExpiry(order *twoctwopOrder) *twoctwopRefusal {
 	return nil
 }
 
-// twoctwopGroups are the codes of groups of channels, which a payment token takes
-// (reference-payment-channels). Some have more than the six characters that
-// api-payment-token-request-parameter gives them.
+// twoctwopGroups matches the channel group codes that a payment token request accepts
+// (reference-payment-channels). Some are longer than the six characters that
+// api-payment-token-request-parameter allows.
 var twoctwopGroups = regexp.MustCompile(`^(CC|IPP|CWALLET|EWALLET|QRC?|BNPL|WEBPAY|IMBANK|OTCTR|APM|[A-Z]{2}QR|QR[A-Z]{2})$`)
 
-// checkChannels: a payment by QR code takes a shorter invoiceNo.
+// checkChannels validates the payment channels. A payment by QR code requires a shorter
+// invoiceNo.
 func (c twoctwopClaims) checkChannels(order *twoctwopOrder) *twoctwopRefusal {
 	channels, isList := c["paymentChannel"].([]any)
 	if c["paymentChannel"] != nil && !isList {
@@ -127,8 +128,8 @@ func (c twoctwopClaims) checkChannels(order *twoctwopOrder) *twoctwopRefusal {
 
 var twoctwopDecimal = regexp.MustCompile(`^[0-9]{1,12}(\.[0-9]{1,5})?$`)
 
-// twoctwopAmount reads D (12,5): up to 12 digits and up to 5 decimals, of which
-// only the currency's may say anything.
+// twoctwopAmount parses 2C2P's type D (12,5): up to 12 digits and up to 5 decimals. Decimals
+// beyond those of the currency must be zeros.
 func twoctwopAmount(text, currency string) (money.Money, error) {
 	if !twoctwopDecimal.MatchString(text) {
 		return money.Money{}, fmt.Errorf("amount %q is not D (12,5)", text)
@@ -139,9 +140,9 @@ func twoctwopAmount(text, currency string) (money.Money, error) {
 	return money.ParseDecimal(text, currency)
 }
 
-// paymentToken opens the order. The request that has the same idempotencyID
-// and says the same gets the first answer again; any other for the same
-// invoiceNo is refused, whatever became of its payment: 2C2P takes a number once
+// paymentToken creates the order. A request with the same idempotencyID and parameters gets the
+// first response again. Any other request for the same invoiceNo is rejected, whatever the
+// state of its payment, because 2C2P accepts an invoiceNo only once
 // (api-payment-token-request-parameter).
 func (a *twoctwopAPI) paymentToken(c twoctwopClaims) answer {
 	order, refused := c.order()

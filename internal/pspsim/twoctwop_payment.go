@@ -10,11 +10,11 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// twoctwopInvoice is what 2C2P has of an order beside the trade.
+// twoctwopInvoice holds the 2C2P-specific data of a trade.
 type twoctwopInvoice struct {
-	asked twoctwopClaims // of its payment token
-	// told is how the last try ended, where that says more than the trade, for as
-	// long as the trade is as it was left.
+	asked twoctwopClaims // the fields of its payment token request
+	// told is the response code of the buyer's last attempt, if that code is more specific
+	// than the trade's status. It applies only while the trade's status still equals left.
 	told      twoctwopRefusal
 	left      tradeStatus
 	voided    bool
@@ -23,7 +23,7 @@ type twoctwopInvoice struct {
 	converted bool                       // paid with multi-currency pricing
 }
 
-// The codes of a payment that is not as it was asked for (response-code-payment).
+// These codes report a payment that differs from the request (response-code-payment).
 var (
 	twoctwopPaidMore = twoctwopRefusal{"5015", "Payment amount is more than the invoice amount"}
 	twoctwopPaidLess = twoctwopRefusal{"5016", "Payment amount is less than the invoice amount"}
@@ -37,8 +37,9 @@ var (
 	twoctwopChargebackRejected = twoctwopRefusal{"4131", "Chargeback rejected"}
 )
 
-// paymentInquiry tells of a payment (api-payment-inquiry). There is none before
-// the buyer tried to pay or turned away, whatever tokens there are.
+// paymentInquiry reports a payment's status (api-payment-inquiry). A payment exists only
+// once the buyer has tried to pay or has cancelled; a payment token alone does not create
+// one.
 func (a *twoctwopAPI) paymentInquiry(c twoctwopClaims) answer {
 	invoiceNo := c.text("invoiceNo")
 	if invoiceNo == "" {
@@ -60,7 +61,8 @@ func (a *twoctwopAPI) paymentInquiry(c twoctwopClaims) answer {
 	return a.signed(told)
 }
 
-// outcome is what an inquiry tells of an order that was tried or given up.
+// outcome returns the response code that an inquiry reports for an order that the buyer
+// has tried to pay or has cancelled.
 func (a *twoctwopAPI) outcome(t *trade) twoctwopRefusal {
 	invoice := a.invoices[t]
 	switch {
@@ -79,11 +81,11 @@ func (a *twoctwopAPI) outcome(t *trade) twoctwopRefusal {
 	}
 }
 
-// payment is a payment as the inquiry and the notification tell it
-// (api-payment-inquiry-response-parameter,
-// api-payment-response-back-end-parameter). The pages do not say whether the
-// amount of one that is not as it was asked for is the order's or the paid one:
-// it is the order's here, by which nobody notices.
+// payment builds the fields of a payment for an inquiry response or a webhook
+// (api-payment-inquiry-response-parameter, api-payment-response-back-end-parameter). The
+// documentation does not say which amount is reported if the buyer paid a different one
+// than requested. The simulator reports the order's amount, so the amount does not reveal
+// the mismatch.
 func (a *twoctwopAPI) payment(t *trade, reference string, told twoctwopRefusal) twoctwopClaims {
 	channel := t.method
 	if channel == "" {
@@ -126,13 +128,14 @@ func twoctwopAmountText(amount int64, currency string) string {
 
 func twoctwopTime(t time.Time) string { return t.In(twoctwopZone).Format("20060102150405") }
 
-// eventTold is how the last try at 2C2P ended, whatever that was.
+// eventTold reports the result of the buyer's last attempt at 2C2P, whatever that result
+// was.
 const eventTold = "told"
 
-// eventRefundTold is the end of a refund that took its time.
+// eventRefundTold reports the final status of an asynchronous refund.
 const eventRefundTold = "refund_told"
 
-// twoctwopEvents are the response codes of the notifications of payments.
+// twoctwopEvents maps each payment event to the response code of its webhook.
 var twoctwopEvents = map[string]twoctwopRefusal{
 	eventPaid:     {"0000", "Success"},
 	eventWaiting:  {"0001", "Transaction is pending"},
@@ -141,8 +144,8 @@ var twoctwopEvents = map[string]twoctwopRefusal{
 	eventClosed:   {"0003", "Transaction is cancelled"},
 }
 
-// message is the backend notification (api-payment-response-backend). Each
-// attempt of the buyer's has its own tranRef. Any 2xx is an acknowledgement.
+// message builds a payment webhook (api-payment-response-backend). Each attempt by the
+// buyer has its own tranRef. Any 2xx is an acknowledgement.
 func (a *twoctwopAPI) message(t *trade, e event) (message, error) {
 	if e.kind == eventRefundTold {
 		return a.refundMessage(t, e.refund)
@@ -175,8 +178,9 @@ func (a *twoctwopAPI) message(t *trade, e event) (message, error) {
 	}, nil
 }
 
-// refundMessage is sealed as an answer of payment maintenance is, in a form
-// (payment-maintenance-refund-guide). It goes where the refund's request said.
+// refundMessage builds a refund webhook: a form whose content is signed and encrypted like
+// a payment maintenance response (payment-maintenance-refund-guide). It is sent to the URL
+// that the refund request named.
 func (a *twoctwopAPI) refundMessage(t *trade, r refund) (message, error) {
 	made := a.invoices[t].refunds[r.ownNumber]
 	told := a.told(t, nil)

@@ -25,22 +25,23 @@ const (
 	twoctwopRefundFailed  = "RFF"
 )
 
-// twoctwopRefundTime is how long a refund takes that does not end at once: those
-// of wallets, transfers and QR codes (payment-maintenance-refund).
+// twoctwopRefundTime is how long an asynchronous refund takes. Refunds of wallet, transfer
+// and QR code payments are asynchronous (payment-maintenance-refund).
 const twoctwopRefundTime = 500 * time.Millisecond
 
-// twoctwopActionAmount is N 13 with two decimals, also where the currency has
-// none (payment-maintenance-refund). The page says nothing of those with three.
+// twoctwopActionAmount matches 2C2P's type N 13, which has two decimals even if the currency
+// has none (payment-maintenance-refund). That page does not cover currencies with three
+// decimals.
 var twoctwopActionAmount = regexp.MustCompile(`^[0-9]{1,10}\.[0-9]{2,3}$`)
 
-// twoctwopMaxNotifyURL: api-parameters-2.
+// twoctwopMaxNotifyURL is the length limit of a refund's notifyURL (api-parameters-2).
 const twoctwopMaxNotifyURL = 250
 
-// twoctwopRetryVersion is the version of the requests that know an idempotencyID:
-// the pages of earlier ones have none.
+// twoctwopRetryVersion is the first request version with an idempotencyID. The documentation
+// of earlier versions has no such field.
 const twoctwopRetryVersion = 4.3
 
-// maintained does what the request asks for. The codes are those of
+// maintained executes a payment maintenance request. The codes are those of
 // reference-codes-payment-action-result-code.
 func (a *twoctwopAPI) maintained(action twoctwopAction) answer {
 	t := a.byNumber[tradeKey{twoctwopName, action.InvoiceNo}]
@@ -60,7 +61,8 @@ func (a *twoctwopAPI) maintained(action twoctwopAction) answer {
 	}
 	amount, err := twoctwopAmount(action.ActionAmount, t.currency)
 	wrong := err != nil || !twoctwopActionAmount.MatchString(action.ActionAmount)
-	// All but a refund name the payment's amount (payment-maintenance-refund-status-inquiry).
+	// Every request except a refund must give the payment's amount
+	// (payment-maintenance-refund-status-inquiry).
 	if wrong || (action.ProcessType != twoctwopRefunding && amount.Amount != t.amount) {
 		return refuse("18", "Invalid Action Amount.")
 	}
@@ -76,8 +78,7 @@ func (a *twoctwopAPI) maintained(action twoctwopAction) answer {
 	}
 }
 
-// status is what has become of a transaction
-// (response-code-payment-maintenance-status-code).
+// status returns a transaction's status code (response-code-payment-maintenance-status-code).
 func (a *twoctwopAPI) status(t *trade) string {
 	invoice := a.invoices[t]
 	switch {
@@ -111,7 +112,7 @@ func (a *twoctwopAPI) told(t *trade, refunds *twoctwopRefundList) twoctwopResult
 	}
 }
 
-// twoctwopTwoDecimals writes an amount with two decimals where it has no more.
+// twoctwopTwoDecimals writes an amount with at least two decimals.
 func twoctwopTwoDecimals(amount int64, currency string) string {
 	text := twoctwopAmountText(amount, currency)
 	if !strings.Contains(text, ".") {
@@ -120,14 +121,14 @@ func twoctwopTwoDecimals(amount int64, currency string) string {
 	return text
 }
 
-// records lists the refunds of a transaction, the first one first. A void is none.
+// records lists the refunds of a transaction, oldest first. A void is not listed.
 func (a *twoctwopAPI) records(t *trade) *twoctwopRefundList {
 	list := &twoctwopRefundList{}
 	if a.invoices[t].voided {
 		return list
 	}
 	for _, made := range a.allRefunds(t) {
-		// One that was made in the portal has no request.
+		// A refund made in the portal has no stored request.
 		listed := cmp.Or(a.invoices[t].refunds[made.ownNumber], &twoctwopRefund{status: twoctwopRefunded})
 		list.Refund = append(list.Refund, twoctwopRefundRecord{
 			Amount: twoctwopTwoDecimals(made.amount, t.currency), Status: listed.status, ReferenceNo: made.ownNumber,
@@ -138,7 +139,7 @@ func (a *twoctwopAPI) records(t *trade) *twoctwopRefundList {
 	return list
 }
 
-// void takes back a payment that is not settled yet, or ends an unpaid one.
+// void reverses a payment that is not settled yet, or cancels an unpaid one.
 func (a *twoctwopAPI) void(t *trade, action twoctwopAction) answer {
 	refuse := func(code, description string) answer { return a.result(action, code, description)() }
 	invoice := a.invoices[t]
@@ -157,8 +158,8 @@ func (a *twoctwopAPI) void(t *trade, action twoctwopAction) answer {
 	return a.sealed(action, a.told(t, nil))
 }
 
-// refund gives money of a settled payment back. The request that repeats an
-// idempotencyID gets the first answer again.
+// refund refunds a settled payment. A request that repeats an idempotencyID gets the first
+// response again.
 func (a *twoctwopAPI) refund(t *trade, action twoctwopAction, amount int64) answer {
 	refuse := func(code, description string) answer { return a.result(action, code, description)() }
 	invoice := a.invoices[t]
@@ -241,7 +242,7 @@ func (a *twoctwopAPI) endRefund(t *trade, made *twoctwopRefund, status string) b
 		}
 		a.record(t, "refund_failed", made.amount, clock.Now())
 	}
-	if made.own.UserDefined1 != "" || made.notifyURL != "" { // one from the portal has no request, and so no webhook
+	if made.own.UserDefined1 != "" || made.notifyURL != "" { // a portal refund has no request, and so no webhook
 		a.announce(t, event{kind: eventRefundTold, refund: made.refund})
 	}
 	return true

@@ -50,7 +50,7 @@ func signHS256(t *testing.T, c claims, secret string) string {
 	return token
 }
 
-// twoctwop sends claims and reads the answer, whose signature has to verify.
+// twoctwop sends claims and parses the response, whose signature must verify.
 func (f *fixture) twoctwop(path string, c claims) claims {
 	f.t.Helper()
 	body, err := json.Marshal(map[string]string{"payload": signHS256(f.t, c, f.keys.TwoCTwoPSecretKey)})
@@ -176,8 +176,8 @@ func TestTwoCTwoPFields(t *testing.T) {
 	require.Equal(t, "9005", f.twoctwop(inquiryPath, claims{"merchantID": f.keys.TwoCTwoPMerchantID})["respCode"])
 }
 
-// A request that does not verify is refused without a signature, and nothing
-// in it is believed.
+// A request that fails verification gets an unsigned rejection, and none of its
+// content is trusted.
 func TestTwoCTwoPRefusesWhatDoesNotVerify(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{Quiet: true})
@@ -262,7 +262,7 @@ func TestTwoCTwoPNotifications(t *testing.T) {
 	require.Equal(t, "/own", box.next(t).path)
 }
 
-// A page is good for half an hour, however long the order lives.
+// A payment page can be opened for half an hour, however late the order expires.
 func TestTwoCTwoPTokenIsShorterThanItsOrder(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{Buyer: pspsim.BuyerWaits})
@@ -275,7 +275,8 @@ func TestTwoCTwoPTokenIsShorterThanItsOrder(t *testing.T) {
 	require.Empty(t, f.sim.Ledger())
 }
 
-// The buyer comes back to the shop by a form, with an unsigned word on the payment.
+// The buyer returns to the shop by a form POST, which has an unsigned payment
+// status.
 func TestTwoCTwoPSendsTheBuyerBackByAForm(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})

@@ -15,8 +15,8 @@ import (
 
 const wechatName = "wechat"
 
-// wechatPath may stand before WeChat Pay's own paths. payonce signs the path without
-// it, an SDK that was given an address with a path signs all of it.
+// wechatPath is an optional prefix of WeChat Pay's API paths. payonce signs the path without
+// it, whereas an SDK whose base URL has a path signs the whole path.
 const wechatPath = "/wechat"
 
 const (
@@ -28,8 +28,8 @@ const (
 // wechatZone is the time zone of WeChat Pay's times.
 var wechatZone = time.FixedZone("CST", 8*60*60)
 
-// wechatAPI is WeChat Pay's API v3 for one merchant. The page numbers in the
-// comments are those below pay.weixin.qq.com/doc/v3/merchant/.
+// wechatAPI is WeChat Pay's API v3 for one merchant. Page numbers in comments are relative to
+// pay.weixin.qq.com/doc/v3/merchant/.
 type wechatAPI struct {
 	*Simulator
 	// The simulator's lock guards these fields.
@@ -79,7 +79,7 @@ type wechatRequest struct {
 	body []byte
 }
 
-// authentic verifies a request, and answers it under the fault that is armed.
+// authentic verifies a request, and then runs it with any fault that is armed for it.
 func (a *wechatAPI) authentic(op string, calls func(wechatRequest) call) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		a.count(wechatName, op)
@@ -205,7 +205,7 @@ func (a *wechatAPI) json(status int, content any) answer {
 	return a.signed(status, body)
 }
 
-// signed is an answer with WeChat Pay's signature over it (page 4013053249).
+// signed builds a response with WeChat Pay's signature (page 4013053249).
 func (a *wechatAPI) signed(status int, body []byte) answer {
 	header, err := a.signature(body)
 	if err != nil {
@@ -225,7 +225,7 @@ func wechatUnsigned(status int, content wechatError) answer {
 	return answer{status: status, header: http.Header{"Content-Type": {"application/json; charset=utf-8"}}, body: body}
 }
 
-// signature signs a body as it is sent now.
+// signature returns the headers that sign a body with the current time.
 func (a *wechatAPI) signature(body []byte) (http.Header, error) { return a.signatureBy("", body) }
 
 func (a *wechatAPI) signatureBy(wanted string, body []byte) (http.Header, error) {

@@ -18,11 +18,11 @@ import (
 	"time"
 )
 
-// WeChatCertificates are the platform certificates of a merchant who has them instead of
-// WeChat Pay's public key, or still beside it: page 4012154180.
+// WeChatCertificates are the platform certificates of a merchant that uses them instead of
+// WeChat Pay's public key, or in addition to it during a migration (page 4012154180).
 type WeChatCertificates struct {
-	// PublicKeyPercent is how many of a hundred notifications are signed with the public
-	// key while the merchant changes over. WeChat Pay chooses.
+	// PublicKeyPercent is the percentage of webhooks that must be verified with the public
+	// key during the merchant's migration. WeChat Pay chooses the key for each webhook.
 	PublicKeyPercent int
 
 	mu   sync.Mutex
@@ -42,8 +42,8 @@ func NewWeChatCertificates(publicKeyPercent int) (*WeChatCertificates, error) {
 	return c, c.Renew()
 }
 
-// Renew adds a certificate, which signs from now on. The one before stays in the list, and
-// no older one.
+// Renew adds a certificate, which is used for signing from now on. The previous
+// certificate stays in the list, and older ones are removed.
 func (c *WeChatCertificates) Renew() error {
 	key, err := rsa.GenerateKey(rand.Reader, keyBits)
 	if err != nil {
@@ -81,8 +81,8 @@ func (c *WeChatCertificates) find(serial string) (found wechatCertificate, exact
 	return c.list[len(c.list)-1], false
 }
 
-// signer is who signs what is sent: the key that the merchant says it can verify, or the
-// one that WeChat Pay chooses.
+// signer returns the key that signs a response or webhook: the key that the merchant asked
+// for, or else one that WeChat Pay chooses.
 func (a *wechatAPI) signer(wanted string) (serial string, key *rsa.PrivateKey) {
 	keys, files := a.options.Keys, a.options.WeChatCertificates
 	if files == nil || wanted == keys.WeChatPublicKeyID {
@@ -95,7 +95,8 @@ func (a *wechatAPI) signer(wanted string) (serial string, key *rsa.PrivateKey) {
 	return certificate.serial, certificate.key
 }
 
-// forCaller signs an answer with the key that the caller named.
+// forCaller signs a response with the key that the request names in its Wechatpay-Serial
+// header.
 func (a *wechatAPI) forCaller(r *http.Request, made func() answer) func() answer {
 	wanted := r.Header.Get("Wechatpay-Serial")
 	if made == nil || a.options.WeChatCertificates == nil {
@@ -114,7 +115,7 @@ func (a *wechatAPI) forCaller(r *http.Request, made func() answer) func() answer
 	}
 }
 
-// certificates lists what can be verified with:
+// certificates lists the platform certificates:
 // wechatpay-api.gitbook.io/wechatpay-api-v3/jie-kou-wen-dang/ping-tai-zheng-shu.
 func (a *wechatAPI) certificates(wechatRequest) answer {
 	files := a.options.WeChatCertificates
@@ -137,7 +138,7 @@ func (a *wechatAPI) certificates(wechatRequest) answer {
 	return a.json(http.StatusOK, map[string]any{"data": list})
 }
 
-// unseal reads what a merchant sealed with the key that the request names.
+// unseal decrypts a field that the merchant encrypted with the key that the request names.
 func (a *wechatAPI) unseal(r wechatRequest, text string) (string, bool) {
 	serial, key := a.signer(r.Header.Get("Wechatpay-Serial"))
 	sealed, err := base64.StdEncoding.DecodeString(text)

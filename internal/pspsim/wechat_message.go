@@ -16,9 +16,9 @@ const eventComplaint = "complaint"
 // events implements ownEvents.
 func (a *wechatAPI) events() []string { return []string{eventComplaint} }
 
-// message is a notification: of a payment (page 4012791861), or of a refund
-// (page 4013071196), to the address that the refund named. WeChat Pay sends
-// none for an order that fails, closes or waits.
+// message builds the webhook for a payment (page 4012791861) or for a refund
+// (page 4013071196). A refund's webhook goes to the URL that the refund request
+// named. WeChat Pay sends no webhook for a failed, closed or waiting order.
 func (a *wechatAPI) message(t *trade, e event) (message, error) {
 	notification := map[string]any{
 		"id": a.eventID(t, e), "resource_type": "encrypt-resource",
@@ -87,7 +87,7 @@ func (a *wechatAPI) eventID(t *trade, e event) string {
 	return strings.Join([]string{digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:32]}, "-")
 }
 
-// encrypt seals the content of a notification.
+// encrypt encrypts the content of a webhook.
 func (a *wechatAPI) encrypt(originalType string, content map[string]any) (map[string]string, error) {
 	plain, err := json.Marshal(content)
 	if err != nil {
@@ -100,7 +100,7 @@ func (a *wechatAPI) encrypt(originalType string, content map[string]any) (map[st
 	return sealed, err
 }
 
-// seal seals with the APIv3 key: AEAD_AES_256_GCM, page 4012071382.
+// seal encrypts data with the APIv3 key: AEAD_AES_256_GCM, page 4012071382.
 func (a *wechatAPI) seal(about string, plain []byte) (map[string]string, error) {
 	block, err := aes.NewCipher([]byte(a.options.Keys.WeChatAPIv3Key))
 	if err != nil {

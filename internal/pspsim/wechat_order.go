@@ -16,12 +16,12 @@ import (
 // WeChatMiniProgram is a second application that is bound to the merchant.
 const WeChatMiniProgram = "wx0000000000000002"
 
-// wechatProduct is a way of paying: its trade_type, what it needs of the
-// request, and what it hands the client.
+// wechatProduct is a payment method: its trade_type, the request fields that it requires, and what it returns
+// for the client.
 type wechatProduct struct {
 	tradeType string
 	missing   func(wechatOrder) string
-	life      time.Duration // of what the client gets
+	life      time.Duration // how long the returned code or link is valid
 	answer    func(t *trade, page string) map[string]string
 }
 
@@ -29,8 +29,8 @@ type wechatProduct struct {
 // minutes.
 const wechatCodeLife = 2 * time.Hour
 
-// wechatPrepayID leads the wallet to the order; a person finds its page in the list
-// of open payments.
+// wechatPrepayID returns the prepay_id by which the wallet finds the order. It is not a link, so a person finds
+// the payment page in the list of open payments.
 func wechatPrepayID(t *trade, _ string) map[string]string {
 	return map[string]string{"prepay_id": "wx" + fingerprint(t.tradeNo, t.page)[:34]}
 }
@@ -61,7 +61,7 @@ var wechatProducts = map[string]wechatProduct{
 	}},
 }
 
-// wechatOrder is the body of the four orders.
+// wechatOrder is the request body of all four order types: JSAPI, Native, app and H5.
 type wechatOrder struct {
 	AppID       string `json:"appid"`
 	MchID       string `json:"mchid"`
@@ -91,8 +91,8 @@ var (
 	wechatOutRefundNo = regexp.MustCompile(`^[A-Za-z0-9_\-|*@]{1,64}$`)
 )
 
-// lastMoment is time_expire, after which nobody can pay although the order is not
-// closed (page 4012791877); zero where it is no time.
+// lastMoment returns time_expire, after which nobody can pay although the order is not closed (page
+// 4012791877). It is zero if the field is not a valid time.
 func (o wechatOrder) lastMoment() time.Time {
 	moment, _ := time.Parse(time.RFC3339, o.TimeExpire)
 	return moment
@@ -121,10 +121,9 @@ func (o wechatOrder) invalid(product wechatProduct) string {
 	return product.missing(o)
 }
 
-// prepay opens the order, or finds the one that the same request opened
-// before: until it is paid, a repetition with every parameter the same gets the order
-// again with a fresh code, which ends the old one, and any other is refused (page
-// 4012791877).
+// prepay creates the order (page 4012791877). Until the order is paid, a request with identical parameters
+// returns the same order with a new code, which invalidates the old code. Any other request with the same
+// out_trade_no is rejected.
 func (a *wechatAPI) prepay(r wechatRequest, product wechatProduct) answer {
 	var order wechatOrder
 	terms, err := canonicalJSON(r.body)
@@ -181,10 +180,10 @@ func (a *wechatAPI) checkMerchant(mchID, appID string) func() answer {
 	return nil
 }
 
-// wechatOrderLife is when an order that nobody paid or closed ends.
+// wechatOrderLife is the time after which an order expires if it was neither paid nor closed.
 const wechatOrderLife = 7 * 24 * time.Hour
 
-// canonicalJSON makes texts equal that mean the same.
+// canonicalJSON normalizes JSON, so that equivalent documents compare equal.
 func canonicalJSON(text []byte) (string, error) {
 	var value map[string]any
 	if err := json.Unmarshal(text, &value); err != nil {
@@ -194,8 +193,8 @@ func canonicalJSON(text []byte) (string, error) {
 	return string(canonical), err
 }
 
-// query finds an order by either number (pages 4012791858 and 4012791859). An
-// order has a transaction_id only once it is paid.
+// query finds an order by its out_trade_no or its transaction_id (pages 4012791858 and 4012791859). An order
+// has a transaction_id only once it is paid.
 func (a *wechatAPI) query(r wechatRequest) answer {
 	switch r.URL.Query().Get("mchid") {
 	case "":
@@ -224,7 +223,7 @@ func (a *wechatAPI) findTransaction(transactionID string) *trade {
 	return a.trades[i]
 }
 
-// close ends an unpaid order, again and again (page 4012791860).
+// close closes an unpaid order. Repeating the call succeeds too (page 4012791860).
 func (a *wechatAPI) close(r wechatRequest) answer {
 	var request struct {
 		MchID string `json:"mchid"`
@@ -250,7 +249,7 @@ func (a *wechatAPI) close(r wechatRequest) answer {
 	return a.signed(http.StatusNoContent, nil)
 }
 
-// state is the trade_state and its description. A refund of any part is REFUND.
+// state returns the trade_state and its description. A partly or fully refunded order is in the state REFUND.
 func (a *wechatAPI) state(t *trade) (state, description string) {
 	switch {
 	case !t.reversedAt.IsZero():
@@ -270,7 +269,7 @@ func (a *wechatAPI) state(t *trade) (state, description string) {
 	}
 }
 
-// transaction is the order as queries and the paid notification tell it.
+// transaction builds the order object for query responses and for the payment webhook.
 func (a *wechatAPI) transaction(t *trade) map[string]any {
 	state, description := a.state(t)
 	told := map[string]any{
@@ -284,7 +283,7 @@ func (a *wechatAPI) transaction(t *trade) map[string]any {
 	return told
 }
 
-// wechatOpenID is the buyer where the order names none.
+// wechatOpenID identifies the buyer if the order names none.
 const wechatOpenID = "oSimulatedBuyer000000000001"
 
 func (a *wechatAPI) tellPaid(told map[string]any, t *trade) {

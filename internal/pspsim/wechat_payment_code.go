@@ -144,7 +144,8 @@ func (a *wechatAPI) reverse(r wechatRequest) answer {
 	case t == nil && !a.rules.ReversalBarsReference:
 		return a.error(http.StatusNotFound, "ORDER_NOT_EXIST", "订单不存在")()
 	case t == nil:
-		// It is no trade, so only queries and later requests find it.
+		// Record a closed placeholder that blocks the reference. It is not in the list of trades, so only queries and
+		// later requests find it.
 		t = &trade{tradeKey: key, outTradeNo: key.number, method: wechatMicropay, status: closed, createdAt: clock.Now()}
 		a.byNumber[key] = t
 	case t.method != wechatMicropay:

@@ -46,12 +46,13 @@ func (r wechatRefundRequest) invalid() string {
 	return ""
 }
 
-// refund accepts a refund; what comes of it is told by the notification and
-// the query. An out_refund_no is refunded once, however often it is sent.
+// refund accepts a refund, whose result is reported by the webhook and the refund query.
+// An out_refund_no is refunded only once, however often it is sent.
 func (a *wechatAPI) refund(r wechatRequest) answer { return a.refundTo(r, wechatSuccess) }
 
-// refundUndelivered takes the money for a card that is closed or blocked: it waits at
-// WeChat Pay until the merchant says where to (page 4013071031).
+// refundUndelivered simulates a refund to a closed or blocked card. The money leaves the
+// merchant, and WeChat Pay holds it until the merchant names a destination (page
+// 4013071031).
 func (a *wechatAPI) refundUndelivered(r wechatRequest) answer { return a.refundTo(r, wechatAbnormal) }
 
 func (a *wechatAPI) refundTo(r wechatRequest, status string) answer {
@@ -124,7 +125,8 @@ func (a *wechatAPI) acceptRefund(t *trade, request wechatRefundRequest, status s
 	return a.json(http.StatusOK, wechatRefund(t, made, status))
 }
 
-// findRefundNo finds a refund by its number, which is unique in the merchant.
+// findRefundNo finds a refund by its out_refund_no, which is unique within the merchant
+// account.
 func (a *wechatAPI) findRefundNo(number string) (*trade, refund, bool) {
 	if r := a.findUnpaid(number); r != nil {
 		return r.trade, r.refund, true
@@ -140,7 +142,7 @@ func (a *wechatAPI) findRefundNo(number string) (*trade, refund, bool) {
 	return nil, refund{}, false
 }
 
-// queryRefund tells what came of a refund (page 4013071041).
+// queryRefund reports a refund's status (page 4013071041).
 func (a *wechatAPI) queryRefund(r wechatRequest) answer {
 	t, made, ok := a.findRefundNo(r.PathValue("number"))
 	if !ok {
@@ -149,7 +151,7 @@ func (a *wechatAPI) queryRefund(r wechatRequest) answer {
 	return a.json(http.StatusOK, wechatRefund(t, made, a.refundStatus(made)))
 }
 
-// wechatDestination is the body of the request that sends an ABNORMAL refund on
+// wechatDestination is the body of the request that redirects an ABNORMAL refund
 // (pay.weixin.qq.com/docs/merchant/apis/refund/refunds/create-abnormal-refund.html).
 type wechatDestination struct {
 	OutRefundNo string `json:"out_refund_no"`
@@ -159,7 +161,8 @@ type wechatDestination struct {
 	RealName    string `json:"real_name"`
 }
 
-// deliver sends a refund on to another account of the buyer's, or back to the merchant's.
+// deliver redirects an undelivered refund to another account of the buyer, or to the
+// merchant's account.
 func (a *wechatAPI) deliver(r wechatRequest) answer {
 	var to wechatDestination
 	if err := json.Unmarshal(r.body, &to); err != nil {

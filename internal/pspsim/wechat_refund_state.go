@@ -76,7 +76,8 @@ func (a *wechatAPI) findUnpaid(outRefundNo string) *wechatUnpaidRefund {
 	return nil
 }
 
-// processingAmount is what PROCESSING refunds reserve of a payment.
+// processingAmount returns the part of a payment that its PROCESSING refunds have
+// reserved.
 func (a *wechatAPI) processingAmount(t *trade) (amount int64) {
 	for _, r := range a.unpaid {
 		if r.trade == t && r.status == wechatProcessing {

@@ -31,8 +31,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// redirect sends requests to another place below a path: the SDK's address is
-// a constant.
+// redirect sends requests to another server, below a path prefix, because the
+// SDK's address is a constant.
 type redirect struct {
 	to   *url.URL
 	next http.RoundTripper
@@ -46,7 +46,7 @@ func (r redirect) RoundTrip(request *http.Request) (*http.Response, error) {
 	return r.next.RoundTrip(sent)
 }
 
-// wechatClient is WeChat Pay's protocol as its own SDK speaks it.
+// wechatClient returns a client of WeChat Pay's own SDK.
 func (f *fixture) wechatClient(t *testing.T, change func(*pspsim.Keys)) *core.Client {
 	t.Helper()
 	keys := *f.keys
@@ -352,7 +352,8 @@ func TestWeChatRefusesWhatIsNotSignedRight(t *testing.T) {
 	}
 	require.Empty(t, f.sim.Ledger())
 
-	// The client in turn refuses answers that another key signed.
+	// The client, for its part, rejects responses that are signed with another
+	// key.
 	_, err := f.wechatNative(f.wechatClient(t, func(k *pspsim.Keys) { k.WeChatPublicKey = other.WeChatPublicKey }), "order-1", 100)
 	require.ErrorContains(t, err, "verify")
 }
@@ -490,7 +491,7 @@ func TestWeChatNamesTheFieldThatIsWrong(t *testing.T) {
 	require.Empty(t, f.sim.Ledger())
 }
 
-// wechatDecoded verifies and decrypts a notification with the SDK.
+// wechatDecoded verifies and decrypts a webhook with the SDK.
 func (f *fixture) wechatDecoded(t *testing.T, got delivery, content any) (*notify.Request, error) {
 	t.Helper()
 	handler, err := notify.NewRSANotifyHandler(f.keys.WeChatAPIv3Key,
@@ -586,7 +587,7 @@ func TestWeChatNotifyOnRequest(t *testing.T) {
 	}
 	require.Empty(t, f.sim.Ledger())
 
-	// A notification that was changed on its way is refused.
+	// A webhook that was modified in transit is rejected.
 	f.notify(`{"provider":"wechat","out_trade_no":"order-1","event":"paid"}`)
 	changed := box.next(t)
 	var body map[string]any

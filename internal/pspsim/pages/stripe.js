@@ -1,6 +1,6 @@
-// Stands in for Stripe.js (docs.stripe.com/js) in a shop's page: the Payment Element with
-// Stripe's test cards, confirmPayment and confirmation tokens. The address of this script
-// is the one that is asked.
+// This script replaces Stripe.js (docs.stripe.com/js) in a shop's page. It provides the
+// Payment Element with Stripe's test cards, confirmPayment and confirmation tokens. It
+// sends its requests to the server from which it was loaded.
 'use strict';
 (() => {
   const server = new URL(document.currentScript.src).origin

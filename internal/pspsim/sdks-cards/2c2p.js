@@ -1,9 +1,9 @@
-// There is no library of 2C2P's. jose, which knows nothing of payonce, makes and
-// opens the tokens; what is in them is compared with the forms that 2C2P's
-// documentation prints, value by value of its own kind. Prints a line for each
-// thing that held.
+// 2C2P publishes no library, so this script creates and verifies the tokens with
+// jose, which is independent of payonce. It compares each value in a token with
+// the format that 2C2P's documentation shows for it, and prints a line for each
+// check that passed.
 //
-// Wants the merchant's settings in the environment; see sdks_cards_test.go.
+// The merchant's settings must be in the environment; see sdks_cards_test.go.
 const assert = require('node:assert/strict')
 const http = require('node:http')
 const jose = require('jose')
@@ -12,7 +12,7 @@ const { SIMULATOR, MERCHANT_ID, SECRET_KEY, PRIVATE_KEY, PUBLIC_KEY, EVENTS } = 
 const secret = new TextEncoder().encode(SECRET_KEY)
 const held = what => console.log(what)
 
-// The fields that each answer and notification has to have, and the form of each:
+// These are the required fields of each response and webhook, with their formats:
 // developer.2c2p.com/docs/api-payment-token-response-parameter,
 // api-payment-inquiry-response-parameter, api-payment-response-back-end-parameter.
 const digits = length => new RegExp(`^[0-9]{${length}}$`)
@@ -49,8 +49,9 @@ async function ask(call, claims, form) {
   return open(await post(`/payment/4.3/${call}`, 'application/json', JSON.stringify({ payload })), form)
 }
 
-// maintain sends what the documentation's requests have, sealed as it says:
-// reference-jwt-with-key.
+// maintain sends a payment maintenance request with the fields of the
+// documentation's examples, signed and encrypted as reference-jwt-with-key
+// describes.
 async function maintain(processType, invoiceNo, actionAmount, more = '') {
   const ours = await jose.importPKCS8(PRIVATE_KEY, 'PS256')
   const theirs = await jose.importSPKI(PUBLIC_KEY, 'RSA-OAEP')
@@ -68,11 +69,11 @@ async function unseal(answer) {
   return new TextDecoder().decode(plain.plaintext)
 }
 
-// shape is a document without its values.
+// shape strips the values from an XML document, leaving its structure.
 const shape = xml => xml.replace(/>[^<]+</g, '><').replace(/="[^"]*"/g, '=""').replace(/\s*\/>/g, '/>').replace(/<refund ([^>]*)><\/refund>/g, '<refund $1/>')
 
-// answer is the form of payment-maintenance-refund, -void-cancel, -payment-inquiry
-// and -refund-status-inquiry; the values are of this test.
+// answer is the response format of payment-maintenance-refund, -void-cancel,
+// -payment-inquiry and -refund-status-inquiry, filled with this test's values.
 const answer = (list = '', refunded = '') => `<PaymentProcessResponse><version>4.3</version><timeStamp>201226101500</timeStamp>` +
   `<respCode>00</respCode><respDesc>Success</respDesc><processType>R</processType><invoiceNo>tea1</invoiceNo><amount>12.50</amount>` +
   `<status>RF</status><approvalCode>123456</approvalCode><referenceNo>9001</referenceNo>${refunded}` +

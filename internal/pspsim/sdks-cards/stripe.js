@@ -1,8 +1,8 @@
-// Stripe's own library runs its usual flows against the simulated account and
-// judges what it gets: the answers by their fields and errors, the events by
-// their signatures. Prints a line for each thing that held.
+// This script runs the usual payment flows against the simulator with Stripe's
+// own library. It checks the fields and errors of the responses and the
+// signatures of the events, and prints a line for each check that passed.
 //
-// Wants the settings of the account in the environment; see sdks_cards_test.go.
+// The account's settings must be in the environment; see sdks_cards_test.go.
 const assert = require('node:assert/strict')
 const http = require('node:http')
 const Stripe = require('stripe')
@@ -33,7 +33,8 @@ const server = http.createServer((request, response) => {
   })
 })
 
-// event waits for one of a type about an object.
+// event waits for a webhook event of the given type about the object with the
+// given ID.
 async function event(type, id) {
   for (;;) {
     const problem = events.find(each => each instanceof Error)

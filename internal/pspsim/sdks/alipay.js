@@ -1,9 +1,9 @@
-// Alipay's own SDK runs the usual flows of a shop against the simulated gateway. It
-// checks the signature of each answer and notification; the fields are those that
-// the documentation of the calls marks as always there. Prints a line for each thing
-// that held.
+// This script runs a shop's usual flows against the simulated gateway with Alipay's
+// own SDK. It verifies the signature of each response and webhook, requires the
+// fields that the documentation marks as mandatory, and prints a line for each check
+// that passed.
 //
-// Wants the merchant's settings in the environment; see sdks_test.go.
+// The merchant's settings must be in the environment; see sdks_test.go.
 const assert = require('node:assert/strict')
 const { AlipaySdk } = require('alipay-sdk')
 const inbox = require('./inbox.js')
@@ -15,7 +15,7 @@ const sdk = new AlipaySdk({
 const held = what => console.log(what)
 const buyer = '2088102146225135'
 
-// always are the fields that opendocs.alipay.com marks as always in an answer.
+// always lists the response fields that opendocs.alipay.com marks as mandatory.
 const always = {
   'alipay.trade.create': ['outTradeNo', 'tradeNo'],
   'alipay.trade.precreate': ['outTradeNo', 'qrCode'],
@@ -104,7 +104,7 @@ async function main() {
   await call('precreate', order('tea_4', { timeExpire: '2026-01-02 03:04:05' }), 'ACQ.NOW_TIME_AFTER_EXPIRE_TIME_ERROR')
   held('documented limits')
 
-  const soon = new Date(Date.now() + 8 * 3600e3 + 600e3).toISOString().slice(0, 19).replace('T', ' ') // Beijing's time
+  const soon = new Date(Date.now() + 8 * 3600e3 + 600e3).toISOString().slice(0, 19).replace('T', ' ') // Beijing time
   const page = (name, outTradeNo, productCode, more) => sdk.pageExecute(`alipay.trade.${name}`, 'GET',
     { returnUrl: 'https://shop.example/thanks', notifyUrl: `http://${EVENTS}/`, bizContent: order(outTradeNo, { productCode, timeExpire: soon, ...more }) })
   const link = page('page.pay', 'tea_5', 'FAST_INSTANT_TRADE_PAY')

@@ -1,5 +1,5 @@
-// inbox is a shop's server for notifications: it answers as it is told and hands on
-// what came, in order.
+// inbox is a shop's webhook endpoint. It sends the response that it is configured
+// with, and hands the received webhooks to the test in order.
 const http = require('node:http')
 
 module.exports = function inbox(address, answer) {

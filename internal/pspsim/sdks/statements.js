@@ -1,8 +1,8 @@
-// Clients that others wrote fetch the daily statements of Alipay and WeChat Pay from the
-// simulator, and a reader that they wrote for WeChat Pay's bill finds its payment and its
-// totals. Prints a line for each thing that held.
+// This script downloads Alipay's and WeChat Pay's daily statements from the simulator
+// with third-party clients. It checks that a third-party parser finds the payment and the
+// totals in WeChat Pay's bill, and prints a line for each check that passed.
 //
-// Wants the merchant's settings in the environment; see statement_sdks_test.go.
+// The merchant's settings must be in the environment; see statement_sdks_test.go.
 const assert = require('node:assert/strict')
 const { createHash } = require('node:crypto')
 const { AlipaySdk } = require('alipay-sdk')

@@ -1,21 +1,22 @@
-// A client that others wrote for WeChat Pay runs the usual flows of a shop against the
-// simulated API. It checks the signature of each answer, and its tools those of the
-// notifications. Prints a line for each thing that held.
+// This script runs a shop's usual flows against the simulated API with a third-party
+// WeChat Pay client. The client verifies the signature of each response, and its
+// helper functions verify the webhooks. The script prints a line for each check that
+// passed.
 //
-// Wants the merchant's settings in the environment; see sdks_test.go.
+// The merchant's settings must be in the environment; see sdks_test.go.
 const assert = require('node:assert/strict')
 const { Wechatpay, Formatter, Rsa, Aes } = require('wechatpay-axios-plugin')
 const inbox = require('./inbox.js')
 
 const { SIMULATOR, APP_ID, MCH_ID, SERIAL, PRIVATE_KEY, PUBLIC_KEY, PUBLIC_KEY_ID, API_V3_KEY, EVENTS } = process.env
 const held = what => console.log(what)
-// The address may have a path, which this client signs too.
+// The base URL may have a path, which this client includes in the signature.
 const clients = ['/', '/wechat/'].map(path => new Wechatpay({
   baseURL: SIMULATOR + path, mchid: MCH_ID, serial: SERIAL, privateKey: PRIVATE_KEY, certs: { [PUBLIC_KEY_ID]: PUBLIC_KEY },
 }).v3)
 const [api] = clients
 
-// refused wants the status and code of a failure.
+// refused asserts that a call fails with the given status and code.
 async function refused(call, want) {
   const problem = await call.then(told => assert.fail(`${want} was expected, not ${JSON.stringify(told.data)}`), error => {
     if (!error.response) throw error
@@ -24,7 +25,8 @@ async function refused(call, want) {
   assert.equal(`${problem.status} ${problem.data.code}`, want)
 }
 
-// has wants the fields that the documentation of an answer marks as always there.
+// has asserts that a response contains the given fields, which the documentation marks
+// as mandatory.
 function has(told, ...fields) {
   for (const path of fields) {
     assert.ok(path.split('.').reduce((value, name) => value?.[name], told) !== undefined, `${path} is missing in ${JSON.stringify(told)}`)
