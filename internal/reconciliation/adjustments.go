@@ -12,7 +12,7 @@ import (
 // Adjustment is a figure that has changed since its month was signed off.
 type Adjustment struct {
 	Currency string
-	// Change is Present less Signed. All three have the same name.
+	// Change is Present minus Signed. All three figures have the same Name.
 	Signed, Change, Present Figure
 }
 
@@ -129,7 +129,8 @@ func (a *AccountReport) getTotal(currency string) Day {
 	return Day{Currency: currency}
 }
 
-// getBalance omits the previous closing balance, which belongs to another month.
+// getBalance returns the balance in one currency without the previous closing balance, which belongs to
+// another month.
 func (a *AccountReport) getBalance(currency string) Balance {
 	at := slices.IndexFunc(a.Balances, func(b Balance) bool { return b.Currency == currency })
 	if at < 0 {

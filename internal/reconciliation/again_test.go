@@ -14,7 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// What payonce learns later is no difference any more, and its case ends.
+// A discrepancy disappears, and its case is closed, when payonce later learns of the
+// transaction.
 func TestSettlesItself(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)
@@ -41,8 +42,8 @@ func TestSettlesItself(t *testing.T) {
 	require.Zero(t, days[0].Difference)
 }
 
-// A file that somebody gave may have a part of a day: what it lacks is missing
-// nowhere, until most of the day is there.
+// A manually imported file may cover only part of a day. The payments that it lacks
+// do not count as missing until most of the day has been imported.
 func TestPartOfADay(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)
@@ -76,8 +77,8 @@ func TestPartOfADay(t *testing.T) {
 	require.Empty(t, s.OpenCases())
 }
 
-// A day without most of its lines makes one case and not
-// thousands, which ends with the right file.
+// A day that lacks most of its lines opens one case instead of thousands. Importing
+// the right file closes that case.
 func TestWrongFile(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)
@@ -98,7 +99,8 @@ func TestWrongFile(t *testing.T) {
 	require.Empty(t, s.OpenCases())
 }
 
-// Charges of schema version 3 have no number of their own: their order's was theirs.
+// Charges from schema version 3 have no merchant reference of their own, because
+// they used their order's ID.
 func TestChargesWithoutNumber(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)

@@ -17,12 +17,13 @@ type Balance struct {
 	InTransit statements.Amount
 	// Differences is the part of the change that the listed differences account for.
 	Differences statements.Amount
-	// Previous is the last closing balance before the period, that of PreviousDay, unless that is zero.
+	// Previous is the last closing balance before the period, and PreviousDay is its date. PreviousDay
+	// is zero if there is no such balance.
 	Previous    statements.Amount
 	PreviousDay time.Time
 
 	firstDay time.Time
-	// openingGap means that a difference reports that Opening is not Previous.
+	// openingGap means that a listed discrepancy already reports the gap between Previous and Opening.
 	openingGap bool
 }
 
@@ -70,7 +71,7 @@ func (a *AccountReport) addFundsFact(row fundsRow, limit int) error {
 		return nil
 	}
 	amount, err := statements.FromMinor(money.Money{Amount: row.Amount, Currency: row.Currency})
-	balance := &Balance{} // a period without funds lines has none
+	balance := &Balance{} // a period without funds lines has no balance
 	if at := slices.IndexFunc(a.Balances, func(b Balance) bool { return b.Currency == row.Currency }); at >= 0 {
 		balance = &a.Balances[at]
 	}

@@ -16,8 +16,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// BenchmarkImport compares a day of WeChat Pay's with as many payments in the
-// database: go test -bench Import -benchtime 1x ./internal/reconciliation
+// BenchmarkImport reconciles one day's WeChat Pay statement with the same number
+// of payments in the database: go test -bench Import -benchtime 1x
+// ./internal/reconciliation
 func BenchmarkImport(b *testing.B) {
 	for _, lines := range []int{100_000, 1_000_000} {
 		b.Run(fmt.Sprint(lines), func(b *testing.B) {
@@ -77,7 +78,8 @@ func writeBill(b testing.TB, lines int) *os.File {
 	return file
 }
 
-// watchMemory returns what tells how much the program had from the system at most.
+// watchMemory returns a function that reports the peak memory that the program
+// obtained from the system.
 func watchMemory(b *testing.B) func() uint64 {
 	b.Helper()
 	stop, most := make(chan struct{}), make(chan uint64)

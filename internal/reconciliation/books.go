@@ -27,9 +27,9 @@ type Books struct {
 	// Account is a listed merchant's name. If it is empty, imports go to the accounts of
 	// the environment, and reports cover all accounts.
 	Account string
-	// Providers are the account's adapters, as far as they are configured.
+	// Providers are the account's configured adapters.
 	Providers []psp.Provider
-	// Prefix begins our references, where several programs share a provider account.
+	// Prefix is the prefix of our merchant references, for a provider account that several programs share.
 	Prefix string
 	Terms  Terms
 }
@@ -42,7 +42,7 @@ const writeTimeout = 30 * time.Minute
 func (b *Books) write(ctx context.Context, do func(context.Context, pgx.Tx) error) error {
 	return pgx.BeginFunc(ctx, b.DB, func(tx pgx.Tx) error {
 		ctx := postgres.WithCallTimeout(ctx, writeTimeout)
-		// A role's timeouts are meant for requests.
+		// Override the role's timeouts, which are meant for API requests.
 		_, err := tx.Exec(ctx, `
 SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
 SELECT pg_catalog.set_config(s.name, '0', true)
@@ -58,7 +58,7 @@ SELECT pg_catalog.set_config(s.name, '0', true)
 	})
 }
 
-// readSnapshot runs read on books that see one state of the database.
+// readSnapshot calls read with Books whose queries all see the same database snapshot.
 func (b *Books) readSnapshot(ctx context.Context, read func(*Books) error) error {
 	return pgx.BeginFunc(ctx, b.DB, func(tx pgx.Tx) error {
 		// A slow reader of an export may keep the transaction idle.

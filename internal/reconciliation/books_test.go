@@ -34,8 +34,9 @@ SELECT l::text || ' became ' || m::text FROM payments.statement_lines AS l, paym
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// A day with many payments, refunds and disputes has a case for each difference and
-// no other, and what the cases name is what the sums differ by (FF-49).
+// On a day with many payments, refunds and disputes, each discrepancy gets a case and
+// nothing else does. The amounts in the cases add up to the difference between the
+// totals (FF-49).
 func TestDay(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)
@@ -60,7 +61,8 @@ func TestDay(t *testing.T) {
 	for i, provider := range []string{"stripe", "2c2p", "stripe", "2c2p", "stripe", "2c2p"} {
 		planted = append(planted, s.Plant(provider, fmt.Sprintf("teadisputed%d", i), "disputed"))
 	}
-	// Those settle themselves: booked a day later, and another program's.
+	// These open no lasting case: a payment that is booked a day later, and another
+	// program's payment.
 	for provider := range currencies {
 		s.Pay(provider, "tealate", 700, noon, true)
 		require.NoError(t, s.Simulator.Differ(pspsim.Difference{Provider: provider, OutTradeNo: "tealate", Difference: "late"}))
@@ -81,8 +83,8 @@ func TestDay(t *testing.T) {
 	require.Equal(t, planted, s.OpenCases())
 }
 
-// addsUp holds the sums against what the providers' ledger and the database have, and
-// what differs against the lines that are named.
+// addsUp checks the report's sums against the providers' ledger and the database, and
+// checks that the listed discrepancies add up to the total difference.
 func addsUp(s *shop) {
 	s.T.Helper()
 	read := reconciliation.Books{DB: s.Conn}
@@ -97,7 +99,7 @@ func addsUp(s *shop) {
 	}
 	for _, d := range differences {
 		named[d.Provider+d.Currency] += d.Amount - d.Known
-		if d.Kind == "other_amount" || d.Kind == "missing_payment" || d.Kind == "missing_refund" { // the ledger has what the statement has not
+		if d.Kind == "other_amount" || d.Kind == "missing_payment" || d.Kind == "missing_refund" { // the statement differs from the ledger by this amount
 			there[d.Provider+d.Currency] -= d.Amount - d.Known
 		}
 	}
@@ -124,7 +126,7 @@ SELECT provider || currency, sum(CASE kind WHEN 'charge' THEN amount ELSE -amoun
 	}
 }
 
-// sums are those of the database.
+// sums returns the totals in payonce's database.
 func sums(s *shop) []string {
 	s.T.Helper()
 	rows, err := s.Conn.Query(s.T.Context(), "SELECT concat_ws(' ', s.*) FROM payments.statement_day('2025-11-18', '2025-11-20') AS s")

@@ -174,7 +174,8 @@ func TestRemovedLineIsAlwaysNamed(t *testing.T) {
 		for seed := range uint64(12) {
 			random := rand.New(rand.NewPCG(seed, 2))
 			trades, funds := randomDays(random)
-			// Only a later balance can reveal the loss of a payout, so the line is of the second day.
+			// The dropped line is from the second day, because only a later balance can reveal a missing
+			// payout.
 			from, ofFunds := &trades, seed%3 > 0
 			if ofFunds {
 				from = &funds
@@ -265,7 +266,8 @@ func TestReleasedFundsReportsAreMatchedLater(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Empty(t)
 	require.NoError(t, upgrade.Releases[2].Restore(t.Context(), db.Conn(t)))
-	// The dump's day had not ended, and the release took the wrong line of a newest-first file for the opening.
+	// Complete the dump's day, which had not ended, and store a wrong opening balance, as that release did for
+	// a file with the newest line first.
 	_, err := db.Conn(t).Exec(t.Context(), `
 UPDATE payments.statement_imports SET complete_days = ARRAY[first_day] WHERE provider = 'wechat' AND first_day = '2026-12-26';
 INSERT INTO payments.statements (provider, day, funds, imported_at) VALUES ('wechat', '2026-12-26', true, now()), ('wechat', '2026-12-26', false, now());

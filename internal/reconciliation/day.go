@@ -20,16 +20,16 @@ type Day struct {
 	Provider, Account, Currency string
 	// Disputes are chargebacks less their reversals.
 	Payments, Refunds, Disputes, Payout Sum
-	// Other are the remaining changes of the balance, such as transfers. Others are the
-	// payments and refunds of other programs on the account.
+	// Other sums the remaining changes of the balance, such as transfers. Others sums the payments and refunds of other
+	// programs on the account.
 	Other, Others Sum
 	// Coupons is the part of our payments, less refunds, that the merchant funded.
 	Coupons int64
-	// Converted is what conversion moved into this currency, or out of it.
+	// Converted is the amount that currency conversion moved into or out of this currency.
 	Converted int64
 	// Fees include Tax and are reduced by Withheld. They omit those of other programs.
 	Fees, Tax, Withheld statements.Amount
-	// OthersNet is what other programs added to the balance, and Net what all lines did.
+	// OthersNet is the net change of the balance from other programs' lines, and Net is the change from all lines.
 	OthersNet, Net statements.Amount
 	// Difference is how much more the statement has than payonce.
 	Difference int64
@@ -118,7 +118,7 @@ type Difference struct {
 	Day                                        time.Time
 	Provider, Account, Kind, Merchant, OrderID string
 	Number, TradeNo, RefundNo, Currency        string
-	// Amount is the statement's, Known is payonce's.
+	// Amount is the amount in the statement, and Known is the amount that payonce has recorded.
 	Amount, Known int64
 	// Fee and AgreedFee are nil unless the fee is what differs. Earlier versions did not store AgreedFee.
 	Fee, AgreedFee *statements.Amount

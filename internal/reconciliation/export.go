@@ -19,7 +19,8 @@ import (
 type Figure struct {
 	// Name is in lower case, with underscores.
 	Name string
-	// Amount is a decimal number. Lines is nil if the figure counts none.
+	// Amount is a decimal number. Lines is the number of statement lines in the
+	// figure, or nil if the figure has no count.
 	Amount string
 	Lines  *int64
 }
@@ -81,8 +82,9 @@ func newEncoder(out io.Writer) *json.Encoder {
 	return encoder
 }
 
-// monthAccounts are the accounts whose totals and status an export includes. That of a
-// single day has only day and difference rows, which is what its readers expect.
+// monthAccounts returns the accounts whose totals and status an export includes. It
+// returns none for a single day, because readers of that export expect only day and
+// difference rows.
 func (r Report) monthAccounts() []*AccountReport {
 	if r.Period.IsDay() {
 		return nil

@@ -16,7 +16,8 @@ var errTooLarge = errors.New("the statement is too large to be fetched: download
 type held struct {
 	file bytes.Buffer
 	pack *gzip.Writer
-	// Once begun is set, a nil pack means that the file arrived compressed.
+	// begun is set by the first write. If pack is nil after that, the file arrived already
+	// compressed.
 	begun bool
 }
 

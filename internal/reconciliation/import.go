@@ -32,7 +32,8 @@ type File struct {
 	Period statements.Period
 	// Replaces is the import that this file corrects, or 0.
 	Replaces int64
-	// SameAccount confirms that a funds report which names no account is of the one that takes the payments.
+	// SameAccount confirms that a funds report which names no account belongs to the account that receives the
+	// payments.
 	SameAccount bool
 	// WithoutTotals, Limits and Progress are as in statements.Reader.
 	Limits        statements.Limits
@@ -41,7 +42,7 @@ type File struct {
 	// MaxLookUps, if set, lowers the limit on the lines of a file whose IDs must be looked up at the provider.
 	MaxLookUps int
 
-	// downloaded means that the provider has just returned it for Period.
+	// downloaded means that the file was just downloaded from the provider for Period.
 	downloaded bool
 }
 
@@ -49,16 +50,17 @@ type File struct {
 type Imported struct {
 	statements.Statement
 	ID int64
-	// Duplicate means that import ID already has this file, so nothing was stored.
+	// Duplicate means that this file was imported before, as the import with this ID, so nothing was stored.
 	Duplicate bool
-	// Replaced goes with Duplicate: that import no longer counts.
+	// Replaced goes with Duplicate: the earlier import has since been replaced and no longer counts.
 	Replaced bool
 	// Changed counts the lines whose amounts override those of an earlier import.
 	Changed int64
 	// LastDay is the last day of its lines or its period.
 	LastDay time.Time
-	// Shift is not zero if the file was cut in another time zone. It is positive if the file ends before its declared
-	// period does, and negative if it begins late. PartialDay is the day that therefore stays incomplete.
+	// Shift is not zero if the file's days were delimited in another time zone than the provider's. It is positive if
+	// the file ends before its declared period does, and negative if it begins late. PartialDay is the day that
+	// therefore stays incomplete.
 	Shift      time.Duration
 	PartialDay time.Time
 }
@@ -70,7 +72,7 @@ func (e RefusedError) Unwrap() error { return e.error }
 
 func refusef(text i18n.Text, args ...any) error { return RefusedError{i18n.Errorf(text, args...)} }
 
-// ErrStrayFunds means that a funds report seems to be of another account than the earlier ones.
+// ErrStrayFunds means that a funds report seems to belong to a different account than the earlier ones.
 var ErrStrayFunds = i18n.Errorf(i18n.Text{
 	"this funds report has no payments and does not continue the known balance, so it may be of the operating or fee account: " +
 		"import only those of the basic account, in order",
@@ -123,7 +125,7 @@ func (b *Books) ImportFile(ctx context.Context, file File) (Imported, error) {
 	if !errors.Is(err, errUnmatchable) || adapter == nil {
 		return result, err
 	}
-	// The first try has rolled back, so no transaction waits for the provider.
+	// The first attempt has rolled back, so no transaction stays open during the calls to the provider.
 	lookedUp, err := lookUpLines(ctx, adapter, opened, cmp.Or(file.MaxLookUps, defaultMaxLookUps))
 	if err != nil {
 		return Imported{}, RefusedError{err}
@@ -211,8 +213,8 @@ func endedDays(provider string, days []time.Time) []time.Time {
 	return slices.DeleteFunc(append([]time.Time{}, days...), func(day time.Time) bool { return !day.Before(current) })
 }
 
-// findOwnAccount returns "" unless the file has the lines of several merchant accounts. Then ours is
-// the configured one, or else the one for which the file was made.
+// findOwnAccount returns our merchant account in a file that has the lines of several accounts, and "" for any other
+// file. Ours is the configured account, or else the account for which the file was made.
 func (b *Books) findOwnAccount(ctx context.Context, file *statements.File) (string, error) {
 	if !file.Format.SharedFiles {
 		return "", nil
@@ -250,8 +252,8 @@ func (b *Books) storeLines(
 	return statement, slices.Collect(maps.Keys(lines.days)), err
 }
 
-// setDays decides which days the file covers completely. Unless the caller declares a period, only intact
-// totals prove that.
+// setDays decides which days the file covers completely. Unless the caller declares a period, a day counts as
+// complete only if the file's own totals were verified.
 func (r *importRecord) setDays(file File, statement statements.Statement, lineDays []time.Time) error {
 	ownDays := lineDays
 	if !statement.Period.IsZero() {
@@ -299,7 +301,7 @@ func (r *importRecord) setAccount(configured []psp.Provider, number string) erro
 func (r *importRecord) begin(ctx context.Context, tx pgx.Tx) (outcome string, err error) {
 	hash := r.SHA256
 	if r.Replaces != 0 {
-		hash = "" // a known file can be the replacement too
+		hash = "" // skip the duplicate check: a replacement may be a file imported before
 	}
 	err = tx.QueryRow(ctx, `
 SELECT b.outcome, b.import_id

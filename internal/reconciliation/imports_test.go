@@ -38,7 +38,7 @@ func figuresOf(figures []reconciliation.Figure) string {
 	return strings.Join(parts, " ")
 }
 
-// totalsOf describes the month of a shop that uses one provider and currency.
+// totalsOf describes the monthly totals of a shop that uses one provider and currency.
 func totalsOf(s *shop) string {
 	return figuresOf(reportOf(s, statements.MonthOf(noon)).Accounts[0].Totals[0].Figures())
 }

@@ -78,7 +78,7 @@ type lineWriter struct {
 	// storing delivers the result of the batch in progress, if there is one.
 	storing chan error
 	days    map[time.Time]bool
-	// seen counts the lines by the start of their key.
+	// seen counts the lines that share the first 12 bytes of a key.
 	seen map[[12]byte]uint32
 }
 
@@ -98,10 +98,12 @@ func (w *lineWriter) add(ctx context.Context, e statements.Entry) error {
 	}
 	key, repeated := w.identify(e)
 	if w.ownAccount != "" && e.Account != "" && e.Account != w.ownAccount {
-		// Without its IDs it is another program's, even if it has one of our references.
+		// This line belongs to another merchant account. Clearing its IDs makes it count as
+		// another program's, even if it has one of our references.
 		e.Number, e.TradeNo, e.RefundNo, e.Mark, e.HasMark, repeated = "", "", "", "", true, false
 	}
-	// A cell would keep its whole line in memory.
+	// Copy the strings, because each one is a substring that would keep its whole line in
+	// memory.
 	for _, text := range []*string{&e.Number, &e.TradeNo, &e.RefundNo, &e.RefundTradeNo, &e.OrderID, &e.Mark, &e.Currency, &e.SettledCurrency} {
 		*text = strings.Clone(*text)
 		w.text += len(*text)
@@ -159,13 +161,14 @@ func (w *lineWriter) add(ctx context.Context, e statements.Entry) error {
 	return w.flush(ctx)
 }
 
-// isMirrored reports whether a funds report repeats what the payments report lists.
+// isMirrored reports whether an entry of a funds report duplicates a line of the payments
+// report.
 func isMirrored(e statements.Entry) bool {
 	return e.Format.Funds && (e.Kind == statements.Payment || e.Kind == statements.Refund || e.Kind == statements.Fee && e.Number != "")
 }
 
-// identify derives a line's key from the provider's IDs. A line without any is known by
-// its day and its position among lines like it.
+// identify derives a line's key from the provider's IDs. A line without IDs is identified by
+// its day and its position among identical lines.
 func (w *lineWriter) identify(e statements.Entry) (key [16]byte, repeated bool) {
 	parts := []string{e.Format.Provider, w.books.Account, e.ID}
 	if !e.Format.UniqueIDs {
@@ -199,7 +202,8 @@ func (w *lineWriter) flush(ctx context.Context) error {
 	return nil
 }
 
-// wait returns when the transaction is free.
+// wait waits until the batch in progress is stored, so that the transaction can be used
+// again.
 func (w *lineWriter) wait() error {
 	if w.storing == nil {
 		return nil

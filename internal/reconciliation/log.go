@@ -16,8 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// logAmounts are the money of a log row. Amount, Coupon and Unconfirmed are in the
-// buyer's currency, the others in that of the balance.
+// logAmounts are the amounts of a log row. Amount, Coupon and Unconfirmed are in the buyer's currency, and the others
+// are in the currency of the balance.
 type logAmounts struct {
 	Lines, Amount, Coupon, Settled int64
 	// Unconfirmed is the part of Amount that no statement has.

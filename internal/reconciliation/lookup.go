@@ -21,7 +21,8 @@ const defaultMaxLookUps = 1_000_000
 // errUnmatchable means that a line lacks the IDs that payonce stores.
 var errUnmatchable = i18n.Errorf(i18n.Text{"matching needs the columns", "对账需要以下列"})
 
-// identity is what a line is about. It has no amounts: those of the file are the ones to check.
+// identity is the transaction that a line refers to. It has no amounts, because the amounts to check are those in the
+// file.
 type identity struct {
 	kind                                                                 statements.Kind
 	number, tradeNo, refundNo, refundTradeNo, mark, orderID, cardCountry string
@@ -99,7 +100,8 @@ func lookUpLines(ctx context.Context, adapter psp.Statements, file *statements.F
 	return all, nil
 }
 
-// appendNeighbors lists the days, then those beside them, because a file's times may be in another zone than the provider's.
+// appendNeighbors returns the days, followed by the days before and after them, because a file's times may be in
+// another zone than the provider's.
 func appendNeighbors(days map[time.Time]bool) []time.Time {
 	own, beside := slices.SortedFunc(maps.Keys(days), time.Time.Compare), map[time.Time]bool{}
 	for _, day := range own {

@@ -23,7 +23,7 @@ const (
 		"payment_metadata[order_id],payment_metadata[charge_id]\n"
 )
 
-// stripeReport takes each row from the gross amount on.
+// stripeReport builds a Stripe report. Each row gives the columns from the gross amount onwards.
 func stripeReport(rows ...string) string {
 	text := stripeHeader
 	for i, row := range rows {
@@ -57,7 +57,8 @@ func TestWhatALineMeans(t *testing.T) {
 	for _, test := range []struct {
 		name, state string
 		rows        []string
-		// want is the result of each line, and cases are those after the time for a status query.
+		// want is the match result of each line, and cases are the open cases once the time for a
+		// status query has passed.
 		want, cases string
 	}{
 		{"no metadata", "", []string{paid, refunded}, "ok ok", ""},

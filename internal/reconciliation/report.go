@@ -16,12 +16,12 @@ type Report struct {
 	Period   statements.Period
 	Days     []Day
 	Accounts []*AccountReport
-	// Differences are the first of DifferenceCount, the open ones first.
+	// Differences lists the first discrepancies, open ones first. DifferenceCount counts all of them.
 	Differences     []Difference
 	DifferenceCount int
 }
 
-// AccountReport is the part of one provider account.
+// AccountReport is the part of a Report about one provider account.
 type AccountReport struct {
 	Provider, Account string
 	// Totals has the sums of the period, one for each currency.
@@ -31,9 +31,9 @@ type AccountReport struct {
 	MissingDays, MissingFundsDays []time.Time
 	Awaited                       []Awaited
 	Balances                      []Balance
-	// Transit lists the first of the amounts in transit.
+	// Transit lists the amounts in transit, up to the report's limit.
 	Transit []Transit
-	// SignOffs is the record of the month that contains the period, the oldest first.
+	// SignOffs lists the sign-offs and reopenings of the month that contains the period, oldest first.
 	SignOffs []SignOff
 	// Adjustments are the figures that have changed since the sign-off, and AdjustedDays the days whose sums did.
 	Adjustments  []Adjustment
@@ -51,7 +51,7 @@ type AccountReport struct {
 	sums                                          []sumRow
 }
 
-// Awaited sums the items of one kind that are neither matched nor differences yet.
+// Awaited sums the items of one kind that are not matched yet, but do not count as discrepancies yet either.
 type Awaited struct {
 	// Kind is payment or refund for movements that are in no statement yet, and awaited
 	// for lines whose attempt has no final result.
@@ -59,7 +59,7 @@ type Awaited struct {
 	Sum
 }
 
-// Differs reports whether something is wrong, rather than still to come.
+// Differs reports whether the account has a real discrepancy, as opposed to data that has not arrived yet.
 func (a *AccountReport) Differs() bool {
 	return a.Open > 0 || a.Adjusted() || slices.ContainsFunc(a.Balances, func(b Balance) bool { return b.Unexplained() != 0 })
 }
@@ -179,7 +179,7 @@ func (a *AccountReport) addSum(row sumRow) error {
 	return a.Totals[at].add(row)
 }
 
-// findMissingDays expects no statement from before the account's first activity.
+// findMissingDays finds the days without a statement. It ignores the days before the account's first activity.
 func (a *AccountReport) findMissingDays(period statements.Period) {
 	for _, day := range period.Days() {
 		switch {

@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// No time zone is further from UTC than maxZoneOffset. Less than minZoneOffset is a delay, not a zone.
+	// No time zone is further from UTC than maxZoneOffset. A time difference below minZoneOffset is treated as a delay,
+	// not as a time zone offset.
 	minZoneOffset, maxZoneOffset = 45 * time.Minute, 14 * time.Hour
 	// zoneSamples is how many payments are compared with payonce's times.
 	zoneSamples = 200
@@ -49,8 +50,9 @@ func keepZoneOffset(offset time.Duration) time.Duration {
 	return offset
 }
 
-// findShift returns by how much the file seems to begin and end earlier than a period, or later if it is negative. A line
-// in the hours that such a file would lack proves that there is no shift.
+// findShift estimates by how much the file's time range is shifted against a period: positive if the file begins and
+// ends earlier, and negative if later. It returns zero if the file has a line in the hours that a shifted file would
+// lack.
 func (c *coverage) findShift(start, end time.Time) time.Duration {
 	early, late := c.offset, -c.offset
 	if before := start.Sub(c.first); before <= maxZoneOffset {
@@ -101,7 +103,7 @@ SELECT payments.statement_estimate_offset(p_provider => $1::text, p_account => $
 	return seen.findShift(startOf(file.Period.First), startOf(file.Period.Last.AddDate(0, 0, 1))), nil
 }
 
-// dropShiftedDay leaves the day incomplete of which a shifted file lacks some hours, and returns it.
+// dropShiftedDay marks as incomplete the day of which a shifted file lacks some hours, and returns that day.
 func (r *importRecord) dropShiftedDay(period statements.Period, shift time.Duration) (day time.Time) {
 	switch {
 	case shift > 0:

@@ -20,7 +20,8 @@ type SignOff struct {
 	Provider, Account, Actor, Reason string
 	SignedOff                        bool
 	At                               time.Time
-	// FiguresAt is when the figures were stored, or nil without any. It is later than At if the sign-off itself stored none.
+	// FiguresAt is when the month's figures were stored, or nil if they never were. It is later than At if the sign-off
+	// itself stored no figures.
 	FiguresAt *time.Time
 
 	signed *AccountReport
@@ -55,8 +56,8 @@ func (r *Report) readSignOffs(ctx context.Context, b *Books) error {
   FROM payments.statement_list_signoffs(p_month => $1::date, p_account => nullif($2::text, ''))`, r.Period.First, b.Account)
 }
 
-// SignOff locks a reconciled month and stores its figures, for the provider's account, or for all providers
-// if provider is empty. It returns those that it locked. If one is not reconciled, it locks none. Unlike in a
+// SignOff locks a reconciled month and stores its figures, for the provider's account, or for all providers if provider
+// is empty. It returns the providers that it locked. If any of them is not reconciled, it locks none. Unlike in a
 // report, an empty Account means only the accounts from the environment.
 func (b *Books) SignOff(ctx context.Context, provider string, month statements.Period, actor, note string) ([]string, error) {
 	return b.recordSignOff(ctx, month, SignOff{Provider: provider, Actor: actor, Reason: strings.TrimSpace(note), SignedOff: true})

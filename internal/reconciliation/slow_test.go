@@ -18,7 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// ending ends the context when so much of a file was read.
+// ending cancels the context once a given number of bytes of a file has been read.
 type ending struct {
 	io.ReaderAt
 	left int
@@ -32,7 +32,7 @@ func (e *ending) ReadAt(into []byte, at int64) (int, error) {
 	return e.ReaderAt.ReadAt(into, at)
 }
 
-// An import that ends in the middle has stored nothing, and one that follows it all.
+// An interrupted import stores nothing, and the next import of the file stores everything.
 func TestInterrupted(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -46,7 +46,7 @@ func TestInterrupted(t *testing.T) {
 SELECT (SELECT count(*) FROM payments.statement_lines) + (SELECT count(*) FROM payments.statements) + (SELECT count(*) FROM payments.statement_sums)`).Scan(&count))
 		return count
 	}
-	for _, part := range []int64{22, 36, 39} { // in tenths: the file is read four times
+	for _, part := range []int64{22, 36, 39} { // in tenths of the file's size; the file is read four times
 		ctx, cancel := context.WithCancel(t.Context())
 		_, err := (&reconciliation.Books{DB: db.AppConn(t)}).Import(ctx, &ending{file, int(info.Size() * part / 10), cancel}, info.Size(), noon)
 		require.ErrorIs(t, err, context.Canceled)
@@ -57,7 +57,8 @@ SELECT (SELECT count(*) FROM payments.statement_lines) + (SELECT count(*) FROM p
 		"SET default_transaction_isolation = 'repeatable read'")
 	require.NoError(t, err)
 	for range 2 { // FF-54
-		// Its transaction first waits for another import, and then for the file.
+		// The import's transaction first waits for the lock that another import holds, and then for
+		// the file.
 		other, err := conn.Begin(t.Context())
 		require.NoError(t, err)
 		_, err = other.Exec(t.Context(), "SELECT pg_advisory_xact_lock(7215500982130664)")

@@ -12,7 +12,7 @@ import (
 // Terms is the fee schedule: the highest agreed fee for each kind of payment.
 type Terms map[termScope]term
 
-// termScope selects payments. An empty currency or country stands for all that have no term of their own.
+// termScope selects payments. An empty currency or country matches every payment that has no more specific term.
 type termScope struct{ provider, currency, country string }
 
 // term is a rate, in millionths of the amount, plus a fixed fee for each payment.
@@ -51,7 +51,8 @@ func ParseTerms(text string) (Terms, error) {
 	return terms, nil
 }
 
-// findExceeded returns the agreed fee of a payment whose own is higher by more than the rounding of the fee and its tax.
+// findExceeded returns a payment's agreed fee, and whether the actual fee exceeds it by more than the rounding of the
+// fee and its tax can explain.
 func (t Terms) findExceeded(e statements.Entry) (agreed statements.Amount, exceeded bool) {
 	if len(t) == 0 || e.Kind != statements.Payment || e.Amount <= 0 || e.SettledCurrency != e.Currency {
 		return 0, false
@@ -61,7 +62,7 @@ func (t Terms) findExceeded(e statements.Entry) (agreed statements.Amount, excee
 		return 0, false
 	}
 	agreed, known := t.computeFee(e, e.CardCountry, unit)
-	if e.CardCountry == "" { // it may be a card of any country
+	if e.CardCountry == "" { // the card may be from any country, so allow the highest fee
 		for scope := range t {
 			if fee, ok := t.computeFee(e, scope.country, unit); ok {
 				agreed = max(agreed, fee)
@@ -71,7 +72,8 @@ func (t Terms) findExceeded(e statements.Entry) (agreed statements.Amount, excee
 	return (agreed + unit/2) / unit * unit, known && e.Fee > agreed+2*unit
 }
 
-// computeFee applies the most specific term. A currency counts for more than a country, because it gives the fixed fee its meaning.
+// computeFee applies the most specific term. A term for the currency takes precedence over a term for the country,
+// because a fixed fee makes sense only in a particular currency.
 func (t Terms) computeFee(e statements.Entry, country string, unit statements.Amount) (statements.Amount, bool) {
 	for _, currency := range []string{e.Currency, ""} {
 		for _, country := range []string{country, ""} {
@@ -82,7 +84,7 @@ func (t Terms) computeFee(e statements.Entry, country string, unit statements.Am
 			const million = 1_000_000
 			// The quotient and remainder are multiplied separately to avoid overflow.
 			part := e.Amount/million*statements.Amount(agreed.part) + e.Amount%million*statements.Amount(agreed.part)/million
-			// A fixed fee of 0.30 was not agreed for yen.
+			// The term does not apply if its fixed fee has more decimals than the currency, such as 0.30 for yen.
 			return part + agreed.fixed, agreed.fixed%unit == 0
 		}
 	}

@@ -141,7 +141,8 @@ func (a *AccountReport) History(locale i18n.Locale) []string {
 	return history
 }
 
-// describeFigures returns no facts if the report shows the signed figures already.
+// describeFigures returns a sentence about a sign-off's stored figures, with its facts. It returns
+// nothing if the report already shows those figures.
 func (s SignOff) describeFigures(locale i18n.Locale, inForce bool) (i18n.Text, i18n.Facts) {
 	switch {
 	case s.SignedOff && s.FiguresAt == nil:

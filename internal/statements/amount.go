@@ -85,7 +85,8 @@ var (
 // marksSeen collects evidence about the separators that a file uses.
 type marksSeen struct {
 	point, comma string
-	// likelyComma comes from amounts such as 1.234, which count only if no other decides.
+	// likelyComma means that an amount such as 1.234 suggests a decimal comma. It counts
+	// only if no other amount is conclusive.
 	likelyComma bool
 }
 
@@ -107,9 +108,9 @@ func tidy(text string) string {
 	return text
 }
 
-// see looks at one amount. Of two marks, the last one precedes the decimals. A single
-// mark before three digits probably separates thousands, unless the currency has three
-// decimals.
+// see records what one amount reveals about the separators. If it has both a point and a
+// comma, the last of them is the decimal separator. A single separator before three digits
+// probably separates thousands, unless the currency has three decimals.
 func (m *marksSeen) see(text, currency string) {
 	text = tidy(text)
 	last := strings.LastIndexAny(text, ".,")
@@ -199,7 +200,8 @@ func (m decimalMarks) read(text string) (Amount, error) {
 	return Amount(value), nil
 }
 
-// scientific reads 1.0000E+02, where all digits down to the hundredths are there.
+// scientific parses an amount such as 1.0000E+02. It fails unless the text has all digits
+// down to the hundredths.
 func (m decimalMarks) scientific(text string) (Amount, error) {
 	mantissa, exponent, _ := strings.Cut(strings.ToUpper(text), "E")
 	_, digits, _ := strings.Cut(mantissa, m.decimal)

@@ -39,7 +39,8 @@ func (d *datesSeen) see(line int, text string) {
 	}
 }
 
-// decide prefers what the provider documents.
+// decide returns the date order that the file's dates prove. If they prove none, it
+// returns the order that the provider documents.
 func (d *datesSeen) decide(documented dateOrder) (dateOrder, error) {
 	switch {
 	case d.order[dayFirst] != "" && d.order[monthFirst] != "":

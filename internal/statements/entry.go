@@ -42,7 +42,7 @@ type Entry struct {
 	ID string
 	// Number is the merchant's reference of the payment, and TradeNo the provider's ID.
 	Number, TradeNo string
-	// RefundNo and RefundTradeNo are the same for a refund.
+	// RefundNo is the merchant's reference of a refund, and RefundTradeNo the provider's ID.
 	RefundNo, RefundTradeNo string
 	// Mark and OrderID are the payment's metadata. HasMark means that the file has a
 	// column for it.
@@ -50,7 +50,8 @@ type Entry struct {
 	HasMark       bool
 	// Account is the provider's number of the merchant account, if the line has it.
 	Account string
-	// MissingColumns, if set, names what the file lacks to match this entry, and how to get it.
+	// MissingColumns, if set, names the columns that the file would need for this entry to be matched, and says
+	// how to get them.
 	MissingColumns error
 	// Detail ranks the reports that list the same line: the highest is the most exact.
 	Detail int16
@@ -105,7 +106,8 @@ func (r Row) readEntry(tally *Tally) (Entry, error) {
 	return e, r.checkEntry(&e)
 }
 
-// maxID is far above any provider's limit, and below that of a database index.
+// maxID limits the length of an ID. It is far above any provider's limit, and below the limit of a database
+// index.
 const maxID = 512
 
 func (r Row) checkEntry(e *Entry) error {
@@ -147,8 +149,8 @@ func IsFormattedNumber(text string) bool {
 	return strings.ContainsAny(text, ",.'’ \u00a0\u202f") && formattedNumber.MatchString(text)
 }
 
-// isRounded recognizes a long number of which a spreadsheet kept 15 digits. Ten zeros
-// at the end are too many for chance.
+// isRounded recognizes a long number of which a spreadsheet kept 15 digits. Ten trailing zeros are too unlikely
+// in a real ID.
 func isRounded(number string) bool {
 	return len(number) >= 25 && len(strings.TrimRight(number, "0")) <= 15 && strings.Trim(number, digits) == ""
 }

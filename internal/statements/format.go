@@ -52,7 +52,7 @@ type Coverage int
 const (
 	// WholeDays files list everything of their days, if their totals are intact.
 	WholeDays Coverage = iota
-	// Batches are files of which a day may have several, with lines of other days too.
+	// Batches means that a day may have several files, and that a file may have lines of other days too.
 	Batches
 	// Subset files list only some kinds of lines, and never complete a day.
 	Subset
@@ -127,8 +127,8 @@ func (h *header) findColumn(wanted string) int {
 	})
 }
 
-// matchHeader finds the format that has these column names. Without one, the error
-// names the column that a format lacks, if it lacks only one.
+// matchHeader finds the format that has these column names. If none matches and one format needs only one
+// more column, the error names that column.
 func matchHeader(formats []*Format, cells []string) (*header, error) {
 	for len(cells) > 0 && cells[len(cells)-1] == "" {
 		cells = cells[:len(cells)-1]

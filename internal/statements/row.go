@@ -79,13 +79,16 @@ func (r Row) isTruncated() bool {
 	if r.unterminated == "" || strings.HasSuffix(r.unterminated, `"`) && strings.Count(r.unterminated, `"`)%2 == 0 {
 		return false
 	}
-	// Nothing else would reveal a cut in a last cell that says which money moved when.
+	// If the last cell says which money moved when (a time, kind, line ID, currency or
+	// amount), no other check would notice that it was cut short, so the row counts as
+	// truncated.
 	f := Field(slices.Index(r.at[:], len(r.cells)-1))
 	return f >= 0 && (f < AccountField || f >= AmountField && f != NetField)
 }
 
-// joinFreeText repairs a row with unquoted separators. Each free-text column takes as
-// many surplus cells as puts times and amounts under the headings that follow it.
+// joinFreeText repairs a row with unquoted separators. Each free-text column absorbs the
+// number of surplus cells that best aligns the following times and amounts with their
+// headings.
 func (l *layout) joinFreeText(cells []string) []string {
 	for at, name := range l.names {
 		surplus := len(cells) - len(l.names)
@@ -106,16 +109,17 @@ func (l *layout) joinFreeText(cells []string) []string {
 	return cells
 }
 
-// maxSeparators is the most that one free text can hold.
+// maxSeparators is the most separators that one free-text cell may contain.
 const maxSeparators = 256
 
-// countAligned counts the cells of the right type, up to the next free-text column.
+// countAligned counts the cells whose content fits their column's type (date or number), up
+// to the next free-text column.
 func (l *layout) countAligned(cells []string, from int) int {
 	count := 0
 	for at := from; at < len(l.names) && !slices.Contains(l.format.FreeText, l.names[at]); at++ {
 		_, _, isDate := dateParts(cells[at])
 		isNumber := cells[at] != "" && strings.Trim(tidy(cells[at]), digits+"-.,") == ""
-		wantsNumber := slices.Contains(l.at[AmountField:], at) || strings.ContainsAny(l.titles[at], "(（") // a unit
+		wantsNumber := slices.Contains(l.at[AmountField:], at) || strings.ContainsAny(l.titles[at], "(（") // a title with a unit
 		if isDate && slices.Contains(l.format.Times, l.names[at]) || isNumber && wantsNumber {
 			count++
 		}

@@ -122,7 +122,8 @@ func unpack(file io.ReaderAt, size int64, allowed Limits) ([]part, error) {
 	return []part{text}, err
 }
 
-// isJSON looks behind the byte order mark, the zeros of UTF-16 and empty lines.
+// isJSON reports whether a file starts like JSON. It skips a byte order mark, the zero
+// bytes of UTF-16 and empty lines.
 func isJSON(start []byte) bool {
 	text := bytes.TrimLeft(start, "\ufeff\ufffd\x00 \t\r\n")
 	return len(text) > 0 && (text[0] == '{' || text[0] == '[')
@@ -153,7 +154,8 @@ func unpackZip(file io.ReaderAt, size int64, limits *budget) ([]part, error) {
 		return nil, i18n.Errorf(i18n.Text{"open the zip: %w", "无法打开 zip 文件：%w"}, err)
 	}
 	metered.left = math.MaxInt64
-	// Package zip fails on a member that exceeds its declared size.
+	// The declared sizes can be trusted, because package zip fails on a member that exceeds
+	// its declared size.
 	declared := *limits
 	for _, member := range archive.File {
 		if err := declared.spend(member.FileInfo().Size(), 0); err != nil {
@@ -201,8 +203,9 @@ func decode(open opener, limits *budget) (part, error) {
 	}}, err
 }
 
-// scanText recognizes UTF-16 by its zeros. Other text that is not UTF-8 is GBK, as Chinese
-// editions of Windows save it. A byte order mark overrides the result.
+// scanText detects a text's encoding. It recognizes UTF-16 by its zero bytes. Other text
+// that is not UTF-8 is GBK, as Chinese editions of Windows save it. A byte order mark
+// overrides the result.
 func scanText(text *bufio.Reader, limits *budget) (encoding.Encoding, error) {
 	from := encoding.Nop
 	if start, err := text.Peek(2); err == nil && start[0] == 0 {
@@ -231,6 +234,6 @@ func scanText(text *bufio.Reader, limits *budget) (encoding.Encoding, error) {
 		if err := limits.spend(int64(len(chunk)), lines); err != nil || atEnd {
 			return from, err
 		}
-		_, _ = text.Discard(len(chunk)) // they are buffered
+		_, _ = text.Discard(len(chunk)) // cannot fail: the bytes are buffered
 	}
 }

@@ -34,7 +34,8 @@ type Reader struct {
 	Formats []*Format
 	// WithoutTotals accepts a file whose format has totals although they are absent.
 	WithoutTotals bool
-	// Limits, if set, replace those of a command, which has the machine's memory to itself.
+	// Limits, if set, replace the default limits, which suit a command that has the
+	// machine's memory to itself.
 	Limits Limits
 	// Progress, if set, is called now and then with the part that is done, from 0 to 1.
 	Progress func(done float64)
@@ -91,7 +92,8 @@ func (r Reader) Read(content io.ReaderAt, size int64, each func(Entry) error) (S
 func (f *File) Read(each func(Entry) error) (Statement, error) {
 	statement := Statement{Format: f.Format, Verified: true}
 	for i, part := range f.parts {
-		// The header is found again, because those of a thousand parts could be large.
+		// The header is parsed again instead of being kept, because the headers of a
+		// thousand parts could use much memory.
 		found, err := findHeader(f.reader.Formats, part)
 		if err != nil {
 			return statement, err

@@ -58,7 +58,8 @@ txn_3,2026-12-18 11:00:00,usd,-200.00,0.00,-200.00,refund,REFUND,pi_1,tea-5,rf-5
 txn_4,2026-12-18 12:00:00,usd,-30.00,15.00,-45.00,dispute,Chargeback,pi_9,tea-0,
 `
 
-// settlement is 2C2P's file with its 67 columns, those that matter filled in.
+// settlement returns a 2C2P file with all 67 columns, of which only the relevant
+// ones are filled in.
 func settlement() string {
 	record := func(cells map[int]string) string {
 		all := make([]string, 67)
@@ -135,7 +136,8 @@ func TestReports(t *testing.T) {
 	}
 }
 
-// A buyer may pay in another currency than the balance's, which has the fee.
+// A buyer may pay in another currency than that of the balance. The fee is in the
+// balance's currency.
 func TestOtherCurrency(t *testing.T) {
 	t.Parallel()
 	file := []byte(`created,currency,gross,fee,reporting_category,source_id,payment_intent_id,customer_facing_amount,customer_facing_currency
@@ -156,7 +158,8 @@ func TestOtherCurrency(t *testing.T) {
 type saved struct {
 	content []byte
 	rows    [][]string
-	// fixed: the columns have no names, so that their order is all that tells them.
+	// fixed means that the columns have no names, so only their order identifies
+	// them.
 	fixed bool
 }
 
@@ -184,7 +187,8 @@ func samples(t require.TestingT) map[string]saved {
 	}
 }
 
-// However a spreadsheet saves a statement again, it says the same (FF-56).
+// A statement yields the same entries however a spreadsheet has saved it again
+// (FF-56).
 func TestSavedAgain(t *testing.T) {
 	t.Parallel()
 	for name, sample := range samples(t) {
@@ -203,7 +207,7 @@ func TestSavedAgain(t *testing.T) {
 	}
 }
 
-// again saves the report in a way that some spreadsheet has.
+// again saves the report in one of the ways that spreadsheets do.
 func (s saved) again(t *rapid.T) (content []byte, text string) {
 	german := rapid.Bool().Draw(t, "decimal comma")
 	dates := rapid.SampledFrom([]string{"2006/1/2 15:04:05", "02/01/2006 15:04:05", "1/2/2006 3:04:05 PM", "2-Jan-06 15:04:05", "2006.01.02 15:04:05"}).Draw(t, "dates")
@@ -231,7 +235,7 @@ func (s saved) again(t *rapid.T) (content []byte, text string) {
 			switch {
 			case strings.HasPrefix(row[0], "#"):
 				again = append([]string{strings.Join(row, ",")}, make([]string, width-1)...)
-			case len(row) < width: // totals, which stand below names of their own
+			case len(row) < width: // totals, which have their own column names
 				if to < len(row) {
 					again[to] = respelled(row[to], dates, german)
 				}
@@ -267,7 +271,8 @@ func respelled(cell, dates string, german bool) string {
 	return cell
 }
 
-// packed packs a file as providers do, or not.
+// packed compresses a file in one of the ways that providers do, or leaves it as it
+// is.
 func packed(t *rapid.T, content []byte) []byte {
 	var file bytes.Buffer
 	switch rapid.SampledFrom([]string{"", "gzip", "zip"}).Draw(t, "packed") {
@@ -291,7 +296,8 @@ func packed(t *rapid.T, content []byte) []byte {
 	return file.Bytes()
 }
 
-// Two days put into one file are two days, each with its own totals.
+// A file that concatenates two days yields both days, each checked against its own
+// totals.
 func TestTwoDays(t *testing.T) {
 	t.Parallel()
 	for _, day := range []string{alipay, wechat, settlement()} {

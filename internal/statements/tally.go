@@ -12,7 +12,8 @@ import (
 // TotalsReader checks a row of a file's own totals. It ignores any other row.
 type TotalsReader func(Row, *Tally) (isTotal bool, err error)
 
-// Tally has named sums of the entries that no total has confirmed yet.
+// Tally holds named sums of the entries that have not yet been checked against one of
+// the file's totals.
 type Tally struct {
 	counts  map[string]int
 	sums    map[string]Amount
