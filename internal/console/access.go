@@ -26,7 +26,8 @@ type Access struct {
 	Password, ReadPassword string
 	// UserHeader, if set, is the header in which a reverse proxy names the authenticated user.
 	UserHeader string
-	// Operators are the users of UserHeader who may refund and resolve; the others are read-only. If it is empty, all may.
+	// Operators are the users named by UserHeader who may refund and resolve; all other users are read-only. If the
+	// list is empty, every user may refund and resolve.
 	Operators []string
 	// TrustedProxies are the addresses from which UserHeader and X-Forwarded-For are trusted.
 	TrustedProxies []netip.Prefix

@@ -42,7 +42,8 @@ func TestNobodyComesInWithoutThePassword(t *testing.T) {
 		require.Equal(t, "Log in", page.title(), path)
 		require.NotContains(t, page.text(), "order-1", path)
 	}
-	// With a form token of their own, too.
+	// A guest's POST requests are redirected to the login too, even with a
+	// valid form token.
 	login := guest.get("/console/login")
 	for _, action := range []string{"/console/ask", "/console/key"} {
 		form := url.Values{"form_token": {fieldPattern.FindStringSubmatch(login.body)[2]}, "scope": {"shop"}, "key": {"pay-1"},
@@ -104,7 +105,7 @@ func TestLoginGoesWhereItWasAskedFor(t *testing.T) {
 	}
 }
 
-// Another site can make a browser send a form, and does not get anywhere.
+// Another site can make a browser submit a form, but the console rejects it.
 func TestForgedForms(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -164,8 +165,8 @@ func TestHeadersAndCookies(t *testing.T) {
 	cookie := guest.submit(login, "/console/login", url.Values{"name": {"ann"}, "password": {password}}).header.Get("Set-Cookie")
 	require.Regexp(t, `^payonce_console=[^;]+; Path=/; Max-Age=28800; HttpOnly; SameSite=Strict$`, cookie)
 
-	// Reached by a name, hence through TLS: __Host- and Secure; over plain HTTP
-	// there is no login.
+	// The console assumes TLS if it is reached by a host name, so its cookies
+	// get __Host- and Secure. Over plain HTTP it offers no login.
 	outside := h.visitor()
 	outside.client.CheckRedirect = guest.client.CheckRedirect
 	outside.client.Transport = asHost("console.example")
@@ -184,7 +185,7 @@ func TestHeadersAndCookies(t *testing.T) {
 
 var fieldAsset = regexp.MustCompile(`/console/assets/console\.css\?v=[0-9a-f]+`)
 
-// asHost sends each request with a Host of its own.
+// asHost sends each request with the given Host header.
 type asHost string
 
 func (name asHost) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -193,7 +194,8 @@ func (name asHost) RoundTrip(r *http.Request) (*http.Response, error) {
 	return http.DefaultTransport.RoundTrip(r)
 }
 
-// A proxy in front names the person; nobody else may.
+// A trusted reverse proxy may name the user in a header. The header is ignored
+// from anybody else.
 func TestProxyNamesTheUser(t *testing.T) {
 	t.Parallel()
 	loopback := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}

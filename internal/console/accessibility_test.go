@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Every page, in both languages and both colour schemes, has no fault that axe
-// finds, and fits a narrow screen.
+// Every page passes axe's accessibility checks and fits a narrow screen, in both languages and both
+// colour schemes.
 func accessibility(t *testing.T, program string) {
 	t.Helper()
 	r := serve(t, program)
@@ -43,7 +43,8 @@ func accessibility(t *testing.T, program string) {
 	b.looksWell("a login that failed")
 	b.logIn("Ann", password)
 
-	// A fault of colours is one in both languages, and one of the page's build in both schemes.
+	// Two combinations are enough, because a colour problem shows in either language, and a markup
+	// problem shows in either scheme.
 	for language, scheme := range map[string]string{"en": "light", "zh": "dark"} {
 		b.scheme(scheme)
 		for _, path := range []string{
@@ -66,8 +67,8 @@ func accessibility(t *testing.T, program string) {
 	}
 	b.quiet()
 
-	// Proof that it would be told: the page without its language and with a text
-	// that cannot be read.
+	// Confirm that axe reports real problems, by removing the page's language and making a heading
+	// unreadable.
 	b.open(r.URL() + "/console")
 	b.script(`document.documentElement.lang = ""; document.querySelector("h1").style.color = "#888"; document.querySelector("h1").style.background = "#999"`)
 	var told []string
@@ -80,9 +81,8 @@ func accessibility(t *testing.T, program string) {
 	require.Contains(t, strings.Join(eval[[]string](b, cutOff), " "), "<h1")
 }
 
-// looksWell holds that axe finds no fault in the page, and that on a
-// phone or a small window nothing is cut off or wider than the screen, down to the 320 CSS pixels of
-// WCAG 2.2, 1.4.10.
+// looksWell asserts that axe finds no violation in the page, and that nothing is cut off or wider
+// than the screen on a phone or in a small window, down to the 320 CSS pixels of WCAG 2.2, 1.4.10.
 func (b *browser) looksWell(name string) {
 	b.t.Helper()
 	for _, v := range b.violations() {
@@ -97,8 +97,8 @@ func (b *browser) looksWell(name string) {
 	b.do(chromedp.EmulateViewport(1200, 800))
 }
 
-// cutOff lists what of a page cannot be seen whole. What is hidden on purpose, for
-// readers of the screen, does not count, nor does what scrolls in a field.
+// cutOff is a script that lists the elements that are not fully visible. It ignores elements that
+// are hidden on purpose for screen readers, and text that scrolls inside a field.
 const cutOff = `[...document.querySelectorAll("body *")].filter((e) => {
 	if (e.closest(".skip, .unseen, thead") || !e.checkVisibility()) return false;
 	const at = e.getBoundingClientRect();

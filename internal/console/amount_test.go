@@ -44,7 +44,8 @@ func TestReadAmount(t *testing.T) {
 	require.ErrorIs(t, err, errUnclearAmount, "one dinar and more, or a thousand")
 }
 
-// However an amount is written, it is read as itself or refused.
+// However an amount is written, it is either parsed to its true value or
+// rejected.
 func TestReadAmountNeverGuesses(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(26, 1))

@@ -25,7 +25,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/browsertest"
 )
 
-// patience is how long a page may take; a machine under load is slow.
+// patience is the timeout for a page. It is long, because a machine under load is
+// slow.
 const patience = browsertest.Patience
 
 // browser is a tab of a real browser.
@@ -37,8 +38,8 @@ type browser struct {
 	complaints []string
 }
 
-// newBrowser starts a browser with a profile of its own. What its console says
-// of errors and of breaches of the content security policy fails the test.
+// newBrowser starts a browser with its own profile. Errors and content security
+// policy violations in the browser's console fail the test.
 func newBrowser(t *testing.T) *browser {
 	t.Helper()
 	ctx := browsertest.New(t, chromedp.WindowSize(1200, 800), chromedp.Flag("lang", "en-US"), chromedp.Flag("hide-scrollbars", true))
@@ -47,7 +48,8 @@ func newBrowser(t *testing.T) *browser {
 	require.NoError(t, chromedp.Listen(ctx, func(event any) {
 		switch event := event.(type) {
 		case *log.EventEntryAdded:
-			// A page that is refused is told of with its status, as it should be.
+			// The browser logs an error status as a network error, which is
+			// expected for a rejected page.
 			if event.Entry.Level == log.EntryLevelError && event.Entry.Source != log.EntrySourceNetwork {
 				b.complain(event.Entry.Text)
 			}
@@ -64,7 +66,7 @@ func (b *browser) complain(text string) {
 	b.complaints = append(b.complaints, text)
 }
 
-// quiet holds that the browser had nothing to complain about.
+// quiet asserts that the browser has logged no errors.
 func (b *browser) quiet() {
 	b.t.Helper()
 	b.mu.Lock()
@@ -72,10 +74,10 @@ func (b *browser) quiet() {
 	require.Empty(b.t, b.complaints)
 }
 
-// step is what is done in a page.
+// step is a browser action that returns no value.
 type step = chromedp.Action[chromedp.Void]
 
-// css finds an element.
+// css is a CSS selector.
 type css = chromedp.CSS
 
 func (b *browser) do(steps ...step) {
@@ -85,7 +87,7 @@ func (b *browser) do(steps ...step) {
 	require.NoError(b.t, chromedp.Do(ctx, steps...))
 }
 
-// read is something that the page says.
+// read runs a browser action and returns its value.
 func read[T any](b *browser, action chromedp.Action[T]) T {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, patience)
@@ -95,7 +97,7 @@ func read[T any](b *browser, action chromedp.Action[T]) T {
 	return result
 }
 
-// command is one of the browser's protocol.
+// command sends a DevTools protocol command and returns its result.
 func command[P, R any](b *browser, cmd cdp.Command[P, R], params P) R {
 	b.t.Helper()
 	return read(b, func(ctx context.Context, t *chromedp.Target) (R, error) { return cdp.Call(ctx, t, cmd, params) })
@@ -106,7 +108,7 @@ func (b *browser) open(url string) {
 	b.do(chromedp.Navigate(url))
 }
 
-// submit clicks on what leads to another page, and waits for that.
+// submit clicks an element that leads to another page, and waits for that page.
 func (b *browser) submit(selector string) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, patience)
@@ -122,8 +124,9 @@ func (b *browser) fill(selector, text string) {
 	b.press(text)
 }
 
-// text is what a person reads in an element; empty where there is none. It is
-// read in one go: live pages replace their elements.
+// text returns an element's visible text, or "" if the element does not exist. It
+// finds and reads the element in one step, because live pages replace their
+// elements.
 func (b *browser) text(selector string) string {
 	b.t.Helper()
 	quoted, err := json.Marshal(selector)
@@ -131,7 +134,7 @@ func (b *browser) text(selector string) string {
 	return strings.Join(strings.Fields(eval[string](b, `(document.querySelector(`+string(quoted)+`) || {innerText: ""}).innerText`)), " ")
 }
 
-// eventually waits until an element says something.
+// eventually waits until an element contains the wanted text.
 func (b *browser) eventually(selector, want string) {
 	b.t.Helper()
 	var text string
@@ -149,7 +152,7 @@ func eval[T any](b *browser, script string) T {
 	return read(b, chromedp.Evaluate[T](script, chromedp.EvalAwaitPromise))
 }
 
-// script runs one for what it does.
+// script runs a script in the page and ignores its result.
 func (b *browser) script(text string) {
 	b.t.Helper()
 	b.do(chromedp.Evaluate[chromedp.Void](text))
@@ -167,7 +170,7 @@ func (b *browser) withoutScripts() {
 	command(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
 }
 
-// scheme is a person's choice of colours, light or dark.
+// scheme sets the user's preferred colour scheme: light or dark.
 func (b *browser) scheme(name string) {
 	b.t.Helper()
 	command(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
@@ -175,7 +178,7 @@ func (b *browser) scheme(name string) {
 	})
 }
 
-// logIn logs in where the login page is open.
+// logIn fills in and submits the login page, which must be open.
 func (b *browser) logIn(name, password string) {
 	b.t.Helper()
 	b.fill("#name", name)
@@ -227,7 +230,7 @@ func (b *browser) picture(width, height int64) []byte {
 	return read(b, chromedp.CaptureScreenshot())
 }
 
-// tab moves the focus on by one.
+// tab moves the focus to the next element.
 func (b *browser) tab() {
 	b.t.Helper()
 	b.press(kb.Tab)

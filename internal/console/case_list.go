@@ -17,7 +17,8 @@ type caseKind struct {
 	Chosen     bool
 }
 
-// countCases returns a link to all open cases, followed by one for each kind, or nothing if there are none.
+// countCases returns a link to all open cases, followed by a link for each kind of case. It returns no
+// links if no case is open.
 func (v *visit) countCases(merchant, chosen string) (kinds []caseKind, total int64, err error) {
 	counts, err := v.desk.CountCases(v.r.Context(), merchant)
 	if len(counts) == 0 {
@@ -35,7 +36,7 @@ func (v *visit) countCases(merchant, chosen string) (kinds []caseKind, total int
 	return kinds, kinds[0].Count, nil
 }
 
-// resolveCase closes one case, or the selected ones of a page with one reason.
+// resolveCase closes a single case, or all the cases selected on a page. All of them get the same reason.
 func (c *Console) resolveCase(v *visit) error {
 	orderID, reason := v.form.Get("order"), strings.TrimSpace(v.form.Get("reason"))
 	var ids []int64

@@ -19,7 +19,8 @@ func init() {
 	}
 }
 
-// caseTexts are the texts of a case's own action, and the names of merchant webhooks.
+// caseTexts are the texts of the action that a case offers, and the names of merchant
+// webhooks.
 var caseTexts = map[string]i18n.Text{
 	"extra_open":                  {"Refund the extra payment…", "退回多付的款项…"},
 	"extra_confirm_title":         {"Refund the extra payment of %s?", "确认退回多付的 %s？"},

@@ -28,7 +28,8 @@ type caseCard struct {
 	Token        string
 }
 
-// advisesRefund reports whether a case's advice offers a refund of the order's own payment, which is all that the order's form makes.
+// advisesRefund reports whether a case's advice is to refund the payment that paid the order. The refund form on the
+// order page can refund no other payment.
 func advisesRefund(one operator.Case, action casetext.Action) bool {
 	return action == casetext.RefundAgain || action == casetext.DeliverOrRefund || one.Kind == "unknown_payment"
 }

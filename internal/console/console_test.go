@@ -37,8 +37,9 @@ func TestOverviewCounts(t *testing.T) {
 	require.Regexp(t, `data-left="([1-8]?\d|90)"`, page.body)
 }
 
-// A takeover that asks and finds the money moved is a double charge prevented;
-// so is a request while another one is at work.
+// Two things count as a prevented double charge: a takeover whose status query
+// finds that the money has moved, and a request for an order that is already
+// paid or being paid.
 func TestOverviewCountsWhatItPrevented(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -55,8 +56,8 @@ func TestOverviewCountsWhatItPrevented(t *testing.T) {
 	require.Contains(t, h.visitor().get("/metrics").body, "\npayonce_double_charges_prevented_total 2\n")
 }
 
-// An operator finds a payment in doubt, asks the provider again, and reads the
-// answer in the order's timeline.
+// An operator finds a payment in doubt, queries the provider, and reads the
+// result in the order's timeline.
 func TestStatusQuery(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -81,8 +82,8 @@ func TestStatusQuery(t *testing.T) {
 	require.Len(t, h.simulator.Ledger(), 1, "asking moved no money")
 }
 
-// A refund in doubt is asked about too. What has its end, and what is not there,
-// is left alone.
+// An operator can also query a refund that is in doubt. A query for a finished
+// or unknown movement changes nothing.
 func TestStatusQueryOfARefund(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -113,7 +114,8 @@ func TestStatusQueryOfARefund(t *testing.T) {
 	require.Equal(t, "2", h.one(`SELECT count(*)::text FROM payments.journal WHERE event = 'operator_ask'`))
 }
 
-// The provider does not tell either: it stays in doubt, and a person ends it.
+// If the status query is inconclusive too, the payment stays in doubt until an
+// operator resolves it.
 func TestResolveAfterAnInconclusiveQuery(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -171,7 +173,7 @@ func TestReleaseByHand(t *testing.T) {
 	require.Equal(t, "unsent", h.one(`SELECT failure_kind FROM payments.charges`))
 }
 
-// A verdict on a key of other work changes nothing.
+// A payment outcome is rejected for a key that started no charge or refund.
 func TestOutcomeNeedsACharge(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -186,7 +188,8 @@ func TestOutcomeNeedsACharge(t *testing.T) {
 	require.Equal(t, "0", h.one(`SELECT count(*)::text FROM guard.operator_log`))
 }
 
-// What is held is not to be ended, also not by a form from before.
+// A key with an active lease cannot be resolved, not even through a form that
+// was opened earlier.
 func TestAHeldKeyIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -204,7 +207,8 @@ func TestAHeldKeyIsLeftAlone(t *testing.T) {
 	require.Equal(t, "0", h.one(`SELECT count(*)::text FROM payments.journal WHERE event LIKE 'operator%'`))
 }
 
-// A person settles a case and says so, from the list and from the order's page.
+// An operator can resolve a case with a reason, both from the list and from the
+// order's page.
 func TestResolveACase(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -325,7 +329,7 @@ func TestWithoutTheOwnersRights(t *testing.T) {
 	require.Contains(t, page.text(), "PAYONCE_CONSOLE_DATABASE_URL")
 }
 
-// A page shows no secret: no api key, no stored body.
+// No page shows a secret, such as an API key or a stored response body.
 func TestNoSecrets(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

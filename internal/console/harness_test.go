@@ -87,7 +87,7 @@ func setupSimulated(t *testing.T, access console.Access, db *pgtest.DB, options 
 	return h
 }
 
-// locked is a log that several goroutines write to.
+// locked is a log buffer that is safe for concurrent writes.
 type locked struct {
 	mu  sync.Mutex
 	out io.Writer
@@ -118,8 +118,9 @@ func (h *harness) post(path, key, body string) int {
 	return got.Status
 }
 
-// chargeInDoubt leaves a charge in doubt: the money moved, the answer was lost,
-// and so were those to the inquiries. Its lease is then over.
+// chargeInDoubt leaves a charge in doubt: the money moved, but the responses to
+// the charge and to the status queries were lost. The key's lease has expired
+// when it returns.
 func (h *harness) chargeInDoubt(key, orderID string) {
 	h.t.Helper()
 	require.NoError(h.t, h.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "charge", Fault: "drop_after", Times: 1}))
@@ -159,7 +160,7 @@ func (h *harness) ann() *visitor {
 	return v
 }
 
-// answered is what a visitor got in the end.
+// answered is the final response that a visitor got, after any redirects.
 type answered struct {
 	status int
 	header http.Header

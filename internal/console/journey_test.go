@@ -28,7 +28,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
-// Journeys through the console of the program itself, in a real browser.
+// These tests follow users through the console of the real program, in a real browser.
 func TestJourneys(t *testing.T) {
 	t.Parallel()
 	program := servertest.Build(t)
@@ -66,7 +66,7 @@ func serve(t *testing.T, program string) *running {
 	db := pgtest.New(t)
 	r := &running{t: t, program: program, db: db, conn: db.Conn(t)}
 	require.NoError(t, apikeys.Store(t.Context(), r.conn, apiKey, "shop", ""))
-	// Notifications are lost: what is in doubt stays so until somebody asks.
+	// Webhooks go nowhere, so a payment stays in doubt until somebody queries it.
 	r.simulator = servertest.StartSimulator(t, nowhere)
 	r.env = append(r.simulator.Environment(nowhere), "PAYONCE_DATABASE_URL="+db.AppURL)
 	r.Server = servertest.Start(t, testenv.ServerOptions{
@@ -107,15 +107,15 @@ func (r *running) charge(provider, key, orderID string) int {
 		fmt.Sprintf(`{"order_id":%q,"provider":%q,%s"amount":1050,"currency":"CNY","subject":"Tea"}`, orderID, provider, method))
 }
 
-// inDoubt leaves a charge in doubt: the money moved and the answer was lost. The
-// server would ask again by itself in two seconds; it is made to wait.
+// inDoubt leaves a charge in doubt: the money moved and the response was lost. It postpones the
+// server's own status query, which would otherwise run after two seconds.
 func (r *running) inDoubt(key, orderID string) {
 	r.t.Helper()
 	require.NoError(r.t, r.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "charge", Fault: "drop_after"}))
 	require.NoError(r.t, r.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "query", Fault: "drop_after"}))
 	status := r.charge("alipay", key, orderID)
 	for start := time.Now(); status == http.StatusServiceUnavailable && time.Since(start) < patience; time.Sleep(time.Second) {
-		status = r.charge("alipay", key, orderID) // as a client does where the database is slow
+		status = r.charge("alipay", key, orderID) // retry, as a client does if the database is slow
 	}
 	require.Equal(r.t, http.StatusGatewayTimeout, status)
 }
@@ -141,8 +141,8 @@ func (r *running) run(stdin string, args ...string) (output string, code int) {
 	return out.String(), command.ProcessState.ExitCode()
 }
 
-// Somebody with the README alone: payonce dev, the README's charge, twice, its
-// fault, and the story of the order in the console.
+// A newcomer follows only the README: starts payonce dev, sends its charge twice, injects its fault,
+// and reads the order's timeline in the console.
 func newcomer(t *testing.T, program string) {
 	t.Helper()
 	sim, err := freeport.Address(t.Context())
@@ -161,7 +161,7 @@ func newcomer(t *testing.T, program string) {
 	require.NoError(t, err)
 	require.Contains(t, string(readme), "<http://127.0.0.1:8080/console>")
 	require.Contains(t, string(readme), "`payonce-in-dev`")
-	// The README's own lines, at this server's addresses.
+	// Run the README's own commands, with this server's addresses substituted.
 	shell := func(lines string) string {
 		lines = strings.NewReplacer("127.0.0.1:8080", server.Address(), "127.0.0.1:9090", sim).Replace(lines)
 		output, err := exec.CommandContext(t.Context(), "bash", "-ec", lines).CombinedOutput()
@@ -182,7 +182,7 @@ func newcomer(t *testing.T, program string) {
 	require.NotContains(t, shell(pay), "Idempotency-Replayed")
 	require.Contains(t, shell(pay), "Idempotency-Replayed: true")
 	require.Contains(t, shell(line("/faults")), "201 Created", "the connection is cut after the money moved, and the provider is asked")
-	shell(program + " reconcile --data-dir '" + dir + "' --database-url '" + databaseURL + "'") // asks the same simulator
+	shell(program + " reconcile --data-dir '" + dir + "' --database-url '" + databaseURL + "'") // queries the same simulator
 	b := newBrowser(t)
 	b.open(server.URL() + "/console")
 	require.Equal(t, "Log in", b.text("h1"))
@@ -221,9 +221,8 @@ func newcomer(t *testing.T, program string) {
 	b.quiet()
 }
 
-// An operator finds a payment in doubt in the console, has the provider asked
-// again, and reads the answer; another one the provider does not know, and it is
-// ended by hand.
+// An operator finds a payment in doubt in the console, requests a status query and reads the result.
+// The provider does not know a second payment, which the operator resolves manually.
 func operatorInAConsole(t *testing.T, program string) {
 	t.Helper()
 	r := serve(t, program)
@@ -268,9 +267,8 @@ func operatorInAConsole(t *testing.T, program string) {
 	b.quiet()
 }
 
-// ask has the provider asked again about an order, and holds what the page then
-// says. The server asks by itself, too: where it came first, its answer is
-// waited for.
+// ask requests a status query for an order, and asserts what the page shows afterwards. The server
+// also queries by itself; if its query came first, ask waits for that result.
 func (b *browser) ask(orderID, notice, state string) {
 	b.t.Helper()
 	b.submit("form:has(input[value='" + orderID + "']) button")
@@ -283,7 +281,7 @@ func (b *browser) ask(orderID, notice, state string) {
 	}
 }
 
-// The same in a shell.
+// An operator does the same as in operatorInAConsole, with shell commands.
 func operatorInAShell(t *testing.T, program string) {
 	t.Helper()
 	r := serve(t, program)
@@ -296,7 +294,7 @@ func operatorInAShell(t *testing.T, program string) {
 	require.Contains(t, output, "Nobody knows yet whether the buyer paid.")
 	_, err := r.conn.Exec(t.Context(), `UPDATE payments.movements SET due_at = pg_catalog.clock_timestamp()`)
 	require.NoError(t, err)
-	// The server asks by itself, too: whoever comes first.
+	// The server also queries by itself, so either of the two may resolve the payment.
 	output, code = r.run("", "reconcile")
 	require.Zero(t, code, output)
 	require.Eventually(t, func() bool {
@@ -317,7 +315,7 @@ func operatorInAShell(t *testing.T, program string) {
 	require.Len(t, r.simulator.Ledger(), 2)
 }
 
-// Without JavaScript everything works: a person finds, asks, ends and logs out.
+// Everything works without JavaScript: a user can search, query, resolve and log out.
 func withoutJavaScript(t *testing.T, program string) {
 	t.Helper()
 	r := serve(t, program)
@@ -338,8 +336,8 @@ func withoutJavaScript(t *testing.T, program string) {
 	b.quiet()
 }
 
-// With JavaScript a lease counts down, and figures and keys come by themselves,
-// until they are paused.
+// With JavaScript, a lease counts down and the figures and keys refresh by themselves, until the user
+// pauses them.
 func liveUpdates(t *testing.T, program string) {
 	t.Helper()
 	r := serve(t, program)
@@ -367,7 +365,7 @@ func liveUpdates(t *testing.T, program string) {
 	b.do(chromedp.Click(css("button.pause")))
 	b.eventually("#f-requests", "2")
 
-	// What a person has begun to write is not taken away.
+	// A refresh does not discard text that the user has begun to type.
 	_, err := r.conn.Exec(t.Context(), `SELECT payments.open_case('shop', 'oversold', 'order-1', NULL, NULL, '{}')`)
 	require.NoError(t, err)
 	b.open(r.URL() + "/console/order?id=order-1")
@@ -379,7 +377,8 @@ func liveUpdates(t *testing.T, program string) {
 	b.quiet()
 }
 
-// With the keyboard alone: past the navigation, through a form, to its faults.
+// A user with only a keyboard can skip the navigation, move through a form and reach its error
+// messages.
 func keyboardAlone(t *testing.T, program string) {
 	t.Helper()
 	r := serve(t, program)
@@ -412,8 +411,8 @@ func keyboardAlone(t *testing.T, program string) {
 	}
 	require.Subset(t, way, []string{"order-1", "trade_no", "code", "reason", "confirm", "grave"})
 
-	// The browser's own checks are in the way of a form that is not filled in; the
-	// server's faults get the focus.
+	// Turn off the browser's validation, which would block the incomplete form. The server's error
+	// messages must then get the focus.
 	b.script(`document.querySelector("main form").noValidate = true`)
 	b.submit("button.grave")
 	require.Equal(t, "problems", eval[string](b, focus))

@@ -47,7 +47,8 @@ func (r *running) fillShop() {
 	r.awaitFigures()
 }
 
-// awaitFigures waits until the figures include everything so far. The server's own round may be running, and then a call does nothing.
+// awaitFigures waits until the figures include everything so far. It retries, because a call does nothing while the
+// server's own update is running.
 func (r *running) awaitFigures() {
 	r.t.Helper()
 	for start, since := time.Now(), r.one(`SELECT now()::text`); r.one(`SELECT (summarized_at > $1::text::timestamptz IS TRUE)::text FROM payments.installation`, since) != "true"; {
@@ -70,7 +71,7 @@ func (b *browser) saveScreenshot(name string, width int64) {
 	}
 }
 
-// On a phone and on a desktop, in both languages, the first screen of each page has the work.
+// On a phone and on a desktop, in both languages, each page shows its main content without scrolling.
 func layout(t *testing.T, program string) {
 	t.Helper()
 	r := serve(t, program)

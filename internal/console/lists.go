@@ -122,12 +122,13 @@ func (b listBody) readFilters(zone *time.Location) (query operator.Query, proble
 	return query, ""
 }
 
-// CountFilters counts the fields that narrow the list, for the title of the folded form.
+// CountFilters counts the filters that are set. The title of the collapsed filter form shows this
+// count.
 func (b listBody) CountFilters() int {
 	return len(slices.DeleteFunc([]string{b.Merchant, b.State, b.Provider, b.From, b.To, b.Min, b.Max}, func(value string) bool { return value == "" }))
 }
 
-// fileName names a download by its list and days.
+// fileName builds the name of a CSV download from the list's name and date range.
 func (b listBody) fileName() string {
 	if b.To == b.From || b.To == "" {
 		return b.What + b.From
@@ -220,7 +221,7 @@ func readCases(v *visit, query operator.Query, body *listBody) (string, error) {
 	for i := range body.Cases {
 		body.Cases[i].Selectable = body.Cases[i].Acts && len(body.Cases) > 1
 	}
-	if query.State == "open" && query.Provider == "" && body.From+body.To == "" { // the counts know no other filter
+	if query.State == "open" && query.Provider == "" && body.From+body.To == "" { // the counts per kind ignore these filters
 		body.Kinds, _, err = v.countCases(body.Merchant, body.Kind)
 	}
 	return page.Next, err

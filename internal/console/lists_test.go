@@ -60,7 +60,7 @@ func TestLists(t *testing.T) {
 	}
 }
 
-// A person in Shanghai sees the day and the hours of Shanghai.
+// A user in Shanghai sees dates and times in Shanghai's time zone.
 func TestTheBrowsersClock(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

@@ -28,7 +28,7 @@ type startBody struct {
 	// Open counts all open cases, and More those that are not shown.
 	Open, More int64
 	Kinds      []caseKind
-	// Currency is the chosen one of Currencies, which have today's figures.
+	// Currency is the selected currency. Currencies lists all currencies, each with today's figures.
 	Currency   string
 	Currencies []figures
 	// AsOf is zero while the figures are first being computed.
@@ -54,7 +54,8 @@ type figures struct {
 	Failed int64
 }
 
-// SuccessRate is the share of the finished charges that succeeded. It rounds down, so that 100% means all.
+// SuccessRate is the share of the finished charges that succeeded. It rounds down, so that it shows 100%
+// only if every charge succeeded.
 func (f figures) SuccessRate() string {
 	if f.Paid.Count+f.Failed == 0 {
 		return "–"
@@ -166,7 +167,8 @@ type decline struct {
 	Count  int64
 }
 
-// rankDeclines counts by explanation, so that the providers' codes for one reason are added up.
+// rankDeclines counts failed charges by the explanation of their decline code, so that different
+// providers' codes for the same reason are added up.
 func rankDeclines(locale i18n.Locale, rows []operator.Summary) []decline {
 	counts := map[string]int64{}
 	for _, row := range rows {

@@ -13,7 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// summarize does the servers' background work, with their rights.
+// summarize runs the servers' background job that computes the figures, with
+// the servers' database role.
 func (h *harness) summarize() {
 	h.t.Helper()
 	app := h.db.AppConn(h.t)
@@ -58,7 +59,7 @@ func TestTheStartPageEqualsTheLedger(t *testing.T) {
 		ledger[key] = s
 	}
 	require.Len(t, ledger, 4)
-	// In one of these zones, the test's seconds do not span midnight.
+	// Choose a time zone in which midnight cannot fall within this test.
 	zone := h.one(`SELECT CASE WHEN extract(hour FROM now() AT TIME ZONE 'UTC') BETWEEN 3 AND 15 THEN 'Asia/Kathmandu' ELSE 'America/Los_Angeles' END`)
 	ann.header.Set("Cookie", "payonce_zone="+zone)
 	for _, path := range []string{"/console?", "/console?merchant=shop&"} {

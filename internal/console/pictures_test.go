@@ -20,7 +20,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the pictures in docs/images")
 
-// pictures takes the manual's picture of the overview, with real data. newcomer takes those of the READMEs.
+// pictures takes the manual's picture of the overview, with real data. The function newcomer takes the
+// pictures for the READMEs.
 func pictures(t *testing.T, program string) {
 	t.Helper()
 	r := serve(t, program)
@@ -63,7 +64,7 @@ func recordPicture(t *testing.T, b *browser, name string, height int64) {
 	}
 }
 
-// fewColours makes a PNG small: no more than its 256 commonest colours.
+// fewColours shrinks a PNG by reducing it to its 256 most common colours.
 func fewColours(t *testing.T, content []byte) []byte {
 	t.Helper()
 	full, err := png.Decode(bytes.NewReader(content))

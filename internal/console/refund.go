@@ -28,7 +28,7 @@ type Refunder func(context.Context, payments.RefundRequest, payments.Respond) (p
 // refundPath is the request path that is stored with the idempotency key of a console refund.
 const refundPath = "POST /v1/refunds"
 
-// keyPrefix and the ID of its form make the idempotency key of a console refund.
+// keyPrefix is followed by the refund form's ID to make the idempotency key of a console refund.
 const keyPrefix = "console-"
 
 // maxReason limits a refund's reason, in characters. The buyer may see it.
@@ -163,7 +163,8 @@ func (c *Console) refund(v *visit) error {
 	}
 	refundID := chooseRefundID(order, form.ID, amount.Amount)
 	if chosen, _ := refundOf(order, refundID); chosen.Status == "failed" {
-		// The shop can no longer retry a refund that was replaced. An operator who refunds despite the case owes the buyer both.
+		// If the failed refund was replaced by another refund, the shop can no longer retry it, so this refund gets a
+		// new ID. An operator who refunds despite the open case is taken to owe the buyer both refunds.
 		if isReplaced, err := c.desk.IsRefundReplaced(ctx, order, refundID); err != nil {
 			return err
 		} else if isReplaced {
@@ -210,8 +211,9 @@ func chargeOf(order operator.Order, id string) operator.Movement {
 	return operator.Movement{}
 }
 
-// chooseRefundID makes a refund the retry of a failed one of its amount, first of one with an open case. Under a
-// new ID, a retry by the shop itself would refund the buyer a second time.
+// chooseRefundID returns the ID to send a refund under. If a refund of the same amount has failed, its ID is reused,
+// and a failed refund with an open case is preferred. With a new ID, the buyer would be refunded twice if the shop also
+// retried the failed refund.
 func chooseRefundID(order operator.Order, formID string, amount int64) string {
 	if made, ok := refundOf(order, formID); ok {
 		return made.RefundID
@@ -231,7 +233,7 @@ func chooseRefundID(order operator.Order, formID string, amount int64) string {
 	return formID
 }
 
-// refundOf finds a refund by its own ID, or by that of the form that last sent it.
+// refundOf finds a refund by its refund ID, or by the ID of the console form that last submitted it.
 func refundOf(order operator.Order, id string) (operator.Movement, bool) {
 	for _, refund := range order.Refunds {
 		if (refund.RefundID == id || refund.IdempotencyKey == keyPrefix+id) && !refund.Superseded {

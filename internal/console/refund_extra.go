@@ -43,12 +43,12 @@ func (c *Console) confirmExtraRefund(v *visit) error {
 		v.redirect(orderURL(one.Merchant, one.OrderID))
 		return nil
 	}
-	body.Amount = one.State.OrderAmount // every charge of an order has its amount
+	body.Amount = one.State.OrderAmount // every charge is for the order's full amount
 	body.TradeNo, _ = one.Detail["trade_no"].(string)
 	return v.render(http.StatusOK, "refund_extra", v.text("extra_confirm_title", v.locale().Money(body.Amount, one.Currency)), body)
 }
 
-// refundExtra queues the confirmed refund and sends it. If this server fails to, the reconciler does.
+// refundExtra queues the confirmed refund and sends it. If sending fails here, the reconciler sends it later.
 func (c *Console) refundExtra(v *visit) error {
 	ctx := v.r.Context()
 	one, err := v.findCase(v.form.Get("case"))
@@ -75,7 +75,8 @@ func (c *Console) refundExtra(v *visit) error {
 	return nil
 }
 
-// warnOfCases returns a warning for each open case whose advice a refund of the order's own payment could contradict.
+// warnOfCases returns a warning for each open case whose advice could conflict with refunding the payment that paid
+// the order.
 func (v *visit) warnOfCases(order operator.Order) []string {
 	var warnings []string
 	for _, one := range order.Cases {
@@ -88,7 +89,7 @@ func (v *visit) warnOfCases(order operator.Order) []string {
 		case one.Kind == "second_payment", one.Kind == "paid_twice", one.State != nil && one.State.Extra != "":
 			paid := chargeOf(order, orEmpty(order.PaidChargeID))
 			warning = v.text("refund_warn_extra", casetext.ProviderName(v.locale(), paid.Provider))
-		case one.Kind == "unexpected_fee": // It does not concern the buyer's money.
+		case one.Kind == "unexpected_fee": // This case does not concern the buyer's money.
 		case !advisesRefund(one, advice.Action), one.State != nil && one.State.AfterLoss:
 			warning = v.text("refund_warn_case", advice.Title)
 		}

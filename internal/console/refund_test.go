@@ -25,7 +25,7 @@ func (h *harness) paidOrder(v *visitor, orderID string) answered {
 	return page
 }
 
-// fill sends the refund form of an order's page, and returns the page that asks once more.
+// fill submits the refund form of an order's page, and returns the confirmation page.
 func (v *visitor) fill(from answered, amount string) answered {
 	v.t.Helper()
 	_, form, ok := strings.Cut(from.body, `action="/console/refund" method="get"`)
@@ -134,7 +134,7 @@ func TestRefundForAFailedOneIsItsRetry(t *testing.T) {
 	}
 }
 
-// However often one form is sent, it gives the money back once.
+// However often the same form is submitted, the refund is made only once.
 func TestRefundOnce(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -173,8 +173,8 @@ func TestRefundOnce(t *testing.T) {
 	require.Equal(t, "2 1050", h.refunds())
 }
 
-// The answer was lost: the page says so, and sending the form again asks instead of
-// refunding once more.
+// If the provider's response is lost, the page says so, and resubmitting the form queries
+// the refund instead of refunding again.
 func TestRefundInDoubt(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -191,7 +191,8 @@ func TestRefundInDoubt(t *testing.T) {
 	require.Len(t, h.simulator.Ledger(), 2, "one payment and one refund")
 }
 
-// What is not clear is asked about, and the form keeps what was typed.
+// Invalid or ambiguous input is rejected with an explanation, and the form keeps what was
+// typed.
 func TestRefundIsRefused(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -223,10 +224,11 @@ func TestRefundIsRefused(t *testing.T) {
 	require.Equal(t, "1 100", h.refunds())
 }
 
-// changes are the forms that do more than look or log out.
+// changes matches the forms that change data.
 var changes = regexp.MustCompile(`action="/console/(?:ask|case|key|refund)"`)
 
-// takeFormToken makes forms that another person was given pass as one's own.
+// takeFormToken copies another visitor's form token, so that this visitor can submit that
+// visitor's forms.
 func (v *visitor) takeFormToken(from *visitor) {
 	address, err := url.Parse(v.server.URL)
 	require.NoError(v.t, err)
@@ -237,7 +239,8 @@ func (v *visitor) takeFormToken(from *visitor) {
 	}
 }
 
-// Who may only read sees no button that would refuse, and the server refuses all the same.
+// A read-only user sees no buttons for forbidden actions, and the server rejects those
+// actions anyway.
 func TestReaders(t *testing.T) {
 	t.Parallel()
 	loopback := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
@@ -267,7 +270,7 @@ func TestReaders(t *testing.T) {
 			"/console/ask": ann.get("/console/order?id=order-2"), "/console/case": ann.get("/console/cases"), "/console/key": ann.get("/console/key?scope=shop&key=pay-2"),
 			"/console/refund": ann.fill(order, "2"),
 		} {
-			reader.takeFormToken(ann) // its own forms have none to take it from
+			reader.takeFormToken(ann) // a reader's pages have no such forms
 			refused := reader.submit(from, action, url.Values{"reason": {"why"}, "what": {"release"}, "confirm": {"yes"}})
 			require.Equal(t, http.StatusForbidden, refused.status, action)
 			require.Contains(t, refused.text(), "You may look at everything here, but not change anything.")

@@ -24,7 +24,8 @@ type repaymentBody struct {
 	Pending int64
 }
 
-// recordRepayment asks first, and then stores the repayment as a refund of the order. Its reference makes a repeated submission harmless.
+// recordRepayment asks for confirmation, and then stores the repayment as a refund of the order. The repayment's
+// reference makes a repeated submission harmless.
 func (c *Console) recordRepayment(v *visit) error {
 	ctx, orderID := v.r.Context(), v.form.Get("order")
 	form := repaymentForm{

@@ -58,7 +58,7 @@ func (c *Console) search(v *visit) error {
 	body.Partial, body.Cut = len(found) > 0 && found[0].Partial, len(found) == maxListed
 	bound, ok := readBound(body.Text)
 	body.IsAmount = ok && bound > 0
-	if len(body.Orders) == 1 && !body.Partial { // a similar ID may be another buyer's
+	if len(body.Orders) == 1 && !body.Partial { // a partial match may be another buyer's order
 		to := orderURL(orEmpty(found[0].Scope), found[0].OrderID)
 		if found[0].Kind == "case" { // the case has no known order
 			to = Root + "/cases#case-" + found[0].ID

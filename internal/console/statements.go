@@ -58,7 +58,8 @@ type shownFigure struct {
 	Text string
 }
 
-// displayFigures keeps the signs of the reports, in which a cost is positive. Its name says that it is deducted.
+// displayFigures formats sums with the same signs as the reports, in which a cost is positive. The label of a
+// cost says that it is deducted.
 func displayFigures(figures []reconciliation.Figure, currency string) []shownFigure {
 	shown := make([]shownFigure, len(figures))
 	for i, f := range figures {
@@ -67,12 +68,12 @@ func displayFigures(figures []reconciliation.Figure, currency string) []shownFig
 	return shown
 }
 
-// Compare returns the signed figure, its adjustment and the present figure.
+// Compare returns the figure that was signed off, its adjustment and the current figure.
 func (statementsBody) Compare(a reconciliation.Adjustment) []shownFigure {
 	return displayFigures([]reconciliation.Figure{a.Signed, a.Change, a.Present}, a.Currency)
 }
 
-// displayCompared returns the statement's side of a difference, and the expected one.
+// displayCompared formats both sides of a discrepancy: what the statement says, and what payonce expected.
 func displayCompared(d reconciliation.Difference) []string {
 	statement, expected := d.Compared()
 	if expected == "" {
@@ -136,7 +137,7 @@ func (c *Console) uploadAccounts() []*reconciliation.Books {
 	return c.Books()
 }
 
-// confirmUndo shows what an import is before it is undone.
+// confirmUndo shows the details of an import and asks for confirmation before it is undone.
 func (c *Console) confirmUndo(v *visit) error {
 	query := v.r.URL.Query()
 	period, err := statements.ParsePeriod(query.Get("month"))

@@ -18,18 +18,20 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// An upload shares its process with payments, and the shipped deployment has 256 MiB and no
-// writable disk. TestUploadsFitTheMemoryLimit measures these limits against that.
+// Uploads are limited because they run in the process that serves payments, and the shipped
+// deployment has 256 MiB of memory and no writable disk. TestUploadsFitTheMemoryLimit checks that
+// these limits fit.
 const (
 	maxUpload       = 32 << 20
 	uploadGCPercent = 30
-	// The provider lists 100 lines a call, and the browser waits for all of them.
+	// Look-ups are limited because the provider returns only 100 lines per call, and the browser
+	// waits until all calls have finished.
 	maxUploadLookUps = 10_000
 )
 
 var (
 	uploadLimits = statements.Limits{Unpacked: 256 << 20, SharedStrings: 16 << 20, Lines: 300_000}
-	// uploading lets one upload at a time hold memory in this process.
+	// uploading allows only one upload at a time in this process, to limit memory use.
 	uploading sync.Mutex
 
 	errBadUpload   = refusal{http.StatusBadRequest, "error.bad_form"}
@@ -72,7 +74,7 @@ func (v *visit) parseForm() error {
 	return nil
 }
 
-// maxUploadFields is more than the upload form has.
+// maxUploadFields limits the fields of an upload. The real form has fewer.
 const maxUploadFields = 16
 
 // readUpload reads the file, and adds the other fields to the form.
@@ -86,7 +88,8 @@ func (v *visit) readUpload() (name string, content []byte, err error) {
 		switch {
 		case err != nil:
 		case part.FormName() == "file" && content == nil:
-			// A buffer that grows would need twice the size.
+			// Allocate the buffer up front, because growing it while reading would need twice the
+			// memory.
 			value.Grow(int(cmp.Or(max(v.r.ContentLength, 0), maxUpload+maxForm)) + bytes.MinRead)
 			_, err = value.ReadFrom(part)
 			name, content = part.FileName(), value.Bytes()
@@ -103,7 +106,8 @@ func (v *visit) readUpload() (name string, content []byte, err error) {
 	return "", nil, errBadUpload
 }
 
-// findAccount returns the account that the form names, with the console's connections.
+// findAccount returns the provider account that the form names, set up to use the console's
+// connection pool.
 func (v *visit) findAccount() (*reconciliation.Books, error) {
 	accounts := v.uploadAccounts()
 	at := slices.IndexFunc(accounts, func(b *reconciliation.Books) bool { return b.Account == v.form.Get("merchant") })
@@ -118,7 +122,8 @@ func (v *visit) findAccount() (*reconciliation.Books, error) {
 func (c *Console) uploadStatement(v *visit) error {
 	uploading.Lock()
 	defer uploading.Unlock()
-	// By default, garbage may grow to the size of the live heap, which now includes the file.
+	// Collect garbage more often during an upload. By default, garbage may grow to the size of
+	// the live heap, which now includes the file.
 	defer debug.SetGCPercent(debug.SetGCPercent(uploadGCPercent))
 	name, content, err := v.readUpload()
 	if err != nil {

@@ -12,12 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// mostClicks is how many clicks lead from a number that a customer sent to a refund and
-// its confirmation, at most.
+// mostClicks is the maximum number of clicks from pasting a customer's transaction ID
+// to a confirmed refund.
 const mostClicks = 6
 
-// Somebody in support has a customer on the phone, with a number from WeChat. A part of
-// the money has to go back.
+// A support agent has a customer on the phone, who gives a transaction ID from WeChat
+// and needs a partial refund.
 func supportStaff(t *testing.T, program string) {
 	t.Helper()
 	r := serve(t, program)
@@ -51,7 +51,7 @@ func supportStaff(t *testing.T, program string) {
 	require.Contains(t, b.text("main"), "on a bank card after 1 to 3 working days")
 	click("button.grave")
 	require.Contains(t, b.text("#refunded"), "The refund of ¥2.50 is on its way: WeChat Pay is working on it.")
-	click("form[action='/console/ask'] button") // its notification is lost here
+	click("form[action='/console/ask'] button") // its webhook is lost in this test
 	b.eventually("#refunded", "¥2.50 was refunded.")
 	require.Contains(t, b.text(".answer"), "¥2.50 of it was refunded.")
 	require.LessOrEqual(t, clicks, mostClicks)

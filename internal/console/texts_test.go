@@ -77,8 +77,8 @@ func TestThrottle(t *testing.T) {
 	require.NotZero(t, throttled.attempt(netip.MustParseAddr("2001:db8::ffff:1"), now), "of the same customer's network")
 }
 
-// However many addresses guess, the memory stays bounded, and those that are
-// remembered no more share one allowance.
+// However many addresses guess passwords, memory stays bounded: the addresses
+// beyond the limit share one allowance.
 func TestThrottleIsBounded(t *testing.T) {
 	t.Parallel()
 	throttled, now := newThrottle(), time.Now()

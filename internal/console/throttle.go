@@ -13,8 +13,7 @@ const (
 	burst = 5
 	// guessInterval is how long it must then wait for each further attempt.
 	guessInterval = 10 * time.Second
-	// maxThrottled bounds the memory: beyond it the remaining addresses share
-	// one allowance.
+	// maxThrottled limits how many addresses are tracked, to bound memory. Further addresses share one allowance.
 	maxThrottled = 10_000
 )
 

@@ -11,7 +11,7 @@ import (
 	"net/url"
 	"slices"
 	"time"
-	_ "time/tzdata" // a container may have none
+	_ "time/tzdata" // a container may have no time zone database
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -68,7 +68,8 @@ func (c *Console) public(serve func(*visit) error) http.HandlerFunc {
 		if v.switchLanguage() {
 			return
 		}
-		// This precedes the time limit, because a server's first check of a session derives a key, which is slow on purpose.
+		// Authenticate before the timeout starts, because a server's first check of a session derives a key, which is
+		// slow on purpose.
 		v.identify()
 		// A read is cancelled when the client disconnects, but a change always runs to completion.
 		ctx := context.WithoutCancel(r.Context())
@@ -202,7 +203,7 @@ type page struct {
 	Notice string
 	// Recovering says that a recovery window is open.
 	Recovering bool
-	// Outstanding is the first of the recovery work that fails.
+	// Outstanding lists the first few items of recovery work that have failed.
 	Outstanding []operator.Outstanding
 	// Other is the address of this page in the other language.
 	Other string

@@ -9,7 +9,7 @@ import (
 // Code names a kind of finding; docs/reference/doctor.md has a row for each.
 type Code string
 
-// What the doctor can find.
+// These are the kinds of finding that the doctor reports.
 const (
 	CheckFailed          Code = "check_failed"
 	ServerUnsupported    Code = "server_unsupported"

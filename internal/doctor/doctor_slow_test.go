@@ -13,8 +13,8 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
-// A server as it should be, with pg_cron's job in this database: nothing is
-// found, before and after each proof.
+// A correctly configured server, with pg_cron's job in this database, has no
+// findings. Each proof then causes its finding and is undone.
 func TestFindingsOfAServer(t *testing.T) {
 	t.Parallel()
 	conn := healthy(t)
@@ -59,7 +59,8 @@ func TestWALLevel(t *testing.T) {
 	require.NotContains(t, codes(t, pgtest.New(t).Conn(t)), WALMinimal)
 }
 
-// The guard without the payments is a whole thing.
+// A database that has the guard schema without the payments schema is a
+// complete installation.
 func TestTheGuardAloneIsFine(t *testing.T) {
 	t.Parallel()
 	conn := healthy(t)

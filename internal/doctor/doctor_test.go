@@ -15,8 +15,8 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// proof brings one kind of finding about. arrange returns the connection to
-// examine afterwards, or nil for the same one.
+// proof causes one kind of finding. arrange returns the connection to examine
+// afterwards, or nil to keep the same one.
 type proof struct {
 	code    Code
 	arrange func(t *testing.T, conn *pgx.Conn) *pgx.Conn
@@ -36,8 +36,8 @@ func run(t *testing.T, conn *pgx.Conn, text string) {
 	require.NoError(t, err)
 }
 
-// again connects anew, so that settings of roles and databases apply, and with
-// the user changed where one is given.
+// again opens a new connection, so that role and database settings apply. It
+// connects as user if that is not empty.
 func again(t *testing.T, conn *pgx.Conn, user string) *pgx.Conn {
 	t.Helper()
 	config := conn.Config().Copy()
@@ -50,7 +50,7 @@ func again(t *testing.T, conn *pgx.Conn, user string) *pgx.Conn {
 	return fresh
 }
 
-// thenAnew runs text and examines over a new connection.
+// thenAnew runs the SQL text and returns a new connection to examine.
 func thenAnew(text string) func(*testing.T, *pgx.Conn) *pgx.Conn {
 	return func(t *testing.T, conn *pgx.Conn) *pgx.Conn {
 		t.Helper()
@@ -59,8 +59,8 @@ func thenAnew(text string) func(*testing.T, *pgx.Conn) *pgx.Conn {
 	}
 }
 
-// here names the database that is connected, for statements that take no
-// expression.
+// here puts the current database's name into a statement that does not accept
+// an expression there.
 func here(statement string) string {
 	return `DO $do$ BEGIN EXECUTE format($f$` + statement + `$f$, current_database()); END $do$`
 }
@@ -77,7 +77,8 @@ func codes(t *testing.T, conn *pgx.Conn) []Code {
 	return found
 }
 
-// fires asserts that a finding comes with what is arranged and not before.
+// fires asserts that the proof's finding is absent before arrange runs and
+// present afterwards.
 func (p proof) fires(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
 	require.NotContains(t, codes(t, conn), p.code)
@@ -99,7 +100,7 @@ const (
 		VALUES ('c', 'o', 'shop', 'k', 1, 'alipay', '', 100, 'CNY', 1, 'in_doubt', now() + interval '1 hour', now(), now());`
 )
 
-// inAnyDatabase need nothing but a migrated database.
+// inAnyDatabase are the proofs that need only a migrated database.
 var inAnyDatabase = []proof{
 	{CheckFailed, sql(`DROP FUNCTION guard.stats()`)},
 	{ReadOnly, thenAnew(here(`ALTER DATABASE %I SET default_transaction_read_only = on`))},
@@ -148,7 +149,8 @@ var inAnyDatabase = []proof{
 		VALUES ('shop', 'unknown_order', 'o', '{}', now() - interval '1 second')`)},
 }
 
-// withPgCron need the database of pg_cron, with the purge scheduled.
+// withPgCron are the proofs that need pg_cron's database, with the purge
+// scheduled.
 var withPgCron = []proof{
 	{PurgeJobInactive, sql(`SELECT cron.alter_job(jobid, active => false) FROM cron.job WHERE jobname = 'payonce-purge'`)},
 	{PurgeJobFailing, sql(`
@@ -168,7 +170,8 @@ var withPgCron = []proof{
 	}},
 }
 
-// ofTheServer are settings of a whole server, made by ALTER SYSTEM.
+// ofTheServer are the proofs that change a server-wide setting with ALTER
+// SYSTEM.
 var ofTheServer = []proof{
 	{FsyncOff, setting("fsync", "off")},
 	{FullPageWritesOff, setting("full_page_writes", "off")},
@@ -211,7 +214,7 @@ func TestFindingsOfADatabase(t *testing.T) {
 	}
 }
 
-// healthy connects to a server that keeps what it commits, in pg_cron's
+// healthy starts a server with durable commits and connects to pg_cron's
 // database.
 func healthy(t *testing.T, options ...pgtest.ServerOption) *pgx.Conn {
 	t.Helper()
@@ -224,7 +227,7 @@ func healthy(t *testing.T, options ...pgtest.ServerOption) *pgx.Conn {
 	return conn
 }
 
-// makeHealthy takes back what a proof did.
+// makeHealthy undoes the changes of a proof.
 func makeHealthy(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
 	ctx := context.WithoutCancel(t.Context())

@@ -21,7 +21,8 @@ func CheckPublicKey(ctx context.Context, db guard.DB) ([]Finding, error) {
 	return []Finding{PublicKeyValid.newFinding("the API key sk_dev_payonce is valid in this database")}, nil
 }
 
-// checkAPIKeys accepts the public key while payonce dev is the server that started last.
+// checkAPIKeys reports the default API key of payonce dev, unless payonce dev was the last
+// server to start on this database.
 func checkAPIKeys(ctx context.Context, p *target) ([]Finding, error) {
 	stored, err := payments.ReadPolicy(ctx, p.conn)
 	if err != nil || stored.Simulated {

@@ -17,7 +17,8 @@ type Accounts map[string][]psp.Provider
 
 const accountsAtOnce = 8
 
-// AskAccounts is AskProviders for every account. A listed merchant's findings name it.
+// AskAccounts runs AskProviders for every account. Findings about a listed merchant include
+// the merchant's name.
 func AskAccounts(ctx context.Context, accounts Accounts) Report {
 	names := slices.Sorted(maps.Keys(accounts))
 	reports := make([]Report, len(names))

@@ -17,8 +17,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// asked asks all providers of a simulator, which is in another time by ahead, with the
-// settings as change leaves them.
+// asked checks all providers against a simulator and returns the finding codes by
+// provider. The simulator's clock is off by ahead, and change may modify the settings.
 func asked(t *testing.T, ahead time.Duration, change func(map[string]string)) map[string][]Code {
 	t.Helper()
 	found := map[string][]Code{}
@@ -136,7 +136,8 @@ func TestAskProvidersProbesPermissions(t *testing.T) {
 	}
 }
 
-// A wrong clock is told as such, not as the refused signature that it leads to.
+// A wrong clock is reported as a clock problem, not as the rejected signature that it
+// causes.
 func TestAskProvidersAtAnotherTime(t *testing.T) {
 	t.Parallel()
 	for _, ahead := range []time.Duration{-10 * time.Minute, 10 * time.Minute} {
@@ -148,7 +149,7 @@ func TestAskProvidersAtAnotherTime(t *testing.T) {
 	}
 }
 
-// complains is a provider that has something against our settings.
+// complains is a provider whose check reports a problem with our settings.
 type complains struct {
 	psp.Provider
 	trouble psp.Trouble

@@ -43,7 +43,9 @@ func checkOutstandingRecovery(ctx context.Context, p *target) ([]Finding, error)
 	return found, nil
 }
 
-// checkContinuity makes the test of guard.detect_loss, whose table this role may not read.
+// checkContinuity reports storage on which guard.continuity survives a crash or a
+// snapshot, which would hide a loss of commits. It repeats the test of guard.detect_loss
+// from the catalog, because this role may be unable to read that table.
 func checkContinuity(ctx context.Context, p *target) ([]Finding, error) {
 	var survives bool
 	err := p.conn.QueryRow(ctx, `

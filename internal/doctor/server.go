@@ -33,14 +33,16 @@ func evaluateVersion(number int) []Finding {
 	return []Finding{ServerUnsupported.newFinding("the server is PostgreSQL %d", number/10000)}
 }
 
-// platformSQL makes the test of guard.detect_platform, which may not be installed, and which this role may not call.
+// platformSQL detects Aurora and Neon. It repeats the test of guard.detect_platform, because that function may be
+// missing or this role may be unable to call it.
 const platformSQL = `
 CASE WHEN pg_catalog.to_regproc('pg_catalog.aurora_version') IS NOT NULL
           OR pg_catalog.strpos(pg_catalog.current_setting('rds.extensions', true), 'aurora_stat_utils') > 0 THEN 'Aurora'
      WHEN pg_catalog.current_setting('neon.timeline_id', true) <> '' THEN 'Neon'
      ELSE '' END`
 
-// checkCrashSafety follows https://www.postgresql.org/docs/current/runtime-config-wal.html#GUC-FSYNC
+// checkCrashSafety checks fsync and full_page_writes:
+// https://www.postgresql.org/docs/current/runtime-config-wal.html#GUC-FSYNC
 func checkCrashSafety(ctx context.Context, p *target) ([]Finding, error) {
 	var fsync, pages, platform string
 	err := p.conn.QueryRow(ctx, `
@@ -78,7 +80,8 @@ SELECT pg_catalog.split_part(c.entry, '=', 2),
    AND (s.setdatabase = 0 OR d.datname = pg_catalog.current_database())
  ORDER BY 2`
 
-// checkSynchronousCommit follows https://www.postgresql.org/docs/current/runtime-config-wal.html#GUC-SYNCHRONOUS-COMMIT
+// checkSynchronousCommit checks the values of synchronous_commit:
+// https://www.postgresql.org/docs/current/runtime-config-wal.html#GUC-SYNCHRONOUS-COMMIT
 func checkSynchronousCommit(ctx context.Context, p *target) ([]Finding, error) {
 	names, err := synchronousNames(ctx, p)
 	if err != nil {

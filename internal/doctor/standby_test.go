@@ -66,8 +66,8 @@ func TestStandbys(t *testing.T) {
 	require.Equal(t, []Code{PgCronAbsent}, codes(t, primary))
 	synchronous("three", "async", "async")
 	require.Equal(t, []Code{StandbyAsynchronous, StandbyAsynchronous, StandbyMissing, PgCronAbsent}, codes(t, primary))
-	// Commits wait for a standby that is not there, the dropping of this test's
-	// database too.
+	// Reset the setting. Otherwise commits wait for the missing standby, and so
+	// would dropping this test's database.
 	synchronous("", "async", "async")
 }
 
@@ -78,7 +78,7 @@ func startStandby(t *testing.T, server *pgtest.Instance, primary *pgx.Conn, name
 	dir, err := os.MkdirTemp("", "payonce-standby-")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	require.NoError(t, os.Chmod(dir, 0o755)) // PostgreSQL's account has to pass through
+	require.NoError(t, os.Chmod(dir, 0o755)) // PostgreSQL's account must be able to enter the folder
 	standby, err := server.Replicate(t.Context(), name, "", localpg.Options{
 		DataDir:  dir,
 		Settings: map[string]string{"max_connections": "300", "shared_preload_libraries": ""},

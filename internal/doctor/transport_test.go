@@ -18,7 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/tlstest"
 )
 
-// from makes loopback look like another place.
+// from makes a loopback connection report a remote address.
 type from struct {
 	net.Conn
 	address net.Addr
@@ -26,8 +26,8 @@ type from struct {
 
 func (c from) RemoteAddr() net.Addr { return c.address }
 
-// A real server with TLS and without, reached from near and, as the address
-// says, from afar.
+// This uses a real server with and without TLS, reached over loopback and over
+// a connection that appears to be remote.
 func TestTransport(t *testing.T) {
 	t.Parallel()
 	dir, err := os.MkdirTemp("", "payonce-doctor-tls-")

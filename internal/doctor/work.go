@@ -10,9 +10,9 @@ import (
 const (
 	// purgeWait is twice the time between two purges of the nightly schedule.
 	purgeWait = 48 * time.Hour
-	// doubtWait is many times a lease, and the longest interval between two status queries.
+	// doubtWait is many times longer than a lease, and equals the longest interval between two status queries.
 	doubtWait = time.Hour
-	// dueWait is many rounds of the reconciler.
+	// dueWait is long enough for many rounds of the reconciler.
 	dueWait = 15 * time.Minute
 )
 

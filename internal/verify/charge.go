@@ -19,7 +19,8 @@ const orderLifetime = maxTimeout + 5*time.Minute
 
 func (r *run) mark() map[string]string { return map[string]string{MetadataKey: r.Provider} }
 
-// openCharge creates a marked order and charges it. The step describes a failure, and is nil otherwise.
+// openCharge creates an order that is marked as a verification, and charges it. The returned step describes a
+// failure, and is nil on success.
 func (r *run) openCharge(ctx context.Context, how psp.ChargeRequest, subject string, into *movement) (request, response, *Step) {
 	// Twenty letters and digits are a valid reference at every provider.
 	orderID, amount := OrderPrefix+strings.ToLower(rand.Text()[:7]), r.plan.Paid.Money

@@ -8,7 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// scanPaymentCode returns the test payment with a code that the user has just given. The step is nil unless there is none.
+// scanPaymentCode returns the test payment with a code that the user has just given. The returned step is nil unless
+// the user gave no code.
 func (r *run) scanPaymentCode(ctx context.Context, purpose string) (psp.ChargeRequest, *Step) {
 	how, code := r.plan.Paid, r.ReadPaymentCode(ctx, purpose)
 	if code == "" {

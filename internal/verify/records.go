@@ -77,7 +77,7 @@ func (h history) hasWebhook(events []psp.Event) bool {
 
 // findRequestID returns the provider's ID of the last request that failed, if the journal has one.
 func (r records) findRequestID(ctx context.Context, orderID string) string {
-	h, _ := r.readHistory(ctx, orderID) // the failure is reported without it
+	h, _ := r.readHistory(ctx, orderID) // on an error, the failure is reported without a request ID
 	for _, entry := range slices.Backward(h.Timeline) {
 		if entry.Detail.RequestID != "" {
 			return entry.Detail.RequestID
@@ -86,8 +86,8 @@ func (r records) findRequestID(ctx context.Context, orderID string) string {
 	return ""
 }
 
-// listLeftovers finds the orders of earlier runs that hold money or may get some. It requires both marks, so that
-// it never returns an order of the shop.
+// listLeftovers finds the orders of earlier runs that are paid or may still be paid. An order must have both
+// OrderPrefix and MetadataKey, so that a real order of the shop is never returned.
 func (r records) listLeftovers(ctx context.Context, provider string) ([]string, error) {
 	var ids string
 	err := r.db.QueryRow(ctx, `

@@ -105,7 +105,7 @@ func (r *run) refundLeftover(ctx context.Context, orderID string) Step {
 	}
 }
 
-// testAssumption allows for the lag of the provider's queries.
+// testAssumption tests one assumption, and allows time for the provider's queries to catch up.
 func (r *run) testAssumption(ctx context.Context, assumption psp.Assumption) Step {
 	if r.payment.Verdict != psp.Succeeded {
 		return dependsOnEarlier

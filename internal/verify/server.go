@@ -19,7 +19,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// maxResponse is in bytes, and leaves room for a server's metrics.
+// maxResponse limits a response body, in bytes. It is large enough for a server's metrics.
 const maxResponse = 8 << 20
 
 // client follows no redirects, because providers do not either.
@@ -116,7 +116,8 @@ func exchange(ctx context.Context, method, url string, header http.Header, body 
 	return got, refusal
 }
 
-// call retries as a shop should, but not after the provider's rejection, which a setting usually causes.
+// call sends a request and retries it as a shop should. It does not retry after a rejection by the
+// provider, because a wrong setting is the usual cause.
 func (s server) call(ctx context.Context, r request, into any) (got response, err error) {
 	header := http.Header{"Authorization": {"Bearer " + s.apiKey}}
 	var body []byte

@@ -15,7 +15,7 @@ var fatalTroubles = []psp.TroubleKind{
 	psp.TroubleUnreachable, psp.TroubleClock, psp.TroubleKey, psp.TroubleProviderKey, psp.TroubleCertificate, psp.TroubleAccount,
 }
 
-// checkAccount runs the check of payonce doctor. A trouble that affects a later step is reported there.
+// checkAccount runs the check of payonce doctor. A problem that affects only a later step is reported in that step.
 func (r *run) checkAccount(ctx context.Context) Step {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
@@ -27,7 +27,8 @@ func (r *run) checkAccount(ctx context.Context) Step {
 	return passed("the provider accepts the credentials")
 }
 
-// checkServer requires a list of orders, because payonce responds 404 below a wrong path too, and a shop may respond 200 to anything.
+// checkServer requests the list of orders and checks its content. A status alone proves nothing: payonce also responds
+// 404 if the base path is wrong, and a shop may respond 200 to anything.
 func (r *run) checkServer(ctx context.Context) Step {
 	const do = "start `payonce serve`, or give its address with --url, without /v1 or /webhooks"
 	var page struct {

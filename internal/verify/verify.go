@@ -22,7 +22,7 @@ import (
 	"github.com/payonce/payonce/internal/version"
 )
 
-// The orders of a verification have both marks. Shops rely on them, so they must not change.
+// Every order of a verification has both of these markers. Shops rely on them, so they must not change.
 const (
 	// MetadataKey is in the metadata of each order, charge and refund. Its value is the provider's name.
 	MetadataKey = "payonce_verify"
@@ -96,7 +96,7 @@ type run struct {
 	provider psp.Verifiable
 	plan     psp.RoundTrip
 	troubles []psp.Trouble
-	// explained has the functions whose troubles a step has shown.
+	// explained has the account functions whose problems a step has already reported.
 	explained []psp.Function
 	// listed means that the account is the merchant's own, from the merchants file.
 	listed bool
@@ -121,7 +121,8 @@ type stepPlan struct {
 	name string
 	// needs is false if an earlier step has not provided what this one needs. Nil means that it needs nothing.
 	needs *bool
-	// uses selects the troubles from the account's check that explain a failure.
+	// uses is the account function that the step needs. Problems that the account check found with it explain a
+	// failure of the step.
 	uses psp.Function
 	run  func(context.Context) Step
 }
@@ -144,7 +145,8 @@ func (r *run) listSteps() []stepPlan {
 		{"merchant webhook", &r.paid, 0, r.awaitMerchantWebhooks},
 	}
 	if r.plan.PaymentCode != nil {
-		// A close is a call of the other methods, which a till's account may not have.
+		// For a payment code, test a reversal instead of a close. A close needs one of the other payment methods,
+		// which a till's account may not have.
 		steps[slices.IndexFunc(steps, func(s stepPlan) bool { return s.name == "close" })] = stepPlan{"reversal", &r.refunded, 0, r.reversePayment}
 	}
 	for _, assumption := range r.plan.Assumptions {
@@ -213,8 +215,8 @@ func prepare(ctx context.Context, options Options) (*run, error) {
 }
 
 // takeStep runs a step, and adds what the check of the account knows about it. A missing permission fails a step
-// even if it could not run. Each trouble is shown even if no step fails, because one payment does not meet them
-// all: a webhook endpoint may lack only the events of disputes.
+// even if it could not run. Each configuration problem is shown even if no step fails, because one payment does
+// not exercise everything: a webhook endpoint may lack only the dispute events, for example.
 func (r *run) takeStep(ctx context.Context, plan stepPlan) Step {
 	step := dependsOnEarlier
 	if plan.needs == nil || *plan.needs {

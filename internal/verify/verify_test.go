@@ -33,15 +33,16 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// setup is how an installation differs from a right one.
+// setup describes how an installation differs from a correctly configured one.
 type setup struct {
 	provider string
 	sim      pspsim.Options
-	// settings override the provider's. "other" is another account's value, and "shop" the shop's address.
+	// settings override the provider's settings. The value "other" stands for another account's value, and
+	// "shop" for the shop's address.
 	settings           map[string]string
 	fault              *pspsim.Fault
 	skew               time.Duration
-	blocked, unwelcome bool // the webhook path, and the events at the shop
+	blocked, unwelcome bool // the webhook path is blocked; the shop rejects the events
 	listed             bool
 	// hidesIntents makes Stripe's list of PaymentIntents empty.
 	hidesIntents bool
@@ -306,7 +307,7 @@ func TestNextRunRefundsWhatWasTaken(t *testing.T) {
 
 func TestRejectedRefundIsRetriedByTheNextRun(t *testing.T) {
 	t.Parallel()
-	// The account's check meets the fault first.
+	// The account check triggers the fault before the refund step does.
 	in := install(t, setup{provider: "wechat", fault: &pspsim.Fault{Provider: "wechat", Op: "refund", Fault: "low_balance", Times: 2}})
 	require.Regexp(t, `Name:refund Status:failed.*Code:NOT_ENOUGH RequestID:[0-9A-F]+ .*REFUND_FROM`, fmt.Sprintf("%+v", in.run(t)))
 	require.Equal(t, 1, in.countKept())
@@ -374,7 +375,7 @@ func TestPassedStepShowsTheDoctorsWarning(t *testing.T) {
 	require.Regexp(t, `Warnings: payment webhook\.$`, report.Summarize())
 }
 
-// The second run takes the first one's payment for a leftover.
+// The second run treats the first run's payment as a leftover, and both runs must still pass.
 func TestOverlappingRunsBothPass(t *testing.T) {
 	t.Parallel()
 	for _, name := range providers.Names() {

@@ -63,8 +63,8 @@ func (r *run) awaitWebhook(ctx context.Context, timeout time.Duration, events ..
 	return passed("the server received and verified it")
 }
 
-// explainMissingWebhook tells a rejected webhook from a blocked path. The URLs are probed only now, because a
-// machine often cannot reach its own public address although the provider can.
+// explainMissingWebhook finds out whether the server rejected the webhook or never received it. The URLs are
+// probed only now, because a machine often cannot reach its own public address although the provider can.
 func (r *run) explainMissingWebhook(ctx context.Context) Step {
 	const seeLog = `The server's log has the reason under "webhook refused"`
 	if r.server.countRejectedWebhooks(ctx, r.Provider) > r.rejectedBefore {
@@ -102,8 +102,8 @@ func (r *run) webhookPath() string {
 	return "/webhooks/" + r.Provider
 }
 
-// awaitMerchantWebhooks finds a shop that refuses the events of an order that it does not know. The server would
-// retry them forever.
+// awaitMerchantWebhooks waits until the shop accepts the order's webhooks. This detects a shop that rejects
+// events about an unknown order, which the server would retry forever.
 func (r *run) awaitMerchantWebhooks(ctx context.Context) Step {
 	var waiting []delivery
 	var attempted bool
