@@ -1,6 +1,6 @@
-// Package demo shows what payonce is for: the same customers and the same
-// faults, first on a shop without a guard, then on payonce, and what each left
-// in the providers' ledger.
+// Package demo shows what payonce is for. It runs the same customers and faults first
+// against a shop without a guard and then against payonce, and compares what each run
+// left in the providers' ledger.
 package demo
 
 import (
@@ -26,25 +26,27 @@ import (
 type Options struct {
 	// Binary is the payonce program whose servers are started and killed.
 	Binary string
-	// DatabaseURL is the libpq URL of a PostgreSQL server on which the demo makes
-	// a database of its own, and drops it; empty: a server is started for it.
+	// DatabaseURL is the libpq URL of a PostgreSQL server on which the demo creates and
+	// later drops its own database. If it is empty, the demo starts a server.
 	DatabaseURL string
-	// Seed repeats a run: who buys, through which provider, in which order.
+	// Seed makes a run repeatable. It determines who buys, through which provider and
+	// in which order.
 	Seed uint64
 	// Progress gets a line for each customer.
 	Progress io.Writer
-	// tamper changes the guarded side's database, to see that the checker sees it.
+	// tamper is SQL that corrupts the guarded side's database, so that a test can
+	// confirm that the checker notices.
 	tamper string
 }
 
-// Result is how both sides ended.
+// Result is the outcome of the runs with and without the guard.
 type Result struct {
 	Seed      uint64   `json:"seed"`
 	Seconds   float64  `json:"seconds"`
 	Unguarded Tally    `json:"without_the_guard"`
 	Guarded   Tally    `json:"with_the_guard"`
 	Broken    []string `json:"broken"`
-	// Statements are what the providers' statements of the day say of the guarded side.
+	// Statements summarize the providers' daily statements for the run with the guard.
 	Statements []Statement `json:"statements"`
 }
 
@@ -58,7 +60,7 @@ type Demo struct {
 	statements  []Statement
 }
 
-// Run plays the demonstration and removes what it made.
+// Run runs the demonstration and then removes everything that it created.
 func Run(ctx context.Context, options Options) (result Result, err error) {
 	started := time.Now()
 	dir, remove, err := testenv.Folder("")

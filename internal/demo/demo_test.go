@@ -27,7 +27,7 @@ func setup(t *testing.T) Options {
 	return Options{Binary: binary, DatabaseURL: pgtest.Empty(t).URL, Seed: 1, Progress: t.Output()}
 }
 
-// FF-05, FF-08, FF-19, FF-25: the story as a newcomer sees it.
+// FF-05, FF-08, FF-19, FF-25: this runs the whole demo, as a newcomer sees it.
 func TestTheGuardHoldsWhereTheOtherShopFails(t *testing.T) {
 	t.Parallel()
 	options := setup(t)
@@ -37,8 +37,8 @@ func TestTheGuardHoldsWhereTheOtherShopFails(t *testing.T) {
 	require.NoError(t, err, progress.String())
 	require.Empty(t, result.Broken, progress.String())
 	require.Equal(t, 22, result.Guarded.Charges)
-	// Eight customers and the two of the killed server retried after the money
-	// had moved, or clicked twice.
+	// At least ten customers are charged twice: eight who clicked twice or
+	// retried after the money had moved, and the two whose server was killed.
 	require.GreaterOrEqual(t, result.Unguarded.DoubleCharges, 10, progress.String())
 	require.Greater(t, result.Unguarded.Mails, result.Unguarded.Customers)
 	require.Positive(t, result.Unguarded.Lost)
@@ -72,8 +72,8 @@ func shown(t *testing.T, readme string) string {
 
 var requests = regexp.MustCompile(`(?m)^requests .*$`)
 
-// rightColumn is each line's name and its number with the guard, but for the
-// requests, which depend on how long a customer has to wait.
+// rightColumn returns each row's name and its value for the guarded side. It
+// omits the request count, which depends on how long a customer has to wait.
 func rightColumn(table string) []string {
 	var lines []string
 	for line := range strings.Lines(requests.ReplaceAllString(strings.TrimSpace(table), "")) {
@@ -84,7 +84,7 @@ func rightColumn(table string) []string {
 	return lines
 }
 
-// The checker sees a guard that is broken.
+// The demo's checker detects a broken guard.
 func TestABrokenGuardIsCaught(t *testing.T) {
 	t.Parallel()
 	options := setup(t)

@@ -7,31 +7,34 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// trouble is what happens to a customer.
+// trouble is a failure scenario that some customers run into.
 type trouble struct {
 	says string
-	// customers is how many it happens to.
+	// customers is the number of customers who run into this scenario.
 	customers int
-	// faults hit the customer's provider before the charge.
+	// faults are injected into the customer's provider before the charge.
 	faults []pspsim.Fault
-	// clicks is how often the customer clicks at once; 0 is one click.
+	// clicks is the number of concurrent requests that the customer sends. Zero
+	// means one.
 	clicks int
-	// event is what the provider tells after the payment, so many times.
+	// event is a webhook that the provider sends after the payment, and times is
+	// how often it is sent.
 	event string
 	times int
-	// killed: the server is, for all of them at once.
+	// killed means that the server is killed once, while all these customers are
+	// being charged.
 	killed bool
 }
 
-// midCharge is how long a charge takes during which the server is killed, in
-// milliseconds.
+// midCharge is how long the provider delays a charge, in milliseconds, so that
+// the server can be killed during it.
 const midCharge = 700
 
-// troubles happen to customers in any order, but for the last: its customers
-// come last.
+// troubles lists the scenarios. Their customers are shuffled, except those of
+// the last scenario, who always come last.
 var troubles = []trouble{
 	{says: "nothing goes wrong", customers: 4},
-	// The provider takes a moment, so that both clicks are under way.
+	// The provider responds slowly, so that the requests of both clicks overlap.
 	{says: "double click", customers: 4, clicks: 2, faults: []pspsim.Fault{{Op: "charge", Fault: "delay", DelayMS: 200}}},
 	{says: "no answer after the money moved", customers: 4, faults: []pspsim.Fault{
 		{Op: "charge", Fault: "drop_after"}, {Op: "query", Fault: "drop_after"},
@@ -56,7 +59,7 @@ type purchase struct {
 
 var currencies = map[string]string{"alipay": "CNY", "wechat": "CNY", "stripe": "USD", "2c2p": "SGD"}
 
-// plan lists the purchases, the same for the same seed.
+// plan lists the purchases. The same seed always gives the same list.
 func plan(seed uint64) []purchase {
 	random := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // has to repeat, guards nothing
 	names := []string{"alipay", "wechat", "stripe", "2c2p"}
@@ -68,7 +71,7 @@ func plan(seed uint64) []purchase {
 		for range t.customers {
 			provider := names[random.IntN(len(names))]
 			if t.event == "closed" && provider == "wechat" {
-				provider = "alipay" // WeChat Pay tells of payments only
+				provider = "alipay" // WeChat Pay has no webhook for a closed trade
 			}
 			all = append(all, purchase{
 				provider: provider, currency: currencies[provider], amount: 100 * (5 + random.Int64N(95)), trouble: t,
@@ -76,7 +79,8 @@ func plan(seed uint64) []purchase {
 		}
 	}
 	for i := range all {
-		// Letters and digits, since 2C2P takes nothing else; WeChat Pay wants 6.
+		// 2C2P accepts only letters and digits, and WeChat Pay requires at least
+		// 6 characters.
 		all[i].orderID = fmt.Sprintf("order%02d", i+1)
 	}
 	return all

@@ -18,7 +18,8 @@ import (
 type side struct {
 	name    string
 	command []string
-	// ordersSQL reads number at the provider, customer's number, paid or not.
+	// ordersSQL selects each order's merchant reference, the customer's order
+	// ID, and whether the order is paid.
 	ordersSQL string
 	stockSQL  string
 }
@@ -31,10 +32,11 @@ var (
 	}
 	guardedSide = side{
 		name: "with the guard",
-		// The shortest lease that a server takes: a killed charge is free to be
-		// asked about when it is over.
+		// This is the shortest lease that the server accepts. A charge that the
+		// kill interrupted can be queried only after its lease has expired.
 		command: []string{"serve", "--lease", "12s", "--provider-deadline", "2s"},
-		// Stripe knows the order by its own number, the others by the charge's.
+		// Stripe identifies a payment by the order ID, and the other providers
+		// by the charge's merchant reference.
 		ordersSQL: `SELECT CASE WHEN c.provider <> 'stripe' THEN c.number ELSE o.order_id END, o.order_id, o.status = 'paid'
   FROM payments.orders AS o LEFT JOIN payments.charges AS c ON c.charge_id = o.paid_charge_id`,
 		stockSQL: "SELECT on_hand FROM payments.inventory WHERE sku = $1",
@@ -45,17 +47,18 @@ const (
 	sku   = "tea"
 	stock = 1000
 
-	// requestTimeout is above what either side takes for one charge; patience
-	// bounds how long a customer tries.
+	// requestTimeout is longer than either side needs for one charge. patience
+	// limits how long a customer keeps retrying.
 	requestTimeout = 15 * time.Second
 	patience       = 40 * time.Second
-	// calmFor is how long nothing may change before a side is judged, and
-	// settleWithin how long the guarded side may take to get everything right.
+	// calmFor is how long the tally must stay unchanged before a side is
+	// checked. settleWithin is how long the guarded side may take to reach a
+	// correct tally.
 	calmFor      = 2 * time.Second
 	settleWithin = 30 * time.Second
 )
 
-// trial is one side with everything around it.
+// trial is the run of one side, with its test environment and customers.
 type trial struct {
 	side
 	*Demo
@@ -63,8 +66,8 @@ type trial struct {
 	customers []*customer
 }
 
-// customer buys one packet of tea and tries again until the server says how it
-// ended, as an app on a bad network does.
+// customer buys one packet of tea and retries until the server returns a final
+// response, as an app on a bad network does.
 type customer struct {
 	purchase
 	charge *apiclient.Call
@@ -110,7 +113,8 @@ func (d *Demo) runSide(ctx context.Context, s side, purchases []purchase) (Tally
 	return tally, err
 }
 
-// order stores what a customer will pay; nothing goes wrong yet.
+// order creates the order that a customer will pay. No fault is injected at
+// this step.
 func (p *trial) order(ctx context.Context, b purchase) (*customer, error) {
 	got := p.NewCall("/v1/orders", "order-"+b.orderID, b.orderID, b.amount, map[string]any{
 		"order_id": b.orderID, "amount": b.amount, "currency": b.currency, "items": []map[string]any{{"sku": sku, "quantity": 1}},
@@ -122,7 +126,7 @@ func (p *trial) order(ctx context.Context, b purchase) (*customer, error) {
 		testenv.Charge(b.orderID, b.provider, b.amount, b.currency))}, nil
 }
 
-// pay charges the order until that has an end.
+// pay sends the charge request and retries it until the response is final.
 func (c *customer) pay(ctx context.Context) error {
 	if got := c.charge.SendUntilFinal(ctx, requestTimeout, patience); got.Status == 0 {
 		return fmt.Errorf("order %s had no end after %s: %+v", c.orderID, patience, c.charge.Responses())
@@ -130,7 +134,7 @@ func (c *customer) pay(ctx context.Context) error {
 	return nil
 }
 
-// strike lets a customer pay while their trouble happens.
+// strike runs a customer's payment under that customer's failure scenario.
 func (p *trial) strike(ctx context.Context, c *customer) error {
 	if err := p.arm(c); err != nil {
 		return err
@@ -148,7 +152,8 @@ func (p *trial) strike(ctx context.Context, c *customer) error {
 	return p.NotifyAgain(ctx, c.provider, number, c.trouble.event, c.trouble.times)
 }
 
-// arm has the customer's provider fail as their trouble says.
+// arm injects the faults of the customer's scenario into the customer's
+// provider.
 func (p *trial) arm(c *customer) error {
 	for _, fault := range c.trouble.faults {
 		fault.Provider = c.provider
@@ -169,8 +174,8 @@ func together(customers []*customer, do func(*customer) error) error {
 	return errors.Join(errs...)
 }
 
-// awaitPayment waits until the order is paid, and finds its number at the
-// provider.
+// awaitPayment waits until the order is paid, and returns its merchant
+// reference.
 func (p *trial) awaitPayment(ctx context.Context, c *customer) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, settleWithin)
 	defer cancel()
@@ -207,11 +212,11 @@ func (p *trial) killMidCharge(ctx context.Context, customers []*customer) error 
 	}
 	err := p.KillServer(ctx, 0, 0)
 	err = errors.Join(err, <-paid)
-	time.Sleep(midCharge * time.Millisecond) // the providers' own work is done then
+	time.Sleep(midCharge * time.Millisecond) // lets the providers finish the delayed charges
 	return err
 }
 
-// chargesAsked counts the calls of the providers that move money.
+// chargesAsked counts the charge requests that the providers have received.
 func (p *trial) chargesAsked() int {
 	n := 0
 	for operation, times := range p.Simulator.Requests() {
@@ -222,7 +227,7 @@ func (p *trial) chargesAsked() int {
 	return n
 }
 
-// show tells how one customer fared so far.
+// show prints a progress line with one customer's result so far.
 func (p *trial) show(ctx context.Context, i int) error {
 	c := p.customers[i]
 	_, accounts, err := p.readOrders(ctx)
@@ -244,8 +249,8 @@ func (p *trial) show(ctx context.Context, i int) error {
 	return nil
 }
 
-// settle waits for the notifications and mails that are under way, until
-// nothing changes any more, and counts.
+// settle waits for outstanding provider and merchant webhooks, and returns the
+// tally once it has stopped changing.
 func (p *trial) settle(ctx context.Context) (Tally, error) {
 	p.say("  waiting for the last notifications and mails\n")
 	started, since := time.Now(), time.Now()
@@ -258,7 +263,8 @@ func (p *trial) settle(ctx context.Context) (Tally, error) {
 		if tally != last {
 			last, since = tally, time.Now()
 		}
-		// A double charge does not go away.
+		// Waiting longer cannot undo a double charge, so such a tally is final
+		// too.
 		expected := p.name != guardedSide.name || len(tally.Broken()) == 0 || tally.DoubleCharges > 0
 		if time.Since(since) > calmFor && (expected || time.Since(started) > settleWithin) {
 			return tally, nil

@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/reconciliation"
 )
 
-// Statement is what a provider's statements say in one currency.
+// Statement summarizes one provider's statements in one currency.
 type Statement struct {
 	Provider string `json:"provider"`
 	Currency string `json:"currency"`
@@ -24,11 +24,12 @@ type Statement struct {
 	// statement has than payonce.
 	Amount     int64 `json:"amount"`
 	Difference int64 `json:"difference"`
-	// Cases are lines that differ.
+	// Cases is the number of statement lines that differ from payonce's records.
 	Cases int `json:"cases"`
 }
 
-// closeBooks has the next days come at the providers, and compares their statements.
+// closeBooks advances the simulator's clock until the daily statements are
+// published, and reconciles them with payonce's records.
 func (p *trial) closeBooks(ctx context.Context) ([]Statement, error) {
 	p.say("  comparing the providers' statements of the day\n")
 	all, err := providers.Configured(p.keys.Configure(p.Simulator.URL(), p.Simulator.URL()), nil)
@@ -55,7 +56,7 @@ func (p *trial) closeBooks(ctx context.Context) ([]Statement, error) {
 	return sums(ctx, read, first, last)
 }
 
-// days are those on which the demo ran, by a provider's clock.
+// days returns the dates on which the demo ran, in the provider's time zone.
 func days(provider string, began time.Time) []time.Time {
 	var found []time.Time
 	for _, at := range []time.Time{began, time.Now()} {
@@ -117,7 +118,8 @@ func sums(ctx context.Context, read *reconciliation.Books, first, last time.Time
 	return all, nil
 }
 
-// unbalanced says what the statements have otherwise than payonce.
+// unbalanced describes each way in which the statements differ from payonce's
+// records.
 func unbalanced(all []Statement, customers int) []string {
 	var broken []string
 	var payments int64

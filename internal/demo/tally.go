@@ -12,29 +12,28 @@ import (
 	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
-// Tally is how one side ended, counted from the providers' ledger, the database
-// and the mails, never from what the server said of itself.
+// Tally is the result of one side. It is counted from the providers' ledger, the database and the merchant
+// webhooks, never from the server's own figures.
 type Tally struct {
-	// Requests are those that customers sent, retries included.
+	// Requests counts the requests that customers sent, including retries.
 	Requests int `json:"requests"`
-	// Customers wanted one packet of tea each.
+	// Customers is the number of customers, each of whom buys one packet of tea.
 	Customers int `json:"customers"`
-	// Charges are the movements of money in the ledger; DoubleCharges those
-	// beyond a customer's first.
+	// Charges counts the debits in the ledger, and DoubleCharges counts the debits after a customer's first.
 	Charges       int `json:"charges_in_the_ledger"`
 	DoubleCharges int `json:"double_charges"`
 	Orders        int `json:"orders"`
-	// StockSold are the packets that left the stock.
+	// StockSold is the number of packets that were taken from the stock.
 	StockSold int `json:"stock_sold"`
 	Mails     int `json:"mails"`
-	// Lost are charges in the ledger whose order is not paid in the database,
-	// and customers who were told that they paid and did not.
+	// Lost counts charges in the ledger whose order is not paid in the database, and customers who got a success
+	// response without being charged.
 	Lost int `json:"lost"`
-	// Unequal are customers whose retries got another answer than they had got.
+	// Unequal counts customers who got different final responses to the same request.
 	Unequal int `json:"unequal_answers"`
 }
 
-// Broken says what is not as every customer wants it, nothing when all is.
+// Broken describes each incorrect result in the tally. It returns nothing if the tally is correct.
 func (t Tally) Broken() []string {
 	var broken []string
 	check := func(held bool, format string, args ...any) {
@@ -52,7 +51,7 @@ func (t Tally) Broken() []string {
 	return broken
 }
 
-// order is a row of a side's orders. Number is its merchant reference, and Reference is what its customer calls it.
+// order is a row of a side's orders. Number is its merchant reference, and Reference is the customer's order ID.
 type order struct {
 	Number, Reference string
 	Paid              bool
@@ -73,7 +72,7 @@ func (p *trial) readOrders(ctx context.Context) ([]order, map[string]ledger.Acco
 	return orders, ledger.Group(trades, func(t pspsim.Trade) string { return customers[t.OutTradeNo] }), nil
 }
 
-// count tallies a side up.
+// count computes the side's current tally.
 func (p *trial) count(ctx context.Context) (Tally, error) {
 	orders, accounts, err := p.readOrders(ctx)
 	if err != nil {
@@ -93,7 +92,7 @@ func (p *trial) count(ctx context.Context) (Tally, error) {
 		}
 	}
 	for _, c := range p.customers {
-		t.Requests += len(c.charge.Responses()) + 1 // the order's
+		t.Requests += len(c.charge.Responses()) + 1 // plus the request that created the order
 		t.DoubleCharges += max(0, accounts[c.orderID].Charges-1)
 		if c.charge.Got(http.StatusCreated) && accounts[c.orderID].Charges == 0 {
 			t.Lost++

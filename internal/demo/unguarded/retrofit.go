@@ -17,11 +17,11 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// The handler's two statements with the guard in them: a key and the order that
-// it stands for are written together or not at all, and in the same two round
-// trips as before.
+// These are the handler's two SQL statements with the guard calls added. An idempotency
+// key and its order are written together or not at all, and the handler still needs only
+// two round trips.
 const (
-	shopScope = "shop" // owns the keys
+	shopScope = "shop" // the scope of the idempotency keys
 
 	claimOrderSQL = `WITH claim AS MATERIALIZED (
     SELECT * FROM guard.claim(p_scope => '` + shopScope + `', p_key => $1::text, p_request_path => 'POST /charges', p_request_hash => $2::bytea)
@@ -36,7 +36,8 @@ const (
 SELECT outcome, fence, recovered, response_status, response_headers, response_body, retry_after_ms,
        coalesce((SELECT created_at FROM stored), clock_timestamp())
   FROM claim`
-	// A notification may have been faster.
+	// The order is updated only while it is processing, because a webhook may have
+	// updated it first.
 	completeOrderSQL = `WITH done AS MATERIALIZED (
     SELECT * FROM guard.complete(p_scope => '` + shopScope + `', p_key => $1::text, p_fence => $2::bigint, p_status => $3::int,
                                  p_headers => $4::jsonb, p_body => $5::bytea)
@@ -49,11 +50,12 @@ SELECT outcome, fence, recovered, response_status, response_headers, response_bo
 
 type retrofitted struct{ handler }
 
-// Retrofit makes the handler of New with the guard in its two statements, as a
-// service does that keeps its own tables (docs/sql.md). A request needs an
-// Idempotency-Key, of which the order's number is made, so that a provider that
-// is asked twice is asked about one trade. It believes "no such trade" at once;
-// payonce's server waits until no request can be on its way any more (docs/decisions).
+// Retrofit returns the handler of New with the guard added to its two SQL statements, as
+// in a service that keeps its own tables (docs/sql.md). A request needs an
+// Idempotency-Key. The merchant reference is derived from that key, so a retry refers to
+// the same payment at the provider. This handler trusts a provider's "not found"
+// immediately, whereas payonce's server waits until no request can still be in flight
+// (docs/decisions).
 func Retrofit(pool *pgxpool.Pool, providers ...psp.Provider) http.Handler {
 	return &retrofitted{*New(pool, providers...).(*handler)}
 }
@@ -93,12 +95,14 @@ func (h *retrofitted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	holder := guard.Holder{Scope: shopScope, Key: key, Fence: claim.Fence}
 
-	// One deadline for both, below the lease; a client that hangs up does not stop them.
+	// The query and the charge share one deadline, which is shorter than the lease. A
+	// client that disconnects does not cancel them.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), deadline)
 	defer cancel()
 	result := psp.Result{Verdict: psp.NotFound}
 	if claim.Recovered {
-		// What became of a charge whose holder never said.
+		// An earlier lease holder never recorded a result, so query the provider before
+		// charging.
 		result = provider.Query(ctx, psp.Trade{
 			Number: request.Number, Mark: request.Mark, Money: request.Money, StartedAt: c.CreatedAt,
 		})
@@ -114,8 +118,9 @@ func (h *retrofitted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	tell(w, ended)
 }
 
-// end stores a verdict with its answer. Without one the key is free for a retry,
-// which is told to ask first unless the money surely did not move.
+// end stores the outcome of a charge with its response. If the outcome cannot be stored
+// as a result, end frees the key for a retry. That retry must query the provider first,
+// unless the money certainly did not move.
 func (h *retrofitted) end(
 	ctx context.Context, holder guard.Holder, c charge, orderID string, result psp.Result,
 ) (guard.Result, error) {
@@ -148,7 +153,7 @@ func (h *retrofitted) end(
 	return columns.Result(), nil
 }
 
-// tell answers with what the guard decided.
+// tell writes the HTTP response for the guard's result.
 func tell(w http.ResponseWriter, result guard.Result) {
 	switch result.Outcome {
 	case guard.Completed:

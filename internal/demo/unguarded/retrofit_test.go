@@ -24,8 +24,8 @@ func postWithKey(ctx context.Context, handler http.Handler, key, body string) *h
 	return answer
 }
 
-// The same handler with the guard in its two statements: retries are answered
-// with the same bytes, and the money moves once.
+// With the guard added to its two statements, the handler gives retries a byte-identical
+// response, and the money moves once.
 func TestARetrofittedHandlerChargesOnce(t *testing.T) {
 	t.Parallel()
 	p, pool := open(t)
@@ -43,8 +43,8 @@ func TestARetrofittedHandlerChargesOnce(t *testing.T) {
 	require.Equal(t, "succeeded", p.status(t.Context(), p.charged[0].Number))
 }
 
-// A provider that did not answer is asked about the trade and not charged again;
-// one that refused in passing is.
+// After a lost response, a retry queries the provider instead of charging again. After a
+// transient rejection, a retry does charge again.
 func TestARetrofittedHandlerAsksBeforeItChargesAgain(t *testing.T) {
 	t.Parallel()
 	p, pool := open(t)
@@ -68,7 +68,8 @@ func TestARetrofittedHandlerAsksBeforeItChargesAgain(t *testing.T) {
 	require.Len(t, p.asked, 1)
 }
 
-// While one request is at work, another with its key is told to come back.
+// While a request is in progress, a second request with the same key is told to retry
+// later.
 func TestARetrofittedHandlerTellsARetryToWait(t *testing.T) {
 	t.Parallel()
 	p, pool := open(t)
@@ -83,7 +84,7 @@ func TestARetrofittedHandlerTellsARetryToWait(t *testing.T) {
 	require.Len(t, p.charged, 1)
 }
 
-// retrying is a provider whose client taps again while it is charged.
+// retrying is a provider whose client sends a retry during the charge.
 type retrying struct {
 	*provider
 	again func(context.Context)
@@ -94,7 +95,8 @@ func (r *retrying) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 	return r.provider.Charge(ctx, request)
 }
 
-// A notification that overtakes our own answer knows better: the paid order stays paid.
+// If a webhook arrives before the provider's response, the response does not overwrite
+// it: the paid order stays paid.
 func TestARetrofittedHandlerKeepsWhatANotificationTold(t *testing.T) {
 	t.Parallel()
 	p, pool := open(t)
@@ -104,7 +106,7 @@ func TestARetrofittedHandlerKeepsWhatANotificationTold(t *testing.T) {
 	require.Equal(t, "paid", p.status(t.Context(), p.charged[0].Number))
 }
 
-// notified is a provider whose notification comes before its answer.
+// notified is a provider whose webhook arrives before its response.
 type notified struct{ *provider }
 
 func (n *notified) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
@@ -114,7 +116,8 @@ func (n *notified) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 	return result
 }
 
-// A key that was freed may come back with another cart: the order says what was charged.
+// A released key may be reused with a different cart. The stored order must then match
+// what was charged.
 func TestARetrofittedHandlerStoresWhatItCharges(t *testing.T) {
 	t.Parallel()
 	p, pool := open(t)
@@ -131,8 +134,8 @@ func TestARetrofittedHandlerStoresWhatItCharges(t *testing.T) {
 	require.Equal(t, p.charged[1].Money.Amount, amount)
 }
 
-// Asking and charging end within one deadline: two of them are longer than the lease,
-// and the next request would charge beside this one.
+// The query and the charge must share one deadline. Two separate deadlines would outlast
+// the lease, and the next request could then charge concurrently with this one.
 func TestARetrofittedHandlerEndsWithinItsLease(t *testing.T) {
 	t.Parallel()
 	p, pool := open(t)
@@ -146,7 +149,7 @@ func TestARetrofittedHandlerEndsWithinItsLease(t *testing.T) {
 	require.Equal(t, slow.asked, slow.charged)
 }
 
-// timed is a provider that knows no trade and notes until when it may answer.
+// timed is a provider that finds no trade, and records the deadline of each call.
 type timed struct {
 	*provider
 	asked, charged time.Time

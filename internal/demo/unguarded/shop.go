@@ -20,7 +20,8 @@ import (
 const (
 	insertCartSQL = `INSERT INTO unguarded.carts (reference, sku, quantity)
 VALUES ($1::text, $2::text, $3::bigint) ON CONFLICT DO NOTHING`
-	// Pays an order and sells what its cart holds.
+	// payOrderSQL marks an order as paid and takes the items in its cart from
+	// the stock.
 	payOrderSQL = `WITH paid AS (
     UPDATE unguarded.orders SET status = 'paid', updated_at = clock_timestamp() WHERE order_id = $1::text RETURNING reference
 ), sold AS (
@@ -36,9 +37,9 @@ SELECT reference FROM paid`
 	mailTimeout     = 5 * time.Second
 )
 
-// Shop is the handler with what a shop has around it: carts, stock, the
-// providers' notifications and a mail for each payment. It verifies each
-// notification and believes it, in the order in which they arrive.
+// Shop adds the rest of a shop to the charge handler: carts, stock, provider
+// webhooks and a mail for each payment. It verifies each webhook and applies it
+// as it is, in order of arrival.
 type Shop struct {
 	pool      *pgxpool.Pool
 	providers map[string]psp.Provider
@@ -46,8 +47,8 @@ type Shop struct {
 	log       *slog.Logger
 }
 
-// NewShop makes a Shop that posts its mails to mailURL and serves the paths
-// that `payonce serve` has.
+// NewShop makes a Shop that posts its mails to mailURL and serves the same
+// paths as `payonce serve`.
 func NewShop(pool *pgxpool.Pool, mailURL string, log *slog.Logger, providers ...psp.Provider) http.Handler {
 	charges := New(pool, providers...).(*handler)
 	s := &Shop{pool: pool, providers: charges.providers, mailURL: mailURL, log: log}

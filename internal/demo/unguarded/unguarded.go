@@ -1,10 +1,11 @@
-// Package unguarded is a charge handler without a guard, for comparison: what
-// payonce costs is measured against it, and what payonce prevents is shown on it.
+// Package unguarded is a charge handler without a guard. It is the baseline for
+// measuring payonce's overhead, and it demonstrates the failures that payonce
+// prevents.
 //
 // It is written as carefully as a handler without idempotency keys can be: the
 // order is stored before the provider is called and the result after, both
-// durably. But each request is an order of its own, so that a retry charges the
-// buyer again. Retrofit is the same handler with the guard in its two statements.
+// durably. But each request creates a new order, so a retry charges the buyer
+// again. Retrofit is the same handler with the guard in its two statements.
 package unguarded
 
 import (
@@ -43,18 +44,18 @@ var schema string
 const (
 	insertOrderSQL = `INSERT INTO unguarded.orders (order_id, reference, provider, amount, currency, status)
 VALUES ($1::text, $2::text, $3::text, $4::bigint, $5::text, 'processing') RETURNING created_at`
-	// A notification may have been faster.
+	// The order is updated only while it is processing, because a webhook may
+	// have updated it first.
 	updateOrderSQL = `UPDATE unguarded.orders SET status = $2::text, trade_no = $3::text, updated_at = clock_timestamp()
  WHERE order_id = $1::text AND status = 'processing'`
 )
 
-// Statements lists the statements of the handler, the one before the provider
-// is called and the one after, to be prepared when a
-// connection is made.
+// Statements lists the SQL statements that the handler runs before and after the
+// provider call, so that each new connection can prepare them.
 func Statements() []string { return []string{insertOrderSQL, updateOrderSQL} }
 
-// Install makes the table of orders, in schema unguarded, where it is missing.
-// The role payonce_app has to exist.
+// Install creates the orders table in the schema unguarded if it is missing. The
+// role payonce_app must exist.
 func Install(ctx context.Context, db interface {
 	Exec(ctx context.Context, sql string, arguments ...any) (pgconn.CommandTag, error)
 }) error {
@@ -79,10 +80,11 @@ func New(pool *pgxpool.Pool, providers ...psp.Provider) http.Handler {
 	return &handler{pool: pool, providers: byName}
 }
 
-// charge is the request, and with the fields below Subject the response.
+// charge is the body of both the request and the response. The fields below
+// Subject appear only in the response.
 type charge struct {
-	// OrderID is in a request what the client calls the order, and in a
-	// response the number under which it was charged.
+	// OrderID is the client's order ID in a request. In a response it is the
+	// merchant reference under which the order was charged.
 	OrderID       string    `json:"order_id"`
 	Provider      string    `json:"provider"`
 	Amount        int64     `json:"amount"`
@@ -134,8 +136,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(body)
 }
 
-// prepare makes of a client's charge what its provider is asked, or says what is
-// wrong with it.
+// prepare validates a client's charge and builds the request to its provider.
 func (h *handler) prepare(c charge, orderID string) (psp.Provider, psp.ChargeRequest, error) {
 	provider, ok := h.providers[c.Provider]
 	if !ok {
@@ -154,7 +155,7 @@ func (h *handler) prepare(c charge, orderID string) (psp.Provider, psp.ChargeReq
 	return provider, request, provider.Validate(request)
 }
 
-// charge moves the money; a client that hangs up does not stop it.
+// charge calls the provider. A client that disconnects does not cancel the call.
 func (h *handler) charge(ctx context.Context, provider psp.Provider, request psp.ChargeRequest) psp.Result {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deadline)
 	defer cancel()
@@ -170,8 +171,8 @@ func (h *handler) record(ctx context.Context, orderID string, result psp.Result)
 	return nil
 }
 
-// answer is status and body of the response for a charge that its provider has
-// answered.
+// answer returns the status and body of the HTTP response for a provider's
+// result.
 func answer(c charge, orderID string, result psp.Result) (int, []byte, error) {
 	status := http.StatusBadGateway
 	switch result.Verdict {

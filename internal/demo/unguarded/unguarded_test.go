@@ -21,7 +21,8 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// provider notes what it is charged and what was stored by then.
+// provider records each charge request, and what the database held at that
+// moment.
 type provider struct {
 	psp.Provider
 	t       *testing.T
@@ -80,8 +81,8 @@ func post(ctx context.Context, handler http.Handler, body string) *httptest.Resp
 	return answer
 }
 
-// What the handler is there to show: it stores before and after, and yet a
-// retry charges again.
+// This is the failure that the handler exists to show: it stores the order
+// before and after the charge, and yet a retry charges again.
 func TestARetryChargesTwice(t *testing.T) {
 	t.Parallel()
 	p, handler := setup(t)

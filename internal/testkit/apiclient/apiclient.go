@@ -68,7 +68,7 @@ func (r Response) WantsSameKey() bool { return r.Retry == "same_key" }
 // IsFinal reports whether a buyer stops retrying after this response.
 func (r Response) IsFinal() bool {
 	if r.Retry != "" {
-		return !r.WantsSameKey() || r.Code == "out_of_stock" // Nobody waits for the next delivery.
+		return !r.WantsSameKey() || r.Code == "out_of_stock" // A buyer does not wait for new stock.
 	}
 	return r.Status != 0 && r.Status != http.StatusConflict && r.Status != http.StatusTooManyRequests && r.Status < http.StatusInternalServerError
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Patience is how long a browser may take; a machine under load is slow.
+// Patience is the timeout for browser steps. It is long, because a machine under load is slow.
 const Patience = 90 * time.Second
 
-// New gives a tab of a new browser with a profile of its own, which starts with the
-// tab's first step and is closed after the test.
+// New returns a tab in a new browser with its own profile. The browser starts at the tab's first step and is
+// closed after the test.
 func New(t testing.TB, more ...chromedp.ExecAllocatorOption) context.Context {
 	t.Helper()
 	var path string
@@ -38,11 +38,11 @@ func New(t testing.TB, more ...chromedp.ExecAllocatorOption) context.Context {
 	return tab
 }
 
-// Started is New, with what runs steps in the tab.
+// Started is like New, but starts the browser and returns a function that runs steps in the tab.
 func Started(t testing.TB) func(steps ...chromedp.Action[chromedp.Void]) {
 	t.Helper()
 	tab := New(t)
-	require.NoError(t, chromedp.Do(tab)) // starts it, for as long as the tab lives
+	require.NoError(t, chromedp.Do(tab)) // starts the browser, which lives as long as the tab
 	return func(steps ...chromedp.Action[chromedp.Void]) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(tab, Patience)

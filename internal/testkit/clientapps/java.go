@@ -33,7 +33,7 @@ func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error)
 // BuildSpringApp compiles the starter and sources for one of the class paths of install-needs.sh, and returns the command
 // of the main class. resources is a folder of the repository.
 func BuildSpringApp(ctx context.Context, root, dir, stack, class, resources string, sources ...string) ([]string, error) {
-	// Like the jars, the library is compiled against the oldest Spring Boot, whichever runs it.
+	// As in the published jars, the library is compiled against the oldest Spring Boot, whichever version it runs on.
 	if _, err := compileJava(ctx, root, dir, "library", "clients/java/*/src/main/java/io/github/payonce/*/*.java"); err != nil {
 		return nil, err
 	}

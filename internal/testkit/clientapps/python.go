@@ -20,7 +20,7 @@ func FindPython(ctx context.Context, root string) (string, error) {
 }
 
 // buildPython takes "python" or "debian-python", optionally followed by "/" and a tutorial app.
-// After "@" comes a folder of the virtual environment with older libraries.
+// A suffix after "@" names a folder of the virtual environment that has older libraries.
 func buildPython(ctx context.Context, root, _, runtime string) ([]string, error) {
 	venv, err := FindPython(ctx, root)
 	runtime, older, _ := strings.Cut(runtime, "@")

@@ -2,7 +2,7 @@ package clientapps
 
 import "context"
 
-// The releases whose packages serve the same keys as today's in tests.
+// These are the releases whose packages the tests run beside the current packages, on the same idempotency keys.
 const (
 	// RowRelease is 0.4.0, which claims every key as a row.
 	RowRelease = "f9bf0018"

@@ -21,7 +21,8 @@ func TestMain(m *testing.M) { pgtest.Main(m) }
 
 const paidTwice, paidOnce = "c00order00001", "c00order00002"
 
-// storeOrdersSQL stores two orders. Payment A pays the first, B is its second payment, and C pays the other.
+// storeOrdersSQL stores two orders. Payment A pays the first order, B is a duplicate payment of that order, and C
+// pays the second order.
 const storeOrdersSQL = `
 INSERT INTO payments.orders (merchant, order_id, amount, currency, status, paid_charge_id, created_at, updated_at)
 VALUES ('shop', 'c00order00001', 100, 'CNY', 'paid', 'ch_A', now(), now()), ('shop', 'c00order00002', 100, 'CNY', 'paid', 'ch_C', now(), now());
@@ -34,8 +35,8 @@ func openCaseSQL(kind, orderID, payment string) string {
 	return fmt.Sprintf(`SELECT payments.open_case('shop', '%s', '%s', 'ch_%s', '%[3]s', '{"trade_no": "%[3]s"}');`, kind, orderID, payment)
 }
 
-// inventEvidence reads those orders after a script, beside providers that keep all three payments. declined names the
-// payment whose refund a provider declined.
+// inventEvidence runs a script and then reads those orders, together with a ledger in which none of the three
+// payments was refunded. declined names the payment whose refund a provider declined.
 func inventEvidence(t *testing.T, conn *pgx.Conn, script, declined string) *Evidence {
 	t.Helper()
 	tx, err := conn.Begin(t.Context())
@@ -172,7 +173,8 @@ func TestUnpaidRefundNeedsAPendingResponseAWebhookAndACause(t *testing.T) {
 	require.True(t, excuse("pending"))
 }
 
-// After a crash, a window waits up to 10 seconds for a server that has stopped. Its webhook is sent only then.
+// After a crash, a recovery window stays provisional for up to 10 seconds while it waits for a server that has
+// stopped. The window's webhook is sent only afterwards.
 func TestAProvisionalWindowIsNotSettled(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)
@@ -188,7 +190,7 @@ func TestAProvisionalWindowIsNotSettled(t *testing.T) {
 	require.Empty(t, checkAfter("SELECT payments.add_recovery(detected_at, since) FROM payments.recoveries"))
 }
 
-// Neither order's confirmation was delivered, and only the one that is paid twice lost commits.
+// Neither order's confirmation was delivered, and only the order that was paid twice lost commits.
 func TestLostCommitsExcuseOneOrderAndNoDoublePayment(t *testing.T) {
 	t.Parallel()
 	e := inventEvidence(t, pgtest.New(t).Conn(t), openCaseSQL("oversold", paidTwice, "A"), "")

@@ -20,7 +20,8 @@ type Evidence struct {
 	Webhooks []testenv.Mail
 	// Stock is the initial quantity of each SKU.
 	Stock map[string]int64
-	// Wavered has the orders whose buyer changed the method or left, so that a started charge may have no payment.
+	// Wavered has the orders whose buyer changed the payment method or left, so a charge that was started may have no
+	// payment.
 	Wavered map[string]bool
 	// Outages are the crashes and failovers that the run caused. Exposed has the orders that may have lost commits.
 	Outages []Period
@@ -61,7 +62,7 @@ type storedOrder struct {
 	Provider, TradeNo, Number string
 	// Refunds sums all successful refunds, and Returned those of payments that the order could not take.
 	Refunds, Returned int64
-	// Excess lists such payments.
+	// Excess lists the payments that the order could not take.
 	Excess []struct {
 		TradeNo string
 		Amount  int64

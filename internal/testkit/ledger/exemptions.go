@@ -28,11 +28,11 @@ const (
 	// ruleOutage accepts an unverified_payment case for a charge that began before a crash or failover and ended after
 	// it. A refund of it could have been lost.
 	ruleOutage = "charge across a database outage"
-	// ruleRefundFailed accepts a refund_failed webhook for each attempt of a refund of the order, if the provider
-	// declined one, or the refund is recorded as failed. A retry can reopen a failed attempt. That leaves its case, and
-	// needs a request that the client saw end without a final response.
+	// ruleRefundFailed accepts one refund_failed webhook for each attempt of an order's refund, if the provider
+	// declined a refund or the refund is recorded as failed. A retry can also reopen a failed attempt. The attempt's
+	// case then remains, and the client must have seen a request end without a final response.
 	ruleRefundFailed = "webhook about a failed refund"
-	// rulePendingFailed accepts that a refund whose 201 said pending was not paid, if the merchant got its refund_failed
+	// rulePendingFailed accepts an unpaid refund whose 201 response said pending, if the merchant got its refund_failed
 	// webhook. The provider must have declined a refund of the order, or the database must have crashed or failed over
 	// before that webhook: the reconciler does not send a queued refund after a possible loss.
 	rulePendingFailed = "pending refund failed later"
@@ -48,8 +48,8 @@ func (p Period) overlaps(from, until time.Time) bool {
 	return !from.After(p.Until) && !until.Before(p.From)
 }
 
-// FindExposed marks the orders whose lost commits somebody could have seen: through a request, a movement of money
-// or a webhook during a loss. It uses nothing that payonce says about the loss. calls includes cancellations.
+// FindExposed marks the orders that a loss of commits may have visibly affected: those with a request, a movement of
+// money or a webhook during the loss. It uses nothing that payonce says about the loss. calls includes cancellations.
 func (e *Evidence) FindExposed(losses []Period, calls []*apiclient.Call, lease time.Duration) {
 	e.Exposed = map[string]bool{}
 	for _, loss := range losses {
@@ -62,7 +62,7 @@ func (e *Evidence) FindExposed(losses []Period, calls []*apiclient.Call, lease t
 		for _, call := range calls {
 			for _, got := range call.Responses() {
 				if !got.IsFinal() {
-					got.Ended = got.Ended.Add(2 * lease) // its holder's lease, and that of a takeover
+					got.Ended = got.Ended.Add(2 * lease) // the original lease, plus that of a takeover
 				}
 				expose(call.OrderID, got.Sent, got.Ended)
 				if got.Sent.Before(loss.Until) {
@@ -92,7 +92,8 @@ func (e *Evidence) exempt(rule, orderID, format string, args ...any) bool {
 	return true
 }
 
-// ListExemptions never returns nil, which in a report means that they were not recorded.
+// ListExemptions returns the exemptions that were used. It never returns nil, because nil in a report means that
+// exemptions were not recorded.
 func (e *Evidence) ListExemptions() []Exemption {
 	used := slices.AppendSeq([]Exemption{}, maps.Keys(e.exemptions))
 	slices.SortFunc(used, func(a, b Exemption) int {

@@ -93,7 +93,8 @@ func checkEachPayment(c *checker) {
 	}
 }
 
-// checkPaidOnce holds even after lost commits, so it does not rely on the database's payments and refunds.
+// checkPaidOnce checks an invariant that must hold even after lost commits, so it does not rely on the database's
+// payments and refunds.
 func checkPaidOnce(c *checker) {
 	for id, account := range c.Accounts {
 		kept := slices.DeleteFunc(slices.Clone(account.Payments), func(p *Payment) bool { return p.Kept() <= 0 })
@@ -104,7 +105,8 @@ func checkPaidOnce(c *checker) {
 	}
 }
 
-// checkNotOverRefunded also holds after lost commits. It allows each refund key once, and the return of payments that pay nothing.
+// checkNotOverRefunded checks another invariant that must hold after lost commits. It allows one refund for each
+// refund's idempotency key, plus the refunds of payments that do not pay their order.
 func checkNotOverRefunded(c *checker) {
 	requested, webhooks := map[string]int64{}, c.countWebhooks()
 	for _, call := range c.Calls {

@@ -21,7 +21,8 @@ type Case struct {
 		TradeNo  string `json:"trade_no"`
 		Amount   int64  `json:"amount"`
 		Excess   int64  `json:"excess"`
-		// Announced is false if a shop's books, which have one amount for each refund_id, lack this one.
+		// Announced is false for a second success under the same refund_id. A shop records one amount for each
+		// refund_id, so its records lack this refund.
 		Announced *bool `json:"announced"`
 	} `json:"detail"`
 	// Charge is the attempt that the case refers to, if any.
@@ -48,12 +49,12 @@ func (c Case) IsOpen(kinds ...string) bool {
 type Rules struct {
 	// Statements means that the run imports the providers' statements.
 	Statements bool
-	// Unmarked means that a payment may not show whose it is.
+	// Unmarked means that a payment may lack the passback metadata that shows whose it is.
 	Unmarked bool
 }
 
-// ReportsExcess reports whether an open case tells an operator that this very payment has to go back, or may have to.
-// A buyer has paid twice if a payment that does not pay the order is kept without such a case.
+// ReportsExcess reports whether an open case tells an operator that this particular payment must or may have to be
+// refunded. A buyer has paid twice if a payment that does not pay the order is kept without such a case.
 func (r Rules) ReportsExcess(c Case, p *Payment) bool {
 	switch {
 	case c.Detail.TradeNo != p.TradeNo:
@@ -98,7 +99,7 @@ func (r Rules) Compare(o Order, report func(signature, format string, args ...an
 	}
 	explained := o.HasOpenCase("unknown_refund", "refunded_at_provider")
 	if o.Refunded > p.Refunded {
-		// Once the failed refund itself is recorded, the total must follow.
+		// The order's total may differ only until the failed refund itself is recorded.
 		explained = o.HasOpenCase("missing_refund") || o.SucceededRefunds > p.Refunded && o.HasOpenCase("refund_failed")
 	}
 	if o.Refunded != p.Refunded && !explained {

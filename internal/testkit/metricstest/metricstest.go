@@ -1,4 +1,4 @@
-// Package metricstest reads what /metrics says, for tests.
+// Package metricstest parses the output of /metrics for tests.
 package metricstest
 
 import (
@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/common/model"
 )
 
-// Scraped is what /metrics said.
+// Scraped is the parsed output of /metrics.
 type Scraped struct {
 	t        testing.TB
 	families map[string]*dto.MetricFamily
@@ -27,8 +27,9 @@ func Parse(t testing.TB, text string) Scraped {
 	return Scraped{t, families}
 }
 
-// Value is the sum of all series of payonce_NAME that have these labels: name,
-// value, name, … A histogram counts with its observations.
+// Value returns the sum of all series of payonce_NAME that have the given
+// labels, passed as name, value, name, … For a histogram, it uses the number of
+// observations.
 func (s Scraped) Value(name string, labels ...string) float64 {
 	s.t.Helper()
 	sum := 0.0
@@ -56,7 +57,7 @@ func (s Scraped) Value(name string, labels ...string) float64 {
 // Has tells whether there is any series of payonce_NAME.
 func (s Scraped) Has(name string) bool { return s.families["payonce_"+name] != nil }
 
-// Names lists all metrics that were there.
+// Names lists the names of all scraped metrics.
 func (s Scraped) Names() []string {
 	names := make([]string, 0, len(s.families))
 	for name := range s.families {

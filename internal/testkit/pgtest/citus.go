@@ -125,7 +125,8 @@ func startCitus(ctx context.Context, given string) (*server, error) {
 	return prepare(ctx, s)
 }
 
-// runOnWorkers runs each statement in a database of every worker; empty: that of the admin URL.
+// runOnWorkers runs each statement in the given database on every worker. An empty name means the
+// database of the admin URL.
 func (s *server) runOnWorkers(ctx context.Context, database string, statements ...string) error {
 	for _, worker := range s.workers {
 		u, err := url.Parse(s.admin)
@@ -156,7 +157,8 @@ func runAt(ctx context.Context, url string, statements ...string) error {
 	return nil
 }
 
-// distributeTemplate leaves a template on every node. Their copies form a distributed database.
+// distributeTemplate prepares a template database on every node. Copying the template on each node
+// gives a distributed database.
 func (s *server) distributeTemplate(ctx context.Context, template *pgx.Conn) error {
 	var install string
 	err := template.QueryRow(ctx, `

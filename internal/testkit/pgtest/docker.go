@@ -18,14 +18,14 @@ import (
 
 const (
 	containerLabel = "dev.payonce.test"
-	// containerLife bounds a container that nobody removed.
+	// containerLife is the age at which a leftover container is removed.
 	containerLife   = 30 * time.Minute
 	imageFolder     = "internal/testkit/pgtest/image"
 	imageRepository = "payonce-postgres-test"
 )
 
-// pinnedPool talks to the daemon in the daemon's own API version: the client's
-// default is one that newer daemons refuse.
+// pinnedPool connects to Docker with the daemon's own API version, because
+// newer daemons reject the client's default version.
 func pinnedPool() (*dockertest.Pool, error) {
 	pool, err := dockertest.NewPool("")
 	if err != nil {
@@ -108,7 +108,8 @@ func sweepContainers(pool *dockertest.Pool) error {
 	return nil
 }
 
-// buildImage builds the image unless the one of this very Dockerfile is there.
+// buildImage builds the image, unless an image of this exact Dockerfile already
+// exists.
 func buildImage(pool *dockertest.Pool) (string, error) {
 	root, err := moduleRoot()
 	if err != nil {

@@ -1,5 +1,6 @@
--- What must hold for every row, beyond the shipped constraints. Tests run on the shipped schema;
--- Audited adds these afterwards, which checks the rows that a test has left. Citus takes one a statement.
+-- These constraints must hold for every row, in addition to the shipped ones. Tests run on the shipped
+-- schema, and Audited adds these constraints afterwards, which checks the rows that a test has left.
+-- Citus accepts only one constraint per statement.
 ALTER TABLE guard.idempotency_keys ADD CONSTRAINT scope_length CHECK (char_length(scope) BETWEEN 1 AND 255);
 ALTER TABLE guard.idempotency_keys ADD CONSTRAINT key_length CHECK (char_length(key) BETWEEN 1 AND 255);
 ALTER TABLE guard.idempotency_keys ADD CONSTRAINT request_path_length CHECK (char_length(request_path) BETWEEN 1 AND 2048);

@@ -14,11 +14,10 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg"
 )
 
-// localPrefix marks the folders of test servers; the number that follows is
-// the process that made them.
+// localPrefix starts the folder names of test servers. It is followed by the ID of the process that created the folder.
 const localPrefix = "payonce-test-"
 
-// fast settings are for data that nobody needs after a crash.
+// fast returns settings that give up durability for speed, because no test needs the data after a crash.
 func fast() map[string]string {
 	return map[string]string{
 		"fsync": "off", "synchronous_commit": "off", "full_page_writes": "off", "max_connections": "300",
@@ -57,7 +56,7 @@ func localDir() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("make a folder for the test server: %w", err)
 	}
-	// PostgreSQL's account has to pass through.
+	// PostgreSQL runs under its own account, which must be able to enter the folder.
 	if err := os.Chmod(dir, 0o755); err != nil { //nolint:gosec // see above
 		return "", fmt.Errorf("open the test server's folder: %w", err)
 	}
@@ -77,8 +76,7 @@ func sweepLocal() {
 	}
 }
 
-// Instance is a local server of one test's own, to be stopped, killed and
-// restarted.
+// Instance is a local server that belongs to one test, which may stop, kill and restart it.
 type Instance struct {
 	*localpg.Cluster
 	server *server
@@ -87,7 +85,7 @@ type Instance struct {
 // ServerOption changes how Server starts its server.
 type ServerOption func(*localpg.Options)
 
-// WithBinDir takes the programs of one PostgreSQL installation.
+// WithBinDir selects the PostgreSQL installation whose programs are in dir.
 func WithBinDir(dir string) ServerOption {
 	return func(o *localpg.Options) { o.BinDir = dir }
 }
@@ -102,7 +100,7 @@ func WithoutChecksums() ServerOption {
 	return func(o *localpg.Options) { o.NoChecksums = true }
 }
 
-// Durable keeps what was committed through a crash, as a real server does.
+// Durable makes commits survive a crash, as on a production server.
 func Durable() ServerOption {
 	return func(o *localpg.Options) {
 		for _, name := range []string{"fsync", "synchronous_commit", "full_page_writes"} {

@@ -11,16 +11,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Overtaken makes a slow connection of a pool's: a call with Late in its text
-// reaches the database after the next one with By, if that comes in a moment.
+// Overtaken simulates a slow pool connection to force a race. A query that
+// contains Late is held back until the next query that contains By has
+// finished, or until a short timeout.
 type Overtaken struct {
 	Late, By string
-	// Waiting gets a value when a call is held up.
+	// Waiting receives a value when a query is being held back.
 	Waiting chan struct{}
 	ended   chan struct{}
 }
 
-// Overtake makes an Overtaken.
+// Overtake returns an Overtaken for the two query texts.
 func Overtake(late, by string) *Overtaken {
 	return &Overtaken{Late: late, By: by, Waiting: make(chan struct{}, 100), ended: make(chan struct{}, 100)}
 }
@@ -46,7 +47,7 @@ func (o *Overtaken) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQ
 	}
 }
 
-// Pool opens a pool of the application's whose calls o sees.
+// Pool opens a pool with the application's role, whose queries o traces.
 func (o *Overtaken) Pool(t testing.TB, db *DB) *pgxpool.Pool {
 	t.Helper()
 	config, err := pgxpool.ParseConfig(db.AppURL)

@@ -7,7 +7,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Pages tells how many pages a statement reads, those of the functions in it too.
+// Pages returns how many pages a statement reads, including those read by the
+// functions that it calls.
 func Pages(t testing.TB, conn *pgx.Conn, statement string) int {
 	t.Helper()
 	var explained []byte

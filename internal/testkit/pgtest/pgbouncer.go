@@ -12,12 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// pooler is the number in the name of the socket; the socket is in a folder of its own.
+// pooler is the port number in the name of PgBouncer's socket. It cannot clash, because
+// each socket has its own folder.
 const pooler = 6432
 
-// PgBouncer puts a PgBouncer in transaction mode, of this test's own, before the
-// server of config and turns config to it. The settings are lines for
-// pgbouncer.ini beyond the ones that make it run.
+// PgBouncer starts a PgBouncer in transaction mode for this test, in front of the
+// server of config, and changes config to connect to it. settings are additional lines
+// for pgbouncer.ini.
 func PgBouncer(t *testing.T, config *pgx.ConnConfig, settings string) {
 	t.Helper()
 	program, err := exec.LookPath("pgbouncer")
@@ -28,8 +29,8 @@ func PgBouncer(t *testing.T, config *pgx.ConnConfig, settings string) {
 	dir, err := os.MkdirTemp("", "payonce-pgbouncer-")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	// PgBouncer refuses to run as root, and its own account has to read this and
-	// to make its socket here.
+	// PgBouncer refuses to run as root, and its own account must be able to read this
+	// folder and create its socket there.
 	require.NoError(t, os.Chmod(dir, 0o777)) //nolint:gosec // as above
 
 	ini := fmt.Sprintf(`[databases]

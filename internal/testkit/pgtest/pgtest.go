@@ -1,10 +1,9 @@
 // Package pgtest gives each test a PostgreSQL database of its own.
 //
-// The server comes from PAYONCE_TEST_DATABASE_URL (a superuser's URL) if that
-// is set; else from a Docker daemon, when one answers; else from the local
-// PostgreSQL binaries. PAYONCE_TEST_SOURCE (docker or local) forces one of the
-// last two; citus gives distributed databases.
-// A test is never skipped for want of a database.
+// The server comes from PAYONCE_TEST_DATABASE_URL (a superuser's URL) if that is set; else from a
+// Docker daemon, if one is running; else from the local PostgreSQL binaries. PAYONCE_TEST_SOURCE
+// (docker or local) forces one of the last two; citus gives distributed databases. A test is never
+// skipped because no database is available.
 package pgtest
 
 import (
@@ -29,7 +28,7 @@ import (
 //go:embed invariants.sql
 var invariants string
 
-// appRole is a login role that may do what payonce_app may and no more.
+// appRole is a login role with exactly the privileges of payonce_app.
 const (
 	appRole     = "payonce_test_app"
 	appPassword = "payonce_test_app" //nolint:gosec // of throw-away test databases
@@ -66,7 +65,7 @@ func Main(m *testing.M) {
 type DB struct {
 	// URL connects as a superuser, the owner of the schemas.
 	URL string
-	// AppURL connects as a role that has no more than payonce_app.
+	// AppURL connects as a role with only the privileges of payonce_app.
 	AppURL string
 }
 
@@ -112,13 +111,13 @@ func (db *DB) Conn(t testing.TB) *pgx.Conn {
 	return connect(t, db.URL)
 }
 
-// AppConn is Conn as the role that has no more than payonce_app.
+// AppConn is like Conn, but connects as the role with only the privileges of payonce_app.
 func (db *DB) AppConn(t testing.TB) *pgx.Conn {
 	t.Helper()
 	return connect(t, db.AppURL)
 }
 
-// Pool opens a pool as Conn opens a connection.
+// Pool is like Conn, but opens a pool.
 func (db *DB) Pool(t testing.TB) *pgxpool.Pool {
 	t.Helper()
 	config, err := pgxpool.ParseConfig(db.URL)
@@ -134,8 +133,8 @@ func (db *DB) Pool(t testing.TB) *pgxpool.Pool {
 	return pool
 }
 
-// WaitForLocks has our functions wait a minute for a lock. They give up so soon that a
-// slow machine would not see them wait.
+// WaitForLocks raises the lock timeout of our SQL functions to a minute. Their normal timeout is so
+// short that a test on a slow machine could miss them waiting.
 func (db *DB) WaitForLocks(t testing.TB) {
 	t.Helper()
 	const update = `
@@ -256,8 +255,8 @@ BEGIN
 EXCEPTION WHEN duplicate_object OR unique_violation THEN NULL;
 END $do$;`
 
-// makeAppRole makes the role for tests. Several test binaries may do so on one
-// server at once, hence the errors that are let pass.
+// makeAppRole creates the login role for tests. It ignores the errors that occur when several test
+// binaries create the role on one server concurrently.
 func makeAppRole(ctx context.Context, admin *pgx.Conn) error {
 	_, err := admin.Exec(ctx, createAppRole)
 	if err != nil {
@@ -290,7 +289,7 @@ func (s *server) database(t testing.TB, migrated bool) *DB {
 			return // the test stopped its own server
 		}
 		defer func() { _ = conn.Close(ctx) }()
-		if s.workers != nil { // or the other nodes' background workers reconnect
+		if s.workers != nil { // otherwise the other nodes' background workers reconnect
 			seal := []string{"SET citus.enable_ddl_propagation = off", "ALTER DATABASE " + name + " ALLOW_CONNECTIONS false"}
 			_, _ = runAt(ctx, s.admin, seal...), s.runOnWorkers(ctx, "", seal...)
 		}

@@ -7,8 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// LoseStandby has commits wait for a standby that is not there, and returns once
-// they do: the server's processes read their settings in their own time.
+// LoseStandby makes commits wait for a synchronous standby that does not exist.
+// It returns only once commits really wait, because the server's processes
+// reload their settings asynchronously.
 func (db *DB) LoseStandby(t testing.TB) {
 	t.Helper()
 	owner, asking := db.Conn(t), db.Conn(t)

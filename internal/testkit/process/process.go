@@ -35,7 +35,8 @@ func Run(ctx context.Context, dir string, command ...string) (string, error) {
 
 // Server is a program that serves HTTP. It can be started again after it has ended, and is safe for concurrent use.
 type Server struct {
-	// Command and Env must make the program listen at Listen, which is host:port. A nil Env is our own.
+	// Command and Env must make the program listen at Listen, which is host:port. If Env is nil, the program
+	// inherits this process's environment.
 	Command, Env []string
 	Listen       string
 	// The server has started once ProbePath gives any response. StartTimeout defaults to 30 seconds.
@@ -112,7 +113,8 @@ func (s *Server) Kill() {
 	s.kill()
 }
 
-// Stop ends the server with SIGTERM, even if it is paused. One that does not end is killed, which is an error.
+// Stop ends the server with SIGTERM, even if it is paused. If the server does not exit in time, Stop kills it and
+// returns an error.
 func (s *Server) Stop() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,6 +1,6 @@
-// Package psptest holds an adapter to what payonce needs of every payment
-// service provider: that each verdict tells the truth about the money, whatever
-// fails, and that a repetition is the same payment. A new adapter starts here.
+// Package psptest is the contract test that every provider adapter must pass. It checks
+// that each verdict correctly says whether money moved, whatever fails, and that a retry
+// never makes a second payment. Start here when you write a new adapter.
 package psptest
 
 import (
@@ -16,19 +16,20 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// Adapter is what is tested.
+// Adapter describes the adapter under test.
 type Adapter struct {
-	// Charge is a good request for 10.00; its number and mark are made here.
+	// Charge is a valid request for 10.00. The tests generate its merchant reference and
+	// passback metadata.
 	Charge psp.ChargeRequest
-	// SameNumber: a refund that the merchant's balance is too low for has to be sent again
-	// under its own number.
+	// SameNumber means that a refund that was rejected for a low merchant balance must be
+	// resent under the same reference.
 	SameNumber bool
-	// New makes the adapter and the simulator that it talks to, where buyers pay
-	// at once. cut takes the simulator off the network.
+	// New creates the adapter and the simulator that it calls, whose buyers pay
+	// immediately. cut makes the simulator unreachable.
 	New func(t *testing.T) (provider psp.Provider, simulator *pspsim.Simulator, cut func())
 }
 
-// setup is an adapter with the trade that it is asked about.
+// setup is an adapter with the trade that a test works on.
 type setup struct {
 	psp.Provider
 	simulator *pspsim.Simulator
@@ -45,10 +46,10 @@ func (a Adapter) setup(t *testing.T) *setup {
 	return s
 }
 
-// orderID has what no provider takes in a number.
+// orderID contains characters that no provider accepts in a merchant reference.
 const orderID = "order 1/茶"
 
-// renumber makes the charge a new one for the same order.
+// renumber gives the charge a new identity, as a new attempt to pay the same order.
 func (s *setup) renumber() {
 	mark := psp.Mark{ChargeID: fmt.Sprintf("ch_%032x", rand.Uint64()), OrderID: orderID} //nolint:gosec // guards nothing
 	number, stem := s.Numbers(s.charge.Method).For("", orderID, mark.ChargeID)
@@ -58,7 +59,7 @@ func (s *setup) renumber() {
 	s.charge.Number, s.charge.Mark, s.trade.Number, s.trade.Mark = number, mark, number, mark
 }
 
-// paid is a setup whose charge is paid.
+// paid returns a setup whose charge has been paid.
 func (a Adapter) paid(t *testing.T) *setup {
 	t.Helper()
 	s := a.setup(t)
@@ -72,18 +73,18 @@ func (s *setup) arm(t *testing.T, op, fault string) {
 	require.NoError(t, s.simulator.Arm(pspsim.Fault{Provider: s.Name(), Op: op, Fault: fault}))
 }
 
-// refund is a request to give a part back.
+// refund builds a request to refund part of the charge.
 func (s *setup) refund(id string, amount int64) psp.RefundRequest {
 	request := psp.RefundRequest{Trade: s.trade, RefundID: id, Money: s.charge.Money, Reason: "returned"}
 	request.Money.Amount = amount
 	return request
 }
 
-// good are the verdicts on what a provider has taken: some say at once that the
-// money moved, others when they are asked.
+// good are the valid verdicts for a request that the provider accepted. Some providers
+// confirm at once that the money moved, and others only in a later query.
 var good = []psp.Verdict{psp.Succeeded, psp.Pending}
 
-// Test runs all of it.
+// Test runs all contract tests against an adapter.
 func Test(t *testing.T, a Adapter) {
 	t.Helper()
 	for name, test := range map[string]func(*testing.T, Adapter){
@@ -113,8 +114,8 @@ func charges(t *testing.T, a Adapter) {
 	require.Len(t, s.simulator.Ledger(), 1, "a repetition is the same payment")
 }
 
-// failures are what can go wrong with a call that moves money, and what has to be
-// told of it.
+// failures are the ways in which a call that moves money can fail, each with the verdict
+// that the adapter must return.
 var failures = map[string]struct {
 	verdict psp.Verdict
 	moved   int
@@ -175,8 +176,8 @@ func lateAnswer(t *testing.T, a Adapter) {
 	require.ErrorIs(t, told.Err, context.DeadlineExceeded)
 }
 
-// What was never sent moved nothing; a question that was never sent tells
-// nothing.
+// A charge or refund that was never sent has moved no money, and a query that was never
+// sent proves nothing.
 func neverSent(t *testing.T, a Adapter) {
 	s := a.paid(t)
 	s.trade.TradeNo = s.Query(t.Context(), s.trade).TradeNo
@@ -199,7 +200,8 @@ func refunds(t *testing.T, a Adapter) {
 		require.Equal(t, psp.Succeeded, asked.Verdict, "%+v", asked)
 	}
 	require.Len(t, s.simulator.Ledger(), 3, "equal numbers are one refund")
-	// Some refuse the number for good, others say that it has given back another amount.
+	// Some providers reject the reference permanently, and others report that it has
+	// already refunded a different amount.
 	require.Contains(t, []psp.Verdict{psp.Terminal, psp.InDoubt}, s.Refund(t.Context(), s.refund("r1", 100)).Verdict,
 		"the same number over another amount")
 	require.Equal(t, psp.Terminal, s.Refund(t.Context(), s.refund("r3", 401)).Verdict, "more than is left")
@@ -238,8 +240,8 @@ func failedRefunds(t *testing.T, a Adapter) {
 	}
 }
 
-// FF-48: a refund that the merchant's balance is too low for is made once, under
-// the same number, when there is money again.
+// FF-48: a refund that was rejected for a low merchant balance is made exactly once, under
+// the same reference, when the balance suffices again.
 func refundWithoutBalance(t *testing.T, a Adapter) {
 	s := a.paid(t)
 	s.arm(t, "refund", "low_balance")
@@ -265,8 +267,8 @@ func refundOfNothing(t *testing.T, a Adapter) {
 	require.Empty(t, s.simulator.Ledger())
 }
 
-// RequireRefusal wants the error of a Validate to name a field of the request; with
-// no field, it wants no error.
+// RequireRefusal requires that an error from Validate names the given request field. If
+// field is empty, it requires that there is no error.
 func RequireRefusal(t *testing.T, err error, field string) {
 	t.Helper()
 	if field == "" {

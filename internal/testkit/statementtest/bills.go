@@ -54,8 +54,8 @@ func TradeBill(provider string, lines ...Line) string {
 		&rows, len(lines), yuan(sums["payment"]))
 }
 
-// FundsReport writes the funds report of alipay or wechat, with its totals. As in real files,
-// Alipay's refund names only its payment, and WeChat Pay's only itself.
+// FundsReport writes the funds report of alipay or wechat, with its totals. As in real files, a refund line has only
+// the payment's reference at Alipay, and only the refund's reference at WeChat Pay.
 func FundsReport(provider string, lines ...Line) string {
 	var rows strings.Builder
 	counts, sums := map[bool]int{}, map[bool]int64{}
@@ -98,7 +98,7 @@ func MidnightRefund() (trade, funds Line) {
 }
 
 // NovemberWithLateFee has fees only in its funds report. That report also books a payment and its fee of 12.00 in the
-// last second of the month, and late is that payment in the trade bill of 1 December.
+// last second of the month. The trade bill lists that payment only on 1 December, and late is that line.
 func NovemberWithLateFee() (trades, funds []Line, late Line) {
 	paid := Line{Kind: "payment", At: "2025-11-10 10:00:00", Reference: "till1", Amount: 10_000}
 	late = Line{Kind: "payment", At: "2025-11-30 23:59:59", Reference: "till2", Amount: 200_000}

@@ -12,7 +12,8 @@ import (
 
 // Month is the month of Noon, with every statement imported.
 type Month struct {
-	// Cases are the planted ones, as OpenCases lists them.
+	// Cases are the cases that the planted discrepancies must open, in the format of
+	// OpenCases.
 	Cases []string
 	// Corrected is a file that fixes one wrong amount, which has an open case of its own.
 	Corrected []byte

@@ -20,7 +20,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// Noon is a moment that is on one day at every provider.
+// Noon is a moment that falls on the same date in every provider's time zone.
 var Noon = time.Date(2025, 11, 18, 6, 0, 0, 0, time.UTC)
 
 // Shop is a merchant whose payments are at the simulated providers and, as a rule, in
@@ -30,7 +30,7 @@ type Shop struct {
 	// Conn connects as the owner of the schemas.
 	Conn      *pgx.Conn
 	Simulator *pspsim.Simulator
-	// Books have the server's role, and Owner the owner's.
+	// Books connects with the server's role, and Owner as the owner of the schemas.
 	Books, Owner *reconciliation.Books
 	// Rows are the movements that the next Commit writes.
 	Rows [][]any
@@ -88,7 +88,8 @@ func (s *Shop) Fetch(day time.Time) {
 // Currencies has the currency of each simulated provider.
 var Currencies = map[string]string{"alipay": "CNY", "wechat": "CNY", "stripe": "USD", "2c2p": "THB"}
 
-// Pay makes a payment at a provider, and has payonce know it, unless it is told not to.
+// Pay makes a payment at a provider. If known is true, it also records the payment for
+// payonce's database.
 func (s *Shop) Pay(provider, number string, amount int64, at time.Time, known bool) (chargeID string) {
 	s.T.Helper()
 	s.made++
@@ -114,7 +115,7 @@ func (s *Shop) Record(id, kind, order, of, provider, number string, amount int64
 	s.Rows = append(s.Rows, []any{id, "order-" + order, "tea", id, 0, provider, amount, currency, "succeeded", tradeNo, at, at, kind, charge, number})
 }
 
-// Commit writes what payonce knows.
+// Commit writes the recorded Rows to payonce's database.
 func (s *Shop) Commit() {
 	s.T.Helper()
 	_, err := s.Conn.Exec(s.T.Context(), "CREATE TEMPORARY TABLE IF NOT EXISTS known (LIKE payments.movements INCLUDING DEFAULTS)")
@@ -173,7 +174,8 @@ func (s *Shop) ImportDays(from, days int) {
 	}
 }
 
-// Plant makes a payment of which a provider and payonce disagree, and tells the case.
+// Plant makes a payment on which a provider's statement and payonce disagree, and returns
+// the case that is expected for it.
 func (s *Shop) Plant(provider, number, difference string) string {
 	s.T.Helper()
 	s.Pay(provider, number, 10_000, Noon, difference != "unknown")
@@ -220,7 +222,7 @@ func (s *Shop) Plant(provider, number, difference string) string {
 	return ""
 }
 
-// Refund gives money back that payonce knows of.
+// Refund makes a refund at the provider and records it for payonce's database.
 func (s *Shop) Refund(provider, number, chargeID string, amount int64) {
 	s.T.Helper()
 	refundNo := "rf-" + chargeID

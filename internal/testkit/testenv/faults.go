@@ -8,8 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// restartWithin bounds how long a server is started again: without a database it
-// does not start.
+// restartWithin limits how long restarting a server is retried. A server cannot
+// start while its database is down.
 const restartWithin = time.Minute
 
 // CountFault counts a fault by its name, which reports show.
@@ -19,22 +19,22 @@ func (e *Env) CountFault(fault string) {
 	e.faults[fault]++
 }
 
-// Faults counts what went wrong so far, by name.
+// Faults returns how often each fault has been injected so far, by name.
 func (e *Env) Faults() map[string]int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return maps.Clone(e.faults)
 }
 
-// FailProvider has the next calls of a provider fail, before or after the money
-// moved.
+// FailProvider makes the next calls to a provider fail, before or after the money
+// has moved.
 func (e *Env) FailProvider(fault pspsim.Fault) error {
 	e.CountFault("provider: " + fault.Op + " " + fault.Fault)
 	return e.Simulator.Arm(fault)
 }
 
-// NotifyAgain has a provider repeat its webhook about a payment, or send an
-// older one. Not every provider has every event: the simulator says so.
+// NotifyAgain makes a provider repeat its webhook about a payment, or send an
+// outdated one. The simulator returns an error if the provider has no such event.
 func (e *Env) NotifyAgain(ctx context.Context, provider, payment, event string, times int) error {
 	err := e.Simulator.Notify(ctx, provider, payment, event, times)
 	if err == nil {
@@ -43,7 +43,8 @@ func (e *Env) NotifyAgain(ctx context.Context, provider, payment, event string, 
 	return err
 }
 
-// LoseMails has the receiver of mails take some and answer that it had not.
+// LoseMails makes the receiver of merchant webhooks process the next deliveries but
+// respond with a failure.
 func (e *Env) LoseMails(times int) {
 	e.Mailbox.LoseAnswers(times)
 	e.CountFault("merchant webhook: response lost")
@@ -74,8 +75,8 @@ func (e *Env) restart(ctx context.Context, server int) error {
 	}
 }
 
-// PauseServer stops a server in the middle of what it does. Past the lease it is
-// a zombie: others have taken its work over when it goes on.
+// PauseServer freezes a server in the middle of its work. If the pause outlasts the
+// lease, the server resumes as a zombie whose work other servers have taken over.
 func (e *Env) PauseServer(server int, asleep, lease time.Duration) {
 	fault := "server: SIGSTOP"
 	if asleep > lease {

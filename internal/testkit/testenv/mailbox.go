@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// Mail is one effect that a customer would see.
+// Mail is a merchant webhook that the shop has processed. It stands for an
+// effect that a customer would see, such as an email.
 type Mail struct {
 	OrderID   string `json:"order_id"`
 	Kind      string `json:"kind"`
@@ -18,8 +19,8 @@ type Mail struct {
 }
 
 // Mailbox receives what a server's outbox delivers. It drops a delivery whose
-// Idempotency-Key it knows, as docs/webhooks.md asks of a receiver; a delivery
-// without one is a mail each time.
+// Idempotency-Key it has seen before, as docs/webhooks.md asks of a receiver.
+// Every delivery without a key counts as a new mail.
 type Mailbox struct {
 	address string
 	stop    func()
@@ -46,7 +47,7 @@ func (m *Mailbox) Close() { m.stop() }
 // URL is where mails are posted to.
 func (m *Mailbox) URL() string { return "http://" + m.address + "/" }
 
-// ServeHTTP takes one mail.
+// ServeHTTP receives one merchant webhook.
 func (m *Mailbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var mail Mail
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 64<<10)).Decode(&mail); err != nil {
@@ -75,7 +76,8 @@ func (m *Mailbox) take(mail Mail, id string) (lose bool) {
 	return true
 }
 
-// LoseAnswers takes the next mails and then answers as if it had not.
+// LoseAnswers makes the mailbox record the next deliveries but respond with a
+// failure.
 func (m *Mailbox) LoseAnswers(times int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

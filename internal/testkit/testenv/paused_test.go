@@ -16,8 +16,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
-// A server is paused while the database claims the key for it, and goes on when the
-// lease is long over and the buyer has paid in another way: it charges nobody.
+// A server is paused while the database claims the key for it. It resumes after the
+// lease has long expired and the buyer has paid by another method, and must then
+// charge nobody.
 func TestServerThatIsPausedWhileItClaimsChargesNobody(t *testing.T) {
 	t.Parallel()
 	simulator, db, binary := servertest.StartSimulator(t, nowhere), pgtest.New(t), servertest.Build(t)
@@ -64,7 +65,8 @@ func TestServerThatIsPausedWhileItClaimsChargesNobody(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// post sends a request with a key of its own and tells the status, 0 for an error.
+// post sends a request with a new idempotency key and returns the status, or 0 on
+// an error.
 func post(t *testing.T, server *testenv.Server, path, body string) int {
 	return apiclient.Client{URL: server.URL(), APIKey: "sk_test"}.Post(t.Context(), path, server.Address()+path, body).Status
 }

@@ -18,8 +18,7 @@ type Simulator struct {
 	url  string
 }
 
-// NewSimulator serves a simulator whose notifications go to the server at
-// notifyURL.
+// NewSimulator serves a simulator whose webhooks go to the server at notifyURL.
 func NewSimulator(ctx context.Context, keys *pspsim.Keys, notifyURL string) (*Simulator, error) {
 	simulator := pspsim.New(pspsim.Options{Keys: keys, NotifyURL: notifyURL})
 	address, stop, err := Serve(ctx, simulator.Handler())
@@ -30,13 +29,13 @@ func NewSimulator(ctx context.Context, keys *pspsim.Keys, notifyURL string) (*Si
 	return &Simulator{Simulator: simulator, keys: keys, stop: stop, url: "http://" + address}, nil
 }
 
-// Close ends the simulator and the notifications that are on their way.
+// Close stops the simulator and its webhook deliveries.
 func (s *Simulator) Close() {
 	s.Simulator.Close()
 	s.stop()
 }
 
-// URL is where the simulator answers.
+// URL is the simulator's base URL.
 func (s *Simulator) URL() string { return s.url }
 
 // Environment configures a server for all simulated providers, which notify the
@@ -49,8 +48,9 @@ func (s *Simulator) Environment(notifyURL string) []string {
 	return environment
 }
 
-// Notify has a provider send a notification again: an event of the trade with
-// our order number, so many times at once.
+// Notify makes a provider send the webhook for an event of the trade with the
+// given merchant reference. The webhook is sent the given number of times at
+// once.
 func (s *Simulator) Notify(ctx context.Context, provider, orderID, event string, times int) error {
 	body := fmt.Sprintf(`{"provider":%q,"out_trade_no":%q,"event":%q,"times":%d,"parallel":true}`, provider, orderID, event, times)
 	if got := (apiclient.Client{URL: s.url}).Post(ctx, "/notify", "", body); got.Status != http.StatusOK {

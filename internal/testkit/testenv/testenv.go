@@ -30,15 +30,15 @@ type Options struct {
 	// Binary is the payonce program, Args its command and flags for each server.
 	Binary string
 	Args   []string
-	// Servers is how many there are, DatabaseURL what each is given.
+	// Servers is the number of servers, and DatabaseURL returns the database URL for each.
 	Servers     int
 	DatabaseURL func(server int) string
-	// Dir is where the servers' logs go, Name what they begin with.
+	// Dir is the folder for the servers' logs, and Name is the prefix of their file names.
 	Dir, Name string
 	Keys      *pspsim.Keys
 }
 
-// Env is everything that takes part but the database.
+// Env holds all parts of a test environment except the database.
 type Env struct {
 	Simulator *Simulator
 	Mailbox   *Mailbox
@@ -99,7 +99,7 @@ func (e *Env) open(ctx context.Context, options Options) error {
 	return nil
 }
 
-// Close ends everything, the servers with kill -9.
+// Close stops everything. It kills the servers with SIGKILL.
 func (e *Env) Close() {
 	e.Client.HTTP.CloseIdleConnections()
 	for _, server := range e.Servers {
@@ -116,8 +116,8 @@ func (e *Env) Close() {
 	}
 }
 
-// Prepare makes payonce's schema, the customers' api key and so many pieces of
-// each sku. tamper changes the result by SQL, to see that a checker sees it.
+// Prepare creates payonce's schema, the customers' API key and the given stock of each SKU. tamper is optional
+// SQL that corrupts the result, to confirm that a checker notices.
 func Prepare(ctx context.Context, conn *pgx.Conn, stock map[string]int64, tamper string) error {
 	if err := migrations.Apply(ctx, conn); err != nil {
 		return err
@@ -136,8 +136,8 @@ func Prepare(ctx context.Context, conn *pgx.Conn, stock map[string]int64, tamper
 	return nil
 }
 
-// Folder makes a folder for a run, which PostgreSQL's account can pass through:
-// the given one, which stays, or a temporary one, which remove removes.
+// Folder creates a folder for a run that PostgreSQL's account can enter. If given is empty, the folder is
+// temporary and remove deletes it. Otherwise the given folder is used and kept.
 func Folder(given string) (dir string, remove func() error, err error) {
 	remove = func() error { return nil }
 	if dir = given; dir == "" {

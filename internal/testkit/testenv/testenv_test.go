@@ -50,7 +50,7 @@ func newServer(t *testing.T, args ...string) *testenv.Server {
 	return server
 }
 
-// answers tells whether the server is ready, asked once.
+// answers checks once whether the server is ready.
 func answers(t *testing.T, server *testenv.Server, within time.Duration) bool {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), within)
