@@ -19,8 +19,8 @@ const (
 	ofUnbatched      = ", batching off"
 )
 
-// measureBatching compares begin + finish with the same rows unguarded, and with the
-// baseline release, which a quick run does not build.
+// measureBatching compares a guarded charge (begin + finish) with writing the same rows without a guard, and with the
+// baseline release. A quick run skips the release.
 func measureBatching(ctx context.Context, s *suite.Suite) error {
 	db, err := createFloorDatabase(ctx, s, "bench_batching")
 	if err != nil {

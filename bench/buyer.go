@@ -21,10 +21,10 @@ const (
 	abandonedLifetime = 2500 * time.Millisecond
 )
 
-// buyer is one arrival of a sale.
+// buyer is one customer who arrives during a sale.
 type buyer struct {
 	leavesOrder, leavesCharge bool
-	// retryAfter is when the charge request is sent a second time; zero: never.
+	// retryAfter is the delay after which the charge request is sent a second time. Zero means no retry.
 	retryAfter time.Duration
 }
 
@@ -42,7 +42,7 @@ func chooseBuyer(number int) buyer {
 	return b
 }
 
-// buy takes a buyer from the order to the payment. One who is turned away does not return.
+// buy runs one buyer's purchase, from the order to the payment. A buyer who is rejected does not try again.
 func (w *sale) buy(ctx context.Context, t *trial, b buyer, arrival time.Time) error {
 	t.record(arrived, arrival)
 	orderID, expiry := uuid.NewString(), arrival.Add(time.Hour)
@@ -111,7 +111,7 @@ func (w *sale) charge(ctx context.Context, t *trial, b buyer, orderID string, ar
 	return first, err
 }
 
-// recordRefusal counts what overload can cause, and returns an error for any other response.
+// recordRefusal counts a response that overload can cause, and returns an error for any other response.
 func (t *trial) recordRefusal(got answer, err error, arrival, expiry time.Time) error {
 	switch {
 	case errors.Is(err, errRetryDiffers):

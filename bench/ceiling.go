@@ -21,8 +21,8 @@ import (
 
 const ceilingClients = 32
 
-// The pgbench scripts: one durable INSERT of a row, which is the ceiling, a
-// claim, and a claim that is completed. All make random numbers as keys.
+// The pgbench scripts: a single durable INSERT, which is the upper limit for throughput; a claim; and a claim with its
+// completion. All use random numbers as keys.
 const (
 	insertScript = `\set key random(1, 9223372036854775806)
 INSERT INTO floor.keys (scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
@@ -41,7 +41,7 @@ SELECT outcome FROM guard.complete('bench', :key::text, :fence, 201, '{"Content-
 type saturation struct {
 	name   string
 	script string
-	// commits is how many durable commits one turn of the script makes.
+	// commits is the number of durable commits in one run of the script.
 	commits float64
 	rates   []float64
 	busy    []float64
@@ -49,8 +49,8 @@ type saturation struct {
 	waits   map[string]int
 }
 
-// measureCeiling runs each load as fast as it goes, in turns, and looks at what
-// the server waits for meanwhile.
+// measureCeiling runs each load at full speed, alternating between them, and samples what the server's sessions wait
+// for.
 func measureCeiling(ctx context.Context, s *suite.Suite) error {
 	pgbench, err := findPgbench(ctx, s)
 	if err != nil {
@@ -116,7 +116,7 @@ func (l *saturation) figures(s *suite.Suite) {
 	}
 }
 
-// findPgbench prefers the one beside the running server's other programs.
+// findPgbench returns the path of pgbench, preferring the copy in the running server's own bin folder.
 func findPgbench(ctx context.Context, s *suite.Suite) (string, error) {
 	var dir string
 	err := s.Postgres.With(ctx, "postgres", func(conn *pgx.Conn) error {
@@ -153,7 +153,8 @@ func (l *saturation) run(ctx context.Context, s *suite.Suite, db *benchdb.DB, pg
 	if err := os.WriteFile(script, []byte(l.script), 0o600); err != nil {
 		return fmt.Errorf("write pgbench's script: %w", err)
 	}
-	// On a busy machine the clients take a second to connect, which counts.
+	// Run for at least 3 seconds, because on a busy machine the clients need a second to connect, and that is part of
+	// the measured time.
 	seconds := max(3, int(s.Seconds(5).Seconds()))
 	s.Step("%s, %d clients, %d s", l.name, ceilingClients, seconds)
 	watching, stop := context.WithCancel(ctx)
@@ -200,7 +201,7 @@ func walSyncs(ctx context.Context, db *benchdb.DB) (int64, error) {
 	})
 }
 
-// watch notes every 20 ms what the sessions under load are at.
+// watch samples the wait events of the loaded sessions every 20 ms.
 func (l *saturation) watch(ctx context.Context, db *benchdb.DB) error {
 	if l.waits == nil {
 		l.waits = map[string]int{}

@@ -42,7 +42,7 @@ func newCompare() *cobra.Command {
 	return cmd
 }
 
-// change is one operation in both runs.
+// change holds one operation's measurements from the old run and the new run.
 type change struct {
 	old, fresh *report.Series
 }
@@ -86,8 +86,8 @@ func compare(w io.Writer, old, fresh *report.Result, threshold float64) error {
 	return nil
 }
 
-// benchstat lets the Go project's own tool judge the repetitions, which every
-// run leaves as Go benchmark lines too.
+// benchstat compares two runs with the Go project's benchstat tool. Every run also stores its repetitions in Go's
+// benchmark format for that.
 func benchstat(cmd *cobra.Command, old, fresh string) error {
 	run := exec.CommandContext(cmd.Context(), "go", "tool", "-modfile="+filepath.Join(peersFolder, "go.mod"), "benchstat", //nolint:gosec // folders of the caller
 		filepath.Join(old, report.LinesFile), filepath.Join(fresh, report.LinesFile))

@@ -21,17 +21,19 @@ func (p page) findWay(u usage, route string, percentile float64, at pace) (repor
 	return p.Figure("latency", report.AddedName(u.compare(route).operation, percentile), at.Name)
 }
 
-// AddedBy formats the latency that a way adds on one of its routes.
+// AddedBy formats the latency that one way of using the guard adds on one of its routes.
 func (p page) AddedBy(u usage, route string, percentile float64, at pace) string {
 	return formatAdded(p.findWay(u, route, percentile, at))
 }
 
-// PerFloor formats a way's added p50 divided by its floor's.
+// PerFloor formats the p50 that one way of using the guard adds, divided by the p50 that its floor (the least possible
+// database work) adds.
 func (p page) PerFloor(u usage, at pace) string {
 	return p.Value("latency", nameOperation(u.Name, perFloor), at.Name)
 }
 
-// AddedCPU formats the CPU time that a route adds in PostgreSQL and in the server, back to back.
+// AddedCPU formats the CPU time that a route adds in PostgreSQL and in the server, for requests that are sent back to
+// back.
 func (p page) AddedCPU(u usage, route string) string {
 	return p.formatAddedCPU("latency", u.compare(route))
 }
@@ -52,7 +54,8 @@ type goal struct {
 	figure *report.Figure
 }
 
-// summarize joins the measurements of one goal. One counts as met only if its whole confidence interval meets the goal.
+// summarize combines the measurements of one goal into one row. A measurement counts as met only if its whole
+// confidence interval meets the goal.
 func summarize(measure string, goals []goal) goal {
 	var values []float64
 	met, unclear := 0, 0

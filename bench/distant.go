@@ -26,7 +26,8 @@ const (
 // With commit_siblings = 0, it does so even if no other transaction is open.
 const slowFlushSQL = `ALTER DATABASE %[1]s SET commit_delay = 1000; ALTER DATABASE %[1]s SET commit_siblings = 0; CREATE EXTENSION pg_walinspect`
 
-// Every commit of a transaction that wrote leaves one such record, in whichever database.
+// countCommitsSQL counts the commit records in the WAL. Every transaction that wrote leaves one, in whichever database
+// it ran.
 const countCommitsSQL = `SELECT count(*) FROM pg_get_wal_records_info($1::text::pg_lsn, pg_current_wal_flush_lsn())
  WHERE resource_manager = 'Transaction' AND record_type = 'COMMIT'`
 
@@ -68,7 +69,7 @@ func measureDistant(ctx context.Context, s *suite.Suite) error {
 	})
 }
 
-// probeDistance measures what the two delays really are.
+// probeDistance measures the actual round-trip delay and WAL flush delay.
 func probeDistance(ctx context.Context, s *suite.Suite, db *benchdb.DB) error {
 	if err := db.Exec(ctx, "CREATE TABLE probes (key text); GRANT INSERT ON probes TO payonce_app"); err != nil {
 		return err
@@ -87,7 +88,8 @@ func probeDistance(ctx context.Context, s *suite.Suite, db *benchdb.DB) error {
 	})
 }
 
-// recordTraffic counts the round trips and commits of single requests. The median ignores a pool's health checks and autovacuum.
+// recordTraffic counts the round trips and commits of single requests. It takes the median, to exclude a pool's health checks
+// and autovacuum.
 func recordTraffic(ctx context.Context, s *suite.Suite, wire benchdb.Wire, conn *pgx.Conn, ops []*load.Op) error {
 	const requests = 5
 	for _, op := range ops {

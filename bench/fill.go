@@ -17,11 +17,12 @@ import (
 //go:embed growth.sql
 var fillSQL string
 
-// filling describes the completed keys of a table.
+// filling describes the completed keys with which a table is filled.
 type filling struct {
 	scope string
 	keys  int64
-	// expired and withResponse count from the oldest key. The other keys have an empty response, which loads faster.
+	// expired is how many of the oldest keys have expired, and withResponse is how many of the oldest have a real
+	// response. The other keys have an empty response, which loads faster.
 	expired, withResponse int64
 }
 

@@ -31,7 +31,7 @@ import (
 //go:embed floor.sql
 var floorSchema string
 
-// The operations of the floor experiment, each beside what it is held against.
+// The operations of the floor experiment: each guard call, next to the baseline that it is compared with.
 const (
 	opInsert       = "bare INSERT"
 	opInsertCall   = "smallest function that inserts"
@@ -68,7 +68,7 @@ type floor struct {
 	service *payments.Service
 }
 
-// measureFloor holds the guard's calls against the least that they could cost.
+// measureFloor compares the guard's calls with the cheapest SQL that could do the same writes.
 func measureFloor(ctx context.Context, s *suite.Suite) error {
 	f, err := newFloor(ctx, s)
 	if err != nil {
@@ -208,7 +208,8 @@ func (f *floor) orderWrites(ctx context.Context) error {
 	return err
 }
 
-// writeChargeRows writes what begin and finish write, in as many calls, without a key.
+// writeChargeRows writes the same rows as begin and finish, in the same number of calls, but without an idempotency
+// key.
 func writeChargeRows(route guardops.Route) load.Call {
 	return func(ctx context.Context, _ int, _ int64) error {
 		orderID := uuid.NewString()
@@ -220,7 +221,7 @@ func writeChargeRows(route guardops.Route) load.Call {
 	}
 }
 
-// chargeOrder is begin + finish of a new order.
+// chargeOrder returns a call that charges a new order (begin + finish).
 func chargeOrder(service *payments.Service) load.Call {
 	return func(ctx context.Context, _ int, _ int64) error {
 		orderID := uuid.NewString()
@@ -241,8 +242,8 @@ func chargeOrder(service *payments.Service) load.Call {
 	}
 }
 
-// floorPairs are the guard's calls and what each is held against: the least that a
-// function costs, where one was measured, and the bare statement.
+// floorPairs pairs each guard call with its baselines: the bare statement and, where one was measured, the cheapest
+// equivalent function.
 func floorPairs() []struct{ of, to string } {
 	return []struct{ of, to string }{
 		{opClaim, opInsertCall},
@@ -263,7 +264,8 @@ func (f *floor) footprints(ctx context.Context, s *suite.Suite, ops []*load.Op) 
 	}
 	for _, op := range ops {
 		err := f.db.With(ctx, func(conn *pgx.Conn) error {
-			// Untouched pages after a checkpoint are logged in full: not what a call costs.
+			// Count only the second half of the calls. The first write to a page after a checkpoint logs the whole
+			// page, which would overstate a call's cost.
 			for i := range calls {
 				if i == calls/2 {
 					if _, err := conn.Exec(ctx, "SELECT pg_stat_statements_reset()"); err != nil {
@@ -291,7 +293,8 @@ func (f *floor) footprints(ctx context.Context, s *suite.Suite, ops []*load.Op) 
 	return nil
 }
 
-// newService has a provider that takes no time. Batch size 0 is the default, and 1 turns batching off.
+// newService returns a payment service whose provider responds instantly. Batch size 0 is the default, and 1 turns
+// batching off.
 func newService(pool *pgxpool.Pool, batchSize int) (*payments.Service, error) {
 	limits := payments.DefaultConfig()
 	limits.BatchSize = batchSize

@@ -1,5 +1,5 @@
--- The least that a durable table can do for the guard's bytes, and the rows of
--- a charge without its key.
+-- Baselines for the benchmark: the cheapest durable way to store the guard's data, and the rows of a charge without its
+-- key.
 CREATE SCHEMA floor;
 
 CREATE TABLE floor.keys (LIKE guard.idempotency_keys, PRIMARY KEY (scope, key)) WITH (fillfactor = 70);
@@ -9,8 +9,8 @@ CREATE TABLE floor.movements (LIKE payments.movements INCLUDING ALL) WITH (fillf
 CREATE TABLE floor.journal (LIKE payments.journal INCLUDING ALL);
 CREATE TABLE floor.outbox (LIKE payments.outbox INCLUDING ALL);
 
--- The smallest functions that insert a key's row and return one: what any design with
--- stored functions pays.
+-- The smallest functions that insert a key's row and return one. Any design with stored functions costs at least this
+-- much.
 CREATE FUNCTION floor.insert_key(
     p_scope text, p_key text, p_request_path text, p_request_hash bytea, p_lease interval, p_ttl interval)
 RETURNS void

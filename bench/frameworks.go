@@ -9,7 +9,7 @@ import (
 	"github.com/payonce/payonce/bench/internal/suite"
 )
 
-// framework is an app of bench/apps, which uses a package as its README does.
+// framework is an app in bench/apps, which uses a payonce package in the way that the package's README shows.
 type framework struct {
 	Name string
 	// Peer is the alternative library that the app also serves, if there is one.
@@ -18,9 +18,9 @@ type framework struct {
 	app      string
 	language string
 	hasJIT   bool
-	// isFast lowers the goal back to back from 2 ms to 1 ms.
+	// isFast lowers the goal for back-to-back requests from 2 ms to 1 ms.
 	isFast bool
-	// hasReleaseGoals is set if the app must beat the release.
+	// hasReleaseGoals is set if the app must be faster on the current package than on the released one.
 	hasReleaseGoals bool
 }
 
@@ -50,7 +50,8 @@ const (
 	routeTransaction = "transaction"
 	// routeSeparate is guarded without the option transaction, so its handler commits by itself.
 	routeSeparate = "separate"
-	// routeDurable has the options transaction and durable_claim. Only the release tells it from routeTransaction.
+	// routeDurable has the options transaction and durable_claim. It behaves differently from routeTransaction only in
+	// the released package.
 	routeDurable = "durable"
 	routePeer    = "peer"
 	// floorSuffix turns the name of routeTransaction or routeSeparate into that of its floor.
@@ -62,7 +63,7 @@ const (
 // mode is one of the two ways to guard a route.
 type mode struct {
 	Name, Route string
-	// rivals are the routes that it is compared with.
+	// rivals are the routes with which this mode is compared.
 	rivals []string
 }
 

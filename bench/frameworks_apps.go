@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// warmRequests is a count for each route, because a runtime compiles code after a number of calls, not after a time.
+	// warmRequests is the number of warm-up requests for each route. It is a count and not a duration, because a JIT
+	// compiles code after a number of calls.
 	warmRequests = 1000
 	warmClients  = 4
 )
@@ -34,8 +35,8 @@ type runningApp struct {
 	replay *load.Op
 }
 
-// runApps starts the selected apps of each version, calls measure, and then checks what the requests wrote.
-// Without the address of Redis, there are no peers.
+// runApps starts the selected apps of each version, calls measure, and then checks what the requests wrote. If redis is
+// empty, the alternative libraries are not measured.
 func runApps(ctx context.Context, s *suite.Suite, versions []*packageVersion, redis string, measure func(ops, replays []*load.Op) error) error {
 	s.Step("starting the apps and warming them up")
 	servers := &fleet{clients: map[string]*harness{}}
@@ -71,7 +72,8 @@ func runApps(ctx context.Context, s *suite.Suite, versions []*packageVersion, re
 	return err
 }
 
-// build returns the app's command. A later experiment of the same run finds it in the app's folder.
+// build builds the app and returns its command. A later experiment in the same run reuses the build in the app's
+// folder.
 func (a *runningApp) build(ctx context.Context, s *suite.Suite) ([]string, error) {
 	root, err := findRoot(ctx)
 	if err != nil {
@@ -121,7 +123,8 @@ func (a *runningApp) start(ctx context.Context, s *suite.Suite, servers *fleet, 
 	return a.warmUp(ctx, s)
 }
 
-// newOperation sends new keys to a route. Behind a guard, its first call also checks a replay.
+// newOperation returns an operation that sends new keys to a route. For a guarded route, its first call also checks a
+// replay.
 func (a *runningApp) newOperation(route string) *load.Op {
 	replays := route != routeUnguarded && !strings.HasSuffix(route, floorSuffix)
 	return load.NewOp(nameOperation(a.Name, a.version.prefix+route), func(ctx context.Context, _ int, number int64) error {

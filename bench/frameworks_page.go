@@ -76,12 +76,12 @@ func (p page) JudgeTime(f framework, m mode, at pace) goal {
 	return p.judge("", "<", limit, "frameworks", report.AddedName(f.compare(m.Route).operation, 50), at.Name)
 }
 
-// JudgeFloor compares that p50, divided by what the floor adds, with its goal.
+// JudgeFloor compares the p50 that the guard adds, divided by the p50 that the floor adds, with its goal.
 func (p page) JudgeFloor(f framework, m mode, at pace) goal {
 	return p.judgeRatio(f, m.Route, m.Route+floorSuffix, "≤", goalPerFloor, at)
 }
 
-// JudgePeer is the same for the framework's peer.
+// JudgePeer compares the p50 that the guard adds, divided by the p50 that the alternative library adds, with its goal.
 func (p page) JudgePeer(f framework, m mode, at pace) goal {
 	return p.judgeRatio(f, m.Route, routePeer, "<", goalPerPeer, at)
 }

@@ -18,7 +18,7 @@ var comparedRelease = upgrade.Releases[4]
 
 // packageVersion is one version of the packages, with a database that has that version's SQL.
 type packageVersion struct {
-	// clients is the packages' folder, and prefix begins the names of its routes.
+	// clients is the packages' folder, and prefix is put before the names of this version's routes.
 	clients, prefix string
 	db              *benchdb.DB
 }

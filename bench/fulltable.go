@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// walRequests is five minutes, PostgreSQL's default checkpoint interval, at 100 requests a second.
+	// walRequests is the number of requests in five minutes (PostgreSQL's default checkpoint interval) at 100 requests
+	// a second.
 	walRequests = 30_000
 	walClients  = 8
 	// appScope is the scope that the Go app derives from the harness's requests.
@@ -40,8 +41,9 @@ const (
 	columnOrdered     = "time-ordered keys"
 )
 
-// vacuumIntervalSQL computes after how many requests autovacuum visits a table of $1 keys in a steady state.
-// A request inserts one row and leaves two dead ones: its claim, and the key that purge deletes.
+// vacuumIntervalSQL computes after how many requests autovacuum visits a table of $1 keys in a steady state. A request
+// inserts one row and leaves two dead rows: the version from its claim, and the completed key that the purge later
+// deletes.
 const vacuumIntervalSQL = `WITH s AS (
     SELECT jsonb_object_agg(g.name, coalesce(o.option_value, g.setting)) AS v
       FROM pg_settings AS g
@@ -67,7 +69,7 @@ func measureFullTable(ctx context.Context, s *suite.Suite) error {
 	}
 	t := fullTable{db: db, keys: s.Rows(s.MostKeys)}
 	t.requests = min(walRequests, max(100, t.keys/1000*3))
-	// The experiment vacuums by itself, to tell that WAL from the rest.
+	// Turn autovacuum off. The experiment runs VACUUM explicitly, so that it can count that WAL separately.
 	if err := db.Exec(ctx, "ALTER TABLE guard.idempotency_keys SET (autovacuum_enabled = off)"); err != nil {
 		return err
 	}
@@ -113,7 +115,8 @@ func (t fullTable) measureLatency(ctx context.Context, s *suite.Suite) error {
 		backToBack.recordAdded(s, "fulltable", u.compare(routeNewKey))
 	}
 	backToBack.recordRatio(s, "fulltable", figureSlowdown, full.compare(routeNewKey), empty.compare(routeNewKey))
-	// Keys of another scope would all land in one corner of the index.
+	// Check that all keys have the same scope. New keys in another scope would cluster in one part of the index, which
+	// would make the inserts unrealistically cheap.
 	foreign, err := queryNumber(ctx, t.db, "SELECT (min(scope) <> max(scope))::int FROM guard.idempotency_keys")
 	if err == nil && foreign != 0 {
 		err = errors.New("the app's keys have another scope than the table's")
@@ -133,7 +136,8 @@ func buildGoApp(ctx context.Context, s *suite.Suite) ([]string, error) {
 	return clientapps.Build(ctx, root, dir, "go")
 }
 
-// measureWAL adds up the WAL of a request's whole life. Each part starts at a checkpoint, so it pays for all its page images.
+// measureWAL adds up the WAL that a key causes from its claim until it is purged and vacuumed. Each phase starts with a
+// checkpoint, so that it includes all its full-page images.
 func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
 	const vacuumTable = "VACUUM (INDEX_CLEANUP OFF) guard.idempotency_keys"
 	interval, err := queryNumber(ctx, t.db, vacuumIntervalSQL, t.keys)
@@ -160,7 +164,8 @@ func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
 		{figureWALPurge, "", t.requests, nil, t.purge},
 		{figureWALTable, "", t.requests, nil, run(vacuumTable)},
 		{figureWALRequest, columnOrdered, t.requests, nil, t.sendRequests(uuid.NewV7)},
-		// The cost of an index pass is not proportional to the dead rows, so it gets the keys of a whole interval.
+		// The cost of vacuuming the indexes is not proportional to the number of dead rows, so this deletes as many
+		// keys as accumulate between two autovacuum runs.
 		{figureWALIndexes, "", interval, []string{fmt.Sprintf(`DELETE FROM guard.idempotency_keys
  WHERE created_at <= (SELECT created_at FROM guard.idempotency_keys ORDER BY created_at OFFSET %d LIMIT 1)`, interval-1), vacuumTable},
 			run("VACUUM (INDEX_CLEANUP ON) guard.idempotency_keys")},
@@ -171,7 +176,8 @@ func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
 			return fmt.Errorf("%s: %w", part.figure, err)
 		}
 		if part.figure == figureWALTable {
-			// After the indexes, a real vacuum returns to each page that the requests filled, and logs its image.
+			// After cleaning the indexes, a real vacuum revisits each page that the requests filled and logs its full
+			// image, so add the size of those pages.
 			size, err := queryNumber(ctx, t.db, tableSize)
 			if err != nil {
 				return err

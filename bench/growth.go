@@ -24,8 +24,7 @@ const (
 	utilisation   = 0.5
 	growthClients = 8
 	hotClients    = 256
-	// expiredPart is which part of a table's keys has expired: what a purge that is behind
-	// has to catch up with.
+	// expiredPart means that one key in this many has expired, which is the backlog that the purge has to clear.
 	expiredPart = 10
 	// sampled is how many of a table's keys are replayed.
 	sampled = 5000
@@ -34,7 +33,7 @@ const (
 	opHotReplay = "hot key: replay"
 )
 
-// growthSizes are how many keys stand in the compared tables.
+// growthSizes returns the number of keys in each of the compared tables.
 func growthSizes(s *suite.Suite, most int64) []int64 {
 	var sizes []int64
 	for _, rows := range []int64{1e4, 1e6, 1e7, 1e8} {
@@ -53,7 +52,7 @@ type grown struct {
 	sample []guard.Request
 }
 
-// measureGrowth compares tables of different sizes, all there at once.
+// measureGrowth compares tables of different sizes, which all exist at the same time.
 func measureGrowth(ctx context.Context, s *suite.Suite) error {
 	var tables []*grown
 	defer func() {
@@ -85,8 +84,7 @@ func measureGrowth(ctx context.Context, s *suite.Suite) error {
 	return measureOperators(ctx, s, largest)
 }
 
-// measureOperators asks a large table what an operator asks, and lets the purge
-// catch up with a part of it.
+// measureOperators times an operator's queries on a large table, and then times the purge of its expired keys.
 func measureOperators(ctx context.Context, s *suite.Suite, t *grown) error {
 	return t.db.With(ctx, func(conn *pgx.Conn) error {
 		note := fmt.Sprintf("of %d keys, median of 9 calls", t.keys)
@@ -140,7 +138,7 @@ func grow(ctx context.Context, l *benchdb.Server, keys int64) (*grown, error) {
 	return t, nil
 }
 
-// choose takes keys from all over the table, to be replayed.
+// choose samples keys from across the table, to be replayed.
 func (t *grown) choose(ctx context.Context) error {
 	hash := sha256.Sum256([]byte("bench"))
 	part := min(100, 100*float64(sampled)/float64(t.keys))
@@ -199,8 +197,8 @@ func compareGrown(ctx context.Context, s *suite.Suite, tables []*grown) error {
 	return s.ShowLast(len(ops))
 }
 
-// measureHotKey lets many clients at one key: one gets it, the others are told
-// to wait, and once it is completed all get the answer.
+// measureHotKey has many clients claim the same key. One gets the key and the others get a conflict; after the key is
+// completed, all get the replay.
 func measureHotKey(ctx context.Context, s *suite.Suite, db *benchdb.DB) error {
 	pool, err := db.Pool(ctx, hotClients)
 	if err != nil {

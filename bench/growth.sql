@@ -1,7 +1,7 @@
--- Completed keys in bulk, as a table that has lived would hold them: random
--- UUIDs, so that the index is as scattered as clients make it, and a time of its
--- own for each. $1: rows; $4: how many of them, the oldest, have expired;
--- $5: how many of the oldest have the response, while the others have an empty one.
+-- Inserts completed keys in bulk, as a table in production would hold them. The keys are random UUIDs, so that the
+-- index is as scattered as with real clients, and each has its own timestamp.
+-- $1: the number of rows. $4: how many of the oldest have expired. $5: how many of the oldest have the response; the
+-- others have an empty one.
 INSERT INTO guard.idempotency_keys (
     scope, key, request_path, request_hash, fence, response_status, response_headers, response_body,
     locked_at, lease_until, completed_at, created_at, expires_at)

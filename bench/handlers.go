@@ -25,14 +25,15 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// databaseVariable tells the process of the handlers where its database is.
+// databaseVariable is the environment variable that passes the database URL to the handlers' process.
 const databaseVariable = "PAYONCE_BENCH_DATABASE"
 
-// handlers are the API and the handlers without and with the guard, in a process of
-// their own: what it takes of the cores is what a server takes, without its clients.
+// handlers runs the API and the guarded and unguarded handlers in a separate process, so that their CPU time can be
+// measured without that of the clients.
 type handlers struct {
 	process *exec.Cmd
-	// alive is read by the process until this one closes it, or ends.
+	// alive is the process's standard input. The process runs until this pipe is closed, which also happens if the
+	// benchmark exits.
 	alive  io.WriteCloser
 	output *bufio.Reader
 	*harness
@@ -86,7 +87,7 @@ func newHandlers() *cobra.Command {
 	}
 }
 
-// serveHandlers writes its address and serves until the input ends.
+// serveHandlers prints its address, and serves until alive is closed.
 func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out io.Writer) error {
 	db := &benchdb.DB{AppURL: databaseURL}
 	guarded, err := db.Pool(ctx, postgres.DefaultPoolSize())
@@ -99,7 +100,7 @@ func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out
 		return err
 	}
 	defer plain.Close()
-	// The server's log is part of its work.
+	// Write the log to the null device instead of turning it off, because logging is part of a real server's cost.
 	nowhere, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	if err != nil {
 		return fmt.Errorf("open a log: %w", err)
@@ -128,7 +129,7 @@ func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out
 		_, _ = io.Copy(io.Discard, alive)
 		stop()
 	}()
-	// As in payonce serve, which includes its garbage collection settings.
+	// Serve in the same way as payonce serve, including its garbage collection settings.
 	server := &http.Server{Handler: routes, ReadHeaderTimeout: 10 * time.Second}
 	return httpserver.Serve(ctx, listener, server, httpserver.Shutdown{Drain: func() {}, Timeout: 10 * time.Second, Halt: service.Halt})
 }

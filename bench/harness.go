@@ -38,7 +38,7 @@ func body(orderID string, amount int) []byte {
 	return fmt.Appendf(nil, `{"order_id":%q,"provider":"instant","amount":%d,"currency":"CNY","subject":"Tea"}`, orderID, amount)
 }
 
-// answer is a response, read to its end.
+// answer is an HTTP response whose body has been read completely.
 type answer struct {
 	status     int
 	replayed   string
@@ -46,7 +46,7 @@ type answer struct {
 	body       []byte
 }
 
-// expect tells what is wrong with an answer; a nil body is not compared.
+// expect returns an error unless the response has the given status, replay header and body. A nil body is not compared.
 func (a answer) expect(err error, status int, replayed string, body []byte) error {
 	switch {
 	case err != nil:
@@ -61,8 +61,8 @@ func (a answer) expect(err error, status int, replayed string, body []byte) erro
 	return nil
 }
 
-// busyRetries is how often a call that was shed as overload is repeated. A stalled machine
-// then shows as latency and does not end the run.
+// busyRetries is how many times a call is retried after the server rejects it as overloaded. A stalled machine then
+// shows up as latency, and does not end the run.
 const busyRetries = 20
 
 func (h *harness) post(ctx context.Context, path, key string, body []byte) (answer, error) {

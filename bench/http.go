@@ -23,7 +23,7 @@ const (
 	apiKey   = "sk_bench"
 	// manyClients is the concurrency of the throughput experiments, and the most requests in flight under open-loop load.
 	manyClients = 64
-	// overheadRounds is how many slices each operation gets at each rate.
+	// overheadRounds is how many time slices each operation is measured for at each rate.
 	overheadRounds = 25
 	// remoteColumn labels the figures that are measured with a delayed database connection.
 	remoteColumn = "200/s, database 1 ms away"
@@ -35,9 +35,9 @@ var overheadRates = []int{100, 200, 400, 800}
 // The operations of the HTTP experiment.
 const (
 	opUnguarded = "unguarded, new order"
-	// The baseline again: its difference from itself is the noise.
+	// opControl repeats the baseline. The difference between the two shows the measurement noise.
 	opControl = "unguarded, control"
-	// The same handler with the guard in its two statements.
+	// opGuarded is the same handler, with the guard's calls added to its two statements.
 	opGuarded = "guarded, new key"
 	// payonce's own API.
 	opNewKey   = "API, new key"
@@ -46,7 +46,7 @@ const (
 	opMismatch = "API, mismatch"
 )
 
-// instant is a provider that takes every payment at once, in no time.
+// instant is a provider that accepts every payment without delay.
 type instant struct{ psp.Provider }
 
 func (instant) Name() string                          { return "instant" }
@@ -122,9 +122,8 @@ func storeAPIKey(ctx context.Context, db *benchdb.DB) error {
 	return db.With(ctx, func(conn *pgx.Conn) error { return apikeys.Store(ctx, conn, apiKey, merchant, "benchmark") })
 }
 
-// chargedOnce holds what is stored against what was asked for: in the API one
-// charge, one order and one confirmation a key, and nothing under the keys that
-// were only held; in the guarded handler one order a key.
+// chargedOnce checks the stored rows against the requests. For the API, each key must have one charge, one order and
+// one confirmation, and keys that were only held must have none. For the guarded handler, each key must have one order.
 func chargedOnce(ctx context.Context, db *benchdb.DB) error {
 	return db.With(ctx, func(conn *pgx.Conn) error {
 		var keys, charges, orders, confirmations, own, ownOrders int64

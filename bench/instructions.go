@@ -28,7 +28,8 @@ const (
 )
 
 const (
-	// countedRequests is the length of a count, and of the warm-up that lets PostgreSQL settle on its plans.
+	// countedRequests is the number of requests in a measurement, and also in the warm-up during which PostgreSQL
+	// settles on its plans.
 	countedRequests = 100
 	// allowedGrowth is how much a ratio to the floor may exceed that of the stored run.
 	allowedGrowth = 1.1
@@ -48,8 +49,8 @@ var workloads = []workload{
 	{Name: "replay without `transaction`", isReplay: true},
 }
 
-// measureInstructions counts what PostgreSQL runs for a request, from reading its statements to committing them.
-// Unlike a time, the count repeats on a busy machine.
+// measureInstructions counts what PostgreSQL runs for a request, from reading its statements to committing them. Unlike
+// a duration, this count is reproducible on a busy machine.
 func measureInstructions(ctx context.Context, s *suite.Suite) error {
 	versions, err := findVersions(ctx, s)
 	if err != nil {
@@ -113,7 +114,8 @@ func countWorkloads(ctx context.Context, counter *benchdb.Counter, db *benchdb.D
 	return counts, nil
 }
 
-// callGuard makes the calls of a package. Each commits by itself, like those of the floor.
+// callGuard makes the SQL calls that a package makes for one request. Each call commits separately, like those of the
+// floor.
 func (w workload) callGuard(ctx context.Context, conn *pgx.Conn, key uuid.UUID) error {
 	const (
 		openSQL  = "SELECT * FROM guard.open_request($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)"
@@ -162,7 +164,8 @@ func (w workload) callFloor(ctx context.Context, conn *pgx.Conn, key uuid.UUID) 
 	return err
 }
 
-// checkInstructions compares a run's ratios to the floor with those of the stored run, if it counted instructions.
+// checkInstructions compares the run's instruction counts, as ratios to the floor, with those of the stored run. It
+// does nothing if the run counted no instructions.
 func checkInstructions(ctx context.Context, result *report.Result) error {
 	if _, counted := result.Parts["instructions"]; !counted {
 		return nil

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Counts the instructions that PostgreSQL runs for the two calls of a charge, commits included.
-# Unlike a time, the count repeats on a busy machine. Needs valgrind; run it as a normal user.
+# Unlike a duration, this count is reproducible on a busy machine. Needs valgrind; run it as a normal user.
 #
 # usage: bench/instructions.sh PAYONCE [SQL]
 # PAYONCE is the program whose schema is measured, of this version or of schema version 7.

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// perFloor names the ratio of a way's added p50 to its floor's.
+	// perFloor names the ratio of the p50 that a way of using the guard adds to the p50 that its floor adds.
 	perFloor = "added p50 / floor"
 )
 

@@ -19,8 +19,7 @@ import (
 //go:embed lists.sql
 var ordersSQL string
 
-// measureLists asks what support and finance staff ask, of as many orders as the largest
-// table has keys.
+// measureLists times the queries of support and finance staff, on as many orders as the largest table has keys.
 func measureLists(ctx context.Context, s *suite.Suite) error {
 	db, err := s.Postgres.Database(ctx, "bench_lists")
 	if err != nil {
@@ -56,7 +55,7 @@ func measureLists(ctx context.Context, s *suite.Suite) error {
 			}
 			took = append(took, float64(time.Since(start).Microseconds())/1e3)
 		}
-		// Unlike the time, the pages show on any machine whether an index was used.
+		// Also count the pages read. Unlike the duration, they show on any machine whether an index was used.
 		var pages int64
 		if err := pool.QueryRow(ctx, "SELECT sum(shared_blks_hit + shared_blks_read)::bigint / 7 FROM pg_stat_statements").Scan(&pages); err != nil {
 			return fmt.Errorf("read the statistics: %w", err)
@@ -67,7 +66,7 @@ func measureLists(ctx context.Context, s *suite.Suite) error {
 	return nil
 }
 
-// fillOrders makes the orders without the indexes, which are made anew afterwards.
+// fillOrders drops the indexes, inserts the orders, and then rebuilds the indexes.
 func fillOrders(ctx context.Context, conn *pgx.Conn, orders int64) error {
 	indexes, err := conn.Query(ctx, `
 		SELECT pg_get_indexdef(i.indexrelid), i.indexrelid::regclass::text
@@ -109,7 +108,8 @@ type question struct {
 	ask  func(context.Context, *operator.Desk) error
 }
 
-// questions are what the console and the commands can ask; number is a provider's.
+// questions returns the queries that the console and the commands can make. number is a provider's transaction ID to
+// search for.
 func questions(number string) []question {
 	year := time.Now().AddDate(-1, 0, 0)
 	queries := []struct {

@@ -1,6 +1,5 @@
--- A year of orders as shops have them: a few large merchants and many small ones, one of
--- them only in season, four providers, some refunds, refusals and cases, and the newest
--- still being paid. $1: how many.
+-- Inserts a realistic year of orders: a few large merchants and many small ones (one of them seasonal), four providers,
+-- and some refunds, declines and cases. The newest orders are still being paid. $1 is the number of orders.
 CREATE TEMPORARY TABLE made AS
 SELECT i, h, at, 'ORD' || to_char(at, 'YYYYMMDD') || lpad(i::text, 8, '0') AS order_id,
        'ch_' || lpad(to_hex((extract(epoch FROM at) * 1000)::bigint), 12, '0') || substr(md5(i::text), 1, 20) AS charge_id,

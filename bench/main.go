@@ -1,5 +1,5 @@
-// Command bench measures what the guard costs: against no guard, against the
-// least that a durable database must do, and against what else one could use.
+// Command bench measures the guard's cost. It compares the guard with no guard, with the minimum work that a durable
+// database must do, and with alternative tools.
 package main
 
 import (
@@ -26,7 +26,7 @@ type experiment struct {
 	name    string
 	what    string
 	measure func(context.Context, *suite.Suite) error
-	// named: it runs only when it is asked for.
+	// named means that the experiment runs only if it is requested by name.
 	named bool
 }
 
@@ -101,7 +101,7 @@ func newRun() *cobra.Command {
 	return cmd
 }
 
-// flags are those that run and quick share.
+// flags registers the flags that the commands run and quick share.
 func (o *runOptions) flags(cmd *cobra.Command) {
 	var list strings.Builder
 	for _, e := range experiments() {

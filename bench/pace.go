@@ -28,7 +28,8 @@ func (p pace) condition(experiment string) report.Condition {
 	return report.Condition{Experiment: experiment, Clients: 1, Pause: p.pause}
 }
 
-// measure interleaves operations. Each has been idle while the others ran, so each slice is primed.
+// measure interleaves operations. Each operation is idle while the others run, so each slice starts with unmeasured
+// warm-up calls.
 func (p pace) measure(ctx context.Context, s *suite.Suite, experiment string, ops []*load.Op) error {
 	s.Step("%d operations, %s", len(ops), p.Name)
 	rounds := p.rounds

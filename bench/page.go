@@ -27,10 +27,10 @@ const (
 	notMeasured = "–"
 )
 
-// page is what the templates read of a run.
+// page is the data of a run that the templates use.
 type page struct {
 	*report.Result
-	// Folder holds the run's files, seen from the repository's root.
+	// Folder is the folder with the run's files, relative to the repository's root.
 	Folder string
 }
 
@@ -91,7 +91,8 @@ func (p page) findAdded(w way, s statistic, rate int) (report.Figure, bool) {
 	return report.EstimateTypicalTail(of, to), true
 }
 
-// formatAdded gives no value if the interval cannot tell "nothing added" from "over the budget".
+// formatAdded formats an added latency. It reports "inconclusive" if the confidence interval includes both zero and the
+// budget.
 func formatAdded(f report.Figure, measured bool) string {
 	switch {
 	case !measured:

@@ -23,7 +23,8 @@ var peakLoads = []struct{ percent, seconds float64 }{{80, 15}, {100, 8}, {300, 8
 
 // measurePeak finds the capacity of a flash sale, then runs it below, at and above that rate.
 func measurePeak(ctx context.Context, s *suite.Suite) error {
-	// The simulator keeps every payment. Collecting that heap often would take the server's CPU.
+	// Collect garbage less often. The simulator keeps every payment in memory, and scanning that heap would take CPU
+	// time from the server.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	return withSale(ctx, s, func(w *sale) (err error) {
 		capacity := s.Capacity
@@ -75,12 +76,13 @@ func searchCapacity(sustains func(rate float64) (bool, error)) (float64, error) 
 	return low, nil
 }
 
-// isSustained defines capacity: 99 % of the buyers are served, the median one within twice the provider's latency.
+// isSustained defines capacity: at least 99 % of the buyers are served, and the median charge takes at most twice the
+// provider's latency.
 func (t *trial) isSustained() bool {
 	return t.percent(rejected)+t.percent(failed) <= 1 && t.latencies[charged].Millis(50) <= float64(2*providerLatency.Milliseconds())
 }
 
-// runTrial sends buyers at a rate, whatever the server does, and then waits for their webhooks.
+// runTrial sends buyers at a fixed rate, however slowly the server responds, and then waits for their webhooks.
 func (w *sale) runTrial(ctx context.Context, s *suite.Suite, rate, seconds float64, seed int) (*trial, error) {
 	warmUp, window := 3*time.Second, s.Seconds(seconds) // the slowest buyer pays after 2.5 seconds
 	if s.Quick {
@@ -95,7 +97,8 @@ func (w *sale) runTrial(ctx context.Context, s *suite.Suite, rate, seconds float
 		t.last, t.memory = t.takeSnapshot(s.Postgres.Work()), s.Postgres.ServerMemory()
 		return nil
 	})
-	// Arrivals outlast the window, so that its last reading is taken under load.
+	// Buyers keep arriving a little past the measured window, so that the window's last reading is still taken under
+	// load.
 	for number, offset := range load.Arrivals(rate, warmUp+window+warmUp/10, seed) {
 		if buying.Err() != nil {
 			break

@@ -11,11 +11,11 @@ import (
 	"github.com/payonce/payonce/bench/internal/suite"
 )
 
-// peersFolder is the module of the comparison, seen from the repository's root.
+// peersFolder is the Go module that compares payonce with other tools, relative to the repository's root.
 const peersFolder = "bench/peers"
 
-// measurePeers runs the comparison, which is a module and so a program of its
-// own, with its own server, and takes over what it found.
+// measurePeers runs the comparison with other tools, and imports its results. The comparison is a separate module, so
+// it runs as a separate program with its own PostgreSQL server.
 func measurePeers(ctx context.Context, s *suite.Suite) error {
 	if _, err := os.Stat(peersFolder); err != nil {
 		return fmt.Errorf("find the comparison (run bench from the repository's root): %w", err)
@@ -32,7 +32,7 @@ func measurePeers(ctx context.Context, s *suite.Suite) error {
 	run := exec.CommandContext(ctx, program, "-scale", strconv.FormatFloat(s.Scale, 'g', -1, 64), //nolint:gosec // as above
 		"-quick="+strconv.FormatBool(s.Quick), "-data-dir", s.DataDir, "-out", folder)
 	run.Stdout, run.Stderr = s.Out, os.Stderr
-	// On an interrupt it stops its servers itself.
+	// Cancel with an interrupt instead of a kill, so that the program can stop its servers.
 	run.Cancel = func() error { return run.Process.Signal(os.Interrupt) }
 	if err := run.Run(); err != nil {
 		return fmt.Errorf("run the comparison: %w", err)

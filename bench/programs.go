@@ -19,8 +19,8 @@ func findRoot(ctx context.Context) (string, error) {
 	return filepath.Dir(module), err
 }
 
-// buildProgram compiles into bin/bench, where an unchanged program is not linked again.
-// A relative dir starts at the repository's root.
+// buildProgram compiles a program into bin/bench, so that an unchanged program is not linked again. dir may be relative
+// to the repository's root.
 func buildProgram(ctx context.Context, name, dir string, args ...string) (string, error) {
 	root, err := findRoot(ctx)
 	if err != nil {
@@ -70,8 +70,8 @@ func (i *installation) stop() {
 	}
 }
 
-// configureStripe returns the variables for the simulated Stripe at an address. It is the
-// provider of the benchmarks because simulating it takes no RSA signatures from the shared cores.
+// configureStripe returns the variables for the simulated Stripe at an address. The benchmarks use Stripe because
+// simulating it needs no RSA signatures, which would take CPU time from the server.
 func configureStripe(keys *pspsim.Keys, address string) []string {
 	var environment []string
 	for name, value := range keys.Environment("http://"+address, "") {

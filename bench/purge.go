@@ -18,26 +18,24 @@ import (
 
 const (
 	purgeClients = 8
-	// purgeBatches is how many batches one turn of the purge deletes: it takes
-	// about a second, most of which it rests.
+	// purgeBatches is how many batches one run of the purge deletes. That takes about a second, mostly spent in pauses.
 	purgeBatches = 40
 	purgeTurns   = 12
 	expiredKeys  = 1_000_000
-	// The week: traffic of a day, then its purge.
+	// The simulated week: each day has traffic, followed by a purge.
 	days = 7
 )
 
-// The operations of the purge experiment: the same claims, alone and beside a
-// running purge, as it is by default and without its rests.
+// The operations of the purge experiment: the same claims without a purge, during a default purge, and during a purge
+// without pauses.
 const (
 	opAlone    = "claim, no purge"
 	opBeside   = "claim, purge running"
 	opRestless = "claim, purge without rests"
 )
 
-// measurePurge deletes a million expired keys while claims go on: in turns, a
-// stretch of claims alone and one beside the purge, and then what is left as
-// fast as it goes.
+// measurePurge deletes a million expired keys while claims continue. It alternates between claims alone and claims
+// during a purge, and then purges the remaining keys at full speed.
 func measurePurge(ctx context.Context, s *suite.Suite) error {
 	db, err := s.Postgres.Database(ctx, "bench_purge")
 	if err != nil {
@@ -60,7 +58,7 @@ func purgeUnderTraffic(ctx context.Context, s *suite.Suite, db *benchdb.DB, expi
 		return err
 	}
 	defer pool.Close()
-	// The purge keeps its connection, as it does for the minutes that it runs.
+	// Give the purge its own connection, which a real purge also keeps for the minutes that it runs.
 	own, err := db.Pool(ctx, 1)
 	if err != nil {
 		return err
@@ -81,7 +79,7 @@ func purgeUnderTraffic(ctx context.Context, s *suite.Suite, db *benchdb.DB, expi
 	plan.Rate, plan.For = calibration.Rate()*utilisation, s.Seconds(1)
 	s.Step("%d clients, %.0f claims/s offered, with and without a purge", plan.Clients, plan.Rate)
 	var quiet, busy []load.Sample
-	// Alone is beside a connection that sleeps, so that both are measured in the same way.
+	// For the baseline without a purge, the connection just sleeps, so that both cases are measured in the same way.
 	idle := purging{pool: own, sql: fmt.Sprintf("SELECT pg_catalog.pg_sleep(%.3f)", plan.For.Seconds())}
 	gentle := purging{pool: own, sql: fmt.Sprintf("CALL guard.purge(p_max_batches => %d, p_share => 0.05)", max(1, int(purgeBatches*s.Scale)))}
 	for range purgeTurns {
@@ -124,14 +122,14 @@ func purgeUnderTraffic(ctx context.Context, s *suite.Suite, db *benchdb.DB, expi
 	return nil
 }
 
-// purging runs a purge, or what is compared to it, and keeps the time.
+// purging runs a purge, or the statement that replaces it in the baseline, and records its duration.
 type purging struct {
 	pool *pgxpool.Pool
 	sql  string
 	took time.Duration
 }
 
-// beside measures claims while a purge runs: as long as it runs.
+// beside measures claims for as long as one purge runs.
 func (p *purging) beside(ctx context.Context, plan load.Plan, op *load.Op) (load.Sample, error) {
 	done := make(chan error, 1)
 	finished := make(chan struct{})
@@ -178,8 +176,8 @@ func countExpired(ctx context.Context, db *benchdb.DB) (int64, error) {
 	})
 }
 
-// simulateWeek lets a day's keys come, expire and be purged, seven times, and
-// watches the table's size: steady traffic must not make it grow.
+// simulateWeek creates, expires and purges a day's keys seven times, and records the table's size. Steady traffic must
+// not make the table grow.
 func simulateWeek(ctx context.Context, s *suite.Suite) error {
 	db, err := s.Postgres.Database(ctx, "bench_week")
 	if err != nil {
@@ -211,8 +209,8 @@ func simulateWeek(ctx context.Context, s *suite.Suite) error {
 	return nil
 }
 
-// liveOneDay claims and completes keys one by one, in short transactions whose
-// durability is not waited for: the size is measured here, not the speed.
+// liveOneDay claims and completes keys one by one, with asynchronous commits, because only the table's size is measured
+// here.
 func liveOneDay(ctx context.Context, db *benchdb.DB, keys int64) error {
 	const sql = `DO $do$
 DECLARE
@@ -240,10 +238,8 @@ $do$`
 	})
 }
 
-// night ends the lives of the day's keys, purges them and vacuums, as
-// autovacuum would have by the next day. Moving the end of their lives into the
-// past makes a new version of each row, which no real night does: it takes more
-// room than reality, never less.
+// night expires the day's keys, purges them, and vacuums the table as autovacuum would have by the next day. Expiring
+// the keys with an UPDATE creates an extra version of each row, so the measured size overestimates the real one.
 func night(ctx context.Context, db *benchdb.DB) error {
 	return db.With(ctx, func(conn *pgx.Conn) error {
 		for _, sql := range []string{

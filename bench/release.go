@@ -21,7 +21,7 @@ import (
 // baseline is the last release without batching. The driver is written against its packages.
 var baseline = upgrade.Releases[1]
 
-// ofBaseline ends the names of the operations that run on the baseline.
+// ofBaseline is the suffix for the names of the operations that run on the baseline release.
 var ofBaseline = ", " + baseline.Commit[:7]
 
 //go:embed testdata/driver/main.go
@@ -44,7 +44,7 @@ func installBaseline(ctx context.Context, s *suite.Suite, database string) (*ins
 	return &installation{program: program, logDir: s.Postgres.Dir(), db: db}, storeAPIKey(ctx, db)
 }
 
-// buildDriver compiles testdata/driver as a part of the release, whose sources stay unchanged.
+// buildDriver compiles testdata/driver inside the release's module, without changing the release's sources.
 func buildDriver(ctx context.Context, release *installation) (string, error) {
 	sources := filepath.Join(filepath.Dir(release.program), "sources")
 	source, overlay := filepath.Join(release.logDir, "driver.go"), filepath.Join(release.logDir, "overlay.json")

@@ -39,8 +39,8 @@ func newRender() *cobra.Command {
 	}
 }
 
-// newest finds the run of the latest day that has all experiments, a charge's
-// among them; the folders' names begin with the day.
+// newest returns the most recent run that has all experiments, including the measurement of a charge. The folders'
+// names begin with the date.
 func newest(results string) (string, error) {
 	found, err := filepath.Glob(filepath.Join(results, "*", report.FileName))
 	if err != nil {

@@ -136,12 +136,12 @@ type event int
 
 const (
 	arrived   event = iota
-	charged         // the buyer can pay
+	charged         // the charge was created, so the buyer can pay
 	rejected        // 503
 	failed          // another 5xx, or no response in time
-	paid            // at the provider
-	confirmed       // to the shop
-	leftOrder       // abandoned before its charge
+	paid            // the buyer paid at the provider
+	confirmed       // the shop got the confirmation webhook
+	leftOrder       // the buyer abandoned the order before charging it
 	closedOrder
 	eventKinds
 )
@@ -187,7 +187,7 @@ func (t *trial) perSecond(e event) float64 {
 	return (t.last.counts[e] - t.first.counts[e]) / t.last.at.Sub(t.first.at).Seconds()
 }
 
-// percent relates an event to all arrivals.
+// percent returns how often an event occurred, as a percentage of all arrivals.
 func (t *trial) percent(e event) float64 {
 	return 100 * float64(t.counts[e].Load()) / float64(t.counts[arrived].Load())
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// measureServers runs the real serve and proxy commands: a lone request with and without
-// batching, then saturation against the baseline release, which a quick run does not build.
+// measureServers runs the real serve and proxy commands. It measures a single request with and without batching, and
+// then compares the maximum throughput with the baseline release. A quick run skips the release.
 func measureServers(ctx context.Context, s *suite.Suite) error {
 	keys, err := pspsim.NewKeys()
 	if err != nil {

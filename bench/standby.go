@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/bench/internal/suite"
 )
 
-// measureStandby compares two servers: the commits of one wait for a standby. There
-// a replay waits too, since it may rest on a row that the standby does not have yet.
+// measureStandby compares a server without a standby and a server with a synchronous standby. On the latter a replay
+// waits too, because the standby may not have the replayed row yet.
 func measureStandby(ctx context.Context, s *suite.Suite) error {
 	awaited, err := benchdb.Start(ctx, s.DataDir)
 	if err != nil {

@@ -31,9 +31,9 @@ const (
 // usage is one way of using the guard without a package.
 type usage struct {
 	Name string
-	// Goal is the most that its added p50 should be, divided by the floor's. Zero means none.
+	// Goal is the highest acceptable ratio of this way's added p50 to the floor's. Zero means that there is no goal.
 	Goal float64
-	// floorOf and baselineOf name the way whose floor or unguarded route it borrows.
+	// floorOf and baselineOf name another way whose floor, or whose unguarded route, this way is compared with.
 	floorOf, baselineOf string
 }
 
@@ -45,7 +45,7 @@ var usages = []usage{
 
 func nameOperation(way, route string) string { return way + ", " + route }
 
-// comparison names an operation and the one that its latency is added to.
+// comparison names an operation, and the baseline whose latency is subtracted from it.
 type comparison struct{ operation, baseline string }
 
 // compare returns the comparison for one of the way's routes.

@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
-# Runs compose.yaml as docs/deploy.md says, and pays in it: through both
-# providers, again after the server was killed, and looks at what there is then.
-# Needs a Docker daemon, Compose, curl, and the base image (docker-base.sh).
+# Starts compose.yaml as docs/deploy.md describes, pays through both providers, pays again after killing the server,
+# and checks the results. Needs a Docker daemon, Compose, curl, and the base image (docker-base.sh).
 set -euo pipefail
 cd "$(dirname "$0")/.."
-export COMPOSE_PROJECT_NAME=payonce-check PAYONCE_PORT=0 SIMULATOR_PORT=0 # free ones
+export COMPOSE_PROJECT_NAME=payonce-check PAYONCE_PORT=0 SIMULATOR_PORT=0 # port 0 picks a free port
 compose=scripts/compose.sh
 work=$(mktemp -d)
 
@@ -24,10 +23,10 @@ fail() {
 
 equal() { [ "$1" = "$2" ] || fail "$3: $1, not $2"; }
 
-# at SERVICE PORT: its address, which is another one after each start.
+# at SERVICE PORT: prints the service's address, which changes with each start.
 at() { echo "http://$($compose port "$1" "$2")"; }
 
-# healthy SERVICE: waits until Docker calls it so.
+# healthy SERVICE: waits until Docker reports the service as healthy.
 healthy() {
     local state
     for _ in $(seq 60); do
@@ -54,7 +53,7 @@ block() {
              s#examples/client/curl/pay.sh#pay#"
 }
 
-# pay keeps its keys out of this folder.
+# pay runs pay.sh in the work folder, so that its key files are not written into the repository.
 pay() { (cd "$work" && "$OLDPWD/examples/client/curl/pay.sh" "$@"); }
 
 export PAYONCE_BUDGET=120
@@ -86,7 +85,7 @@ equal "$(query "SELECT count(*) FROM cron.job WHERE active AND username = 'payon
 equal "$(query "SELECT DISTINCT usename FROM pg_stat_activity WHERE datname = 'payonce' AND client_addr IS NOT NULL")" \
     payonce_server "who is connected"
 
-# A server that is told to stop says good-bye.
+# The server must shut down cleanly, with exit code 0.
 server=$($compose ps -q server)
 $compose stop server >/dev/null 2>&1
 equal "$(docker inspect --format '{{.State.ExitCode}}' "$server")" 0 "the server's exit code"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs Docker Compose, whichever there is: the plugin, or Debian's program.
+# Runs Docker Compose: the plugin if it is installed, and otherwise Debian's docker-compose.
 set -eu
 if docker compose version >/dev/null 2>&1; then exec docker compose "$@"; fi
 exec docker-compose "$@"

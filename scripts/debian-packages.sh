@@ -23,7 +23,7 @@ if [ "$(id -u)" != 0 ]; then as_root=sudo; fi
 $as_root apt-get update -qq
 # shellcheck disable=SC2086 # a list of packages
 $as_root env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 apt-get install -y -qq --no-install-recommends $missing >/dev/null
-# Prometheus's service would take the simulator's port, 9090, at the next boot.
+# Disable Prometheus's service, which would take the simulator's port, 9090, at the next boot.
 case $missing in
     *prometheus*) $as_root systemctl disable prometheus >/dev/null 2>&1 || true ;;
 esac

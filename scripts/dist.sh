@@ -26,11 +26,11 @@ for part; do
     python) python3 -m pip wheel --quiet --no-deps --wheel-dir "$dist" clients/python/ ;;
     node) npm pack --silent --pack-destination "$dist" ./clients/node >/dev/null ;;
     java)
-        # A copy has no classes left from earlier builds.
+        # Build in a copy, so that no classes from earlier builds end up in the jars.
         tar --exclude target -cf - LICENSE clients/guard.sql clients/java | tar -xf - -C "$work"
         mvn --batch-mode --quiet --file "$work/clients/java/pom.xml" package
         cp "$work"/clients/java/*/target/*.jar "$dist"
-        # Each jar contains its own POM, which refers to this one.
+        # Ship the parent POM too, because the POM inside each jar refers to it.
         cp clients/java/pom.xml "$dist/payonce-parent-$version.pom"
         ;;
     *) echo "unknown part $part: use OS/ARCH, python, node or java" >&2 && exit 2 ;;

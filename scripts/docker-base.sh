@@ -1,6 +1,6 @@
 #!/bin/sh
-# Makes the base image of our Dockerfiles where none can be pulled: a minimal
-# Debian, bootstrapped from its packages and imported under the image's name.
+# Builds the base image of our Dockerfiles on a machine that cannot pull it. It bootstraps a minimal Debian from
+# packages, and imports that under the image's name.
 set -eu
 image=debian:bookworm-slim
 

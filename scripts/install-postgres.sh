@@ -1,7 +1,6 @@
 #!/bin/sh
-# Makes sure that there is a PostgreSQL for `make run`: nothing to do where
-# server programs or PAYONCE_DATABASE_URL are there; installs them on Debian
-# and Ubuntu, with pg_cron; says what to install everywhere else.
+# Makes sure that `make run` has a PostgreSQL. It does nothing if the server is installed or PAYONCE_DATABASE_URL is
+# set. Otherwise it installs PostgreSQL and pg_cron on Debian and Ubuntu, and prints what to install on other systems.
 set -eu
 
 have_server() {

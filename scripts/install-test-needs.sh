@@ -6,7 +6,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 
-# First, so that a missing micromamba is reported before the system is changed.
+# Install the conda packages first, so that a missing micromamba is reported before the system is changed.
 for folder in $(scripts/find-folders.sh conda-packages.txt); do scripts/conda-packages.sh "$folder" >/dev/null; done
 
 PAYONCE_DATABASE_URL='' scripts/install-postgres.sh

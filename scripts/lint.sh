@@ -7,7 +7,8 @@ cd "$(dirname "$0")/.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-files() { git ls-files --cached --others --exclude-standard "$@" | grep -vE '^(bench/apps|clients|examples/middleware|examples/fastapi-shop)/'; } # those have their own lint.sh
+# The excluded folders have their own lint.sh.
+files() { git ls-files --cached --others --exclude-standard "$@" | grep -vE '^(bench/apps|clients|examples/middleware|examples/fastapi-shop)/'; }
 
 echo "shell: shellcheck"
 git grep --untracked -nE '^#!.*sh$' | sed -n 's/:1:.*//p' | xargs shellcheck
@@ -18,7 +19,7 @@ missing=$(git grep --untracked -ohE '^func (Test|Fuzz)[A-Za-z0-9_]+' -- '*_test.
 [ -z "$missing" ] || { echo "the docs cite tests that do not exist: $missing" >&2 && exit 1; }
 
 echo "Python: mypy"
-for file in $(files '*.py'); do # one by one, since some have the same name
+for file in $(files '*.py'); do # one by one, because mypy rejects two files with the same name
     mypy --check-untyped-defs --ignore-missing-imports --cache-dir "$work/mypy" --no-error-summary "$file"
 done
 
@@ -27,8 +28,8 @@ for folder in $(files '*.java' | xargs dirname | sort -u); do
     javac -Xlint:all,-serial,-path -Werror -cp '/usr/share/java/*' -d "$work/java" "$folder"/*.java
 done
 
-# types OPTIONS FILE...: TypeScript's checker finds a package beside a script's
-# package-lock.json, or knows its types from ours.
+# types OPTIONS FILE...: type-checks JavaScript with tsc. It resolves imports from the packages of each
+# package-lock.json, or from the type declarations in scripts/lint.
 modules=$(scripts/npm-packages.sh scripts/lint)
 types() {
     local options=$1 found="\"$modules/@types/*\"" lock packages
@@ -45,7 +46,7 @@ END
     "$modules/.bin/tsc" --project "$work/tsconfig.json"
 }
 echo "JavaScript: tsc"
-# Every element of a page has a dataset; the checker knows it of HTML's alone.
+# The scripts use dataset on any Element, but TypeScript declares it only on HTML elements.
 echo 'interface Element { dataset: DOMStringMap }' >"$work/page.d.ts"
 mapfile -t browser < <(files 'internal/console/*.js' 'examples/checkout/*.js' | sed "s|^|$PWD/|")
 mapfile -t node < <(files 'examples/*.js' ':!examples/checkout' ':!examples/browser/pay.js' | sed "s|^|$PWD/|")

@@ -1,7 +1,6 @@
 #!/bin/sh
-# Installs what the package-lock.json of a folder names, outside the tree, where
-# it is not there yet, and prints its node_modules, for NODE_PATH. With a second
-# argument "path" it only prints.
+# Installs the packages of a folder's package-lock.json outside the tree, unless they are there already, and prints
+# their node_modules folder for NODE_PATH. With a second argument "path" it only prints.
 set -eu
 scripts=$(cd "$(dirname "$0")" && pwd)
 cd "$1"

@@ -8,13 +8,14 @@ cd "$(dirname "$0")/.."
 
 root=$PWD
 work=$(mktemp -d)
-chmod 755 "$work" # the account that runs PostgreSQL has to pass through
+chmod 755 "$work" # the account that runs PostgreSQL must be able to enter the folder
 run_pid=
 stop() {
     if [ -n "$run_pid" ]; then
         kill -TERM -- "-$run_pid" 2>/dev/null || true
         wait "$run_pid" 2>/dev/null || true
-        # make ends before the servers that it started have released their ports.
+        # Wait for the whole process group, because make exits before the servers that it started have released their
+        # ports.
         for _ in $(seq 600); do
             pgrep -g "$run_pid" -r D,R,S >/dev/null || break
             sleep 0.1
@@ -54,7 +55,7 @@ start() {
 }
 start make run
 
-# The shop, where the README says it is, takes money through payonce.
+# Check that the shop runs at the address in the README, and takes a payment through payonce.
 shop=http://127.0.0.1:8000
 grep -q "<$shop>" README.md || fail "the README does not name the shop"
 for _ in $(seq 100); do
@@ -91,16 +92,16 @@ check_requests() {
     run 3
     grep -q '^HTTP/1.1 201 Created' "$work/3.printed" || fail "the charge whose answer was lost: $(cat "$work/3.printed")"
 
-    for _ in $(seq 100); do # until the first buyer has paid, too
+    for _ in $(seq 100); do # wait until the first buyer has paid too
         if [ "$(charges_of order-1)" != 0 ]; then break; fi
         sleep 0.1
     done
-    sleep 1 # a second charge would come now
+    sleep 1 # leave time for a duplicate charge to appear
     for order in order-1 order-2; do
         charges=$(charges_of "$order")
         [ "$charges" = 1 ] || fail "$charges charges of $order in the ledger: $(curl -fsS http://127.0.0.1:9090/ledger)"
     done
-    for _ in $(seq 50); do # the shop is told, so that nothing waits in the outbox
+    for _ in $(seq 50); do # wait until the webhooks are delivered and the outbox is empty
         if curl -fsS http://127.0.0.1:9090/messages | grep -q '"order_confirmation:order-1"'; then told=1 && break; fi
         sleep 0.1
     done
@@ -113,7 +114,7 @@ make demo >"$work/demo.log" 2>&1 || fail "make demo: $(tail -n 30 "$work/demo.lo
 stop
 scripts/tutorials-check.sh
 
-# tutorials-check.sh has unpacked the release archive, with a `go` that fails.
+# tutorials-check.sh has unpacked the release archive, next to a `go` command that always fails.
 mkdir "$work/elsewhere"
 cd "$work/elsewhere"
 start env -i USER=reader PATH="$work/unpacked:$PATH" payonce dev

@@ -25,7 +25,7 @@ if [ "$1" = dev ]; then shop & fi
 
 if scripts/install-postgres.sh; then exec bin/payonce "$@"; fi
 
-# No server programs here and none to be installed: a Docker daemon will do.
+# PostgreSQL is not installed and cannot be installed here, so fall back to Docker.
 if ! docker info >/dev/null 2>&1; then exit 1; fi
 echo "Using Docker for the database."
 image=payonce-postgres-dev

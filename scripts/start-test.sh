@@ -1,6 +1,6 @@
 #!/bin/sh
-# Starts a package's test program for scripts/test.sh, and announces it on descriptor 3.
-# `go test` prints results in the packages' order, so it is silent for as long as an early package runs.
+# Starts a package's test program for scripts/test.sh, and announces it on descriptor 3. That shows progress, since `go
+# test` prints results in package order, and so prints nothing while an early package is running.
 echo "testing ${PWD#"${0%/scripts/*}"/}" >&3
-# A GOGC that speeds up the compiler must not reach the tests that measure memory.
+# Unset GOGC: it is meant to speed up the compiler, and would distort the tests that measure memory.
 exec env -u GOGC "$@" 3>&-

@@ -1,6 +1,5 @@
 #!/bin/sh
-# Builds stripe-mock, Stripe's own fake of its API, where it is not there yet,
-# and prints where it is.
+# Builds stripe-mock, Stripe's own fake of its API, unless it is already built, and prints its path.
 set -eu
 version=v0.203.0
 folder=${PAYONCE_CACHE_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/payonce}/stripe-mock/$version

@@ -66,7 +66,7 @@ slow)
     list_added_files '' slow "${@:-./...}" | run_files -tags slow -short
     ;;
 nightly)
-    # A package that shortens its tables for the slow tier runs again, whole.
+    # Run the nightly-only tests, and rerun the slow tests of each package that skips some cases under -short.
     slow=$(list_added_files '' slow "${@:-./...}")
     {
         list_added_files slow slow,nightly "${@:-./...}"
@@ -87,7 +87,7 @@ pooler)
     run_for_pooler "$@"
     ;;
 other-race)
-    # These are the product's remaining packages that synchronize goroutines.
+    # Run the race detector on the remaining product packages that use package sync.
     concurrent=$(go list -f '{{.ImportPath}} {{join .Imports " "}} ' ./cmd/... ./internal/... |
         awk '$1 !~ "/internal/(demo|pspsim|suites|testkit|api$|outbox|database/postgres|payments|proxy)" && /[ \/]sync[ \/]/ { print $1 }')
     # shellcheck disable=SC2086 # a list of import paths

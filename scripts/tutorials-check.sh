@@ -27,10 +27,10 @@ tar -xzf dist/payonce_*.tar.gz -C "$work/unpacked" --strip-components 1
 printf '#!/bin/sh\necho "Go must not be needed here" >&2\nexit 127\n' >"$work/unpacked/go"
 chmod +x "$work/unpacked/go"
 [[ $("$work/unpacked/payonce" --version) == "payonce v$version "* ]] || fail "the binary is not version $version"
-# The page's first step builds the program, which the archive replaces.
+# Skip the page's first step, which builds the program, because the archive already has it.
 (cd "$work/empty" && env -i USER=reader PATH="$work/unpacked:$PATH" "$clone/scripts/follow-page.sh" "$clone/docs/tutorial-api.md" 2)
 
-# The other tutorial needs an empty database, which the private server of that folder provides.
+# The other tutorial needs an empty database, so start the private PostgreSQL server of `payonce dev` in that folder.
 (cd "$work/empty" && exec "$work/unpacked/payonce" dev --listen 127.0.0.1:0 --sim-listen 127.0.0.1:0) >"$work/database.log" 2>&1 &
 until grep -qs 'is ready' "$work/database.log"; do
     kill -0 $! || fail "no database: $(cat "$work/database.log")"
@@ -45,7 +45,8 @@ create_database() {
 create_database shop
 scripts/follow-page.sh docs/tutorial-guard.md
 
-# The README's example runs as each language prints it. It installs the package from a git URL, which leads to this clone.
+# Run the Python example from the README in each language. It installs the package from a git URL, which is redirected to
+# this clone.
 export GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$clone.insteadOf" GIT_CONFIG_VALUE_0=https://github.com/payonce/payonce
 read_blocks() { sed -n '/^<!-- python -->/,/^## /p' "$clone/$1" | awk -v fence="\`\`\`$2" '/^```/ { inside = $0 == fence; next } inside'; }
 check_example() {

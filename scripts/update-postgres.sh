@@ -11,7 +11,7 @@ for server in /usr/lib/postgresql/*/bin/postgres; do
     "$server" --version
 done
 for folder in internal/testkit/pgtest/versions/*; do
-    # The tests prefer the system's package.
+    # Skip a version that the system has installed, because the tests use that one.
     [ ! -e "/usr/lib/postgresql/${folder##*/}/bin/initdb" ] || continue
     prefix=$(scripts/conda-packages.sh "$folder")
     # The pin keeps the update within the major version.

@@ -1,9 +1,8 @@
 #!/bin/sh
-# Looks for known vulnerabilities in what the programs call, with govulncheck at
-# the given version. Where vuln.go.dev cannot be reached, its database is made
-# from module golang.org/x/vulndb, the repository that it is published from.
+# Checks the code that the programs call for known vulnerabilities, with govulncheck at the given version. If
+# vuln.go.dev cannot be reached, it builds the database from its source, the module golang.org/x/vulndb.
 set -eu
-# The Go that go.mod names, whose library is in the programs.
+# Use the Go version in go.mod, because its standard library is the one in the programs.
 export GOTOOLCHAIN=auto
 version=$1
 shift

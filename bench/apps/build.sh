@@ -20,7 +20,7 @@ compile_java() {
 
 case $app in
 fastapi_sync | fastapi_async)
-    # Connections must outlast the time in which the other apps are measured.
+    # The long keep-alive timeout keeps connections open while the other apps are measured.
     print_python_command -m uvicorn --log-level warning --timeout-keep-alive 600 "$app:app"
     ;;
 django)
@@ -42,19 +42,20 @@ prisma)
     cp -R "$clients/node" "$dir/app/node_modules/payonce"
     cp "$apps"/prisma/*.* "$dir/app"
     cd "$dir/app"
-    # Only migrations use the schema engine. Naming one keeps Prisma from downloading it.
+    # Only migrations use Prisma's schema engine. Pointing the variable to a dummy keeps Prisma from downloading it.
     PRISMA_SCHEMA_ENGINE_BINARY=/bin/false CHECKPOINT_DISABLE=1 prisma generate --no-hints --schema schema.prisma >&2
     tsc --noCheck >&2 # lint.sh checks the types.
     print_command "$(command -v node)" "$dir/app/main.js"
     ;;
 spring)
     cache=$(clients/java/install-needs.sh path)
-    # Like the jars, the library is compiled against the oldest Spring Boot. The app runs without Spring Security.
+    # Like the released jars, the library is compiled against the oldest Spring Boot. The app runs without Spring
+    # Security.
     find "$clients"/java/*/src/main/java -name '*.java' >"$dir/sources"
     compile_java -cp "$(cat "$cache/library.classpath")" "@$dir/sources"
     path=$dir:$(tr : '\n' <"$cache/boot4-jpa.classpath" | grep -v 'security[^/]*$' | paste -sd : -)
     compile_java -cp "$path" "$apps"/spring/*.java
-    # Otherwise HikariCP tests each connection that was idle while the other apps were measured.
+    # aliveBypassWindowMs keeps HikariCP from testing each connection that was idle while the other apps were measured.
     print_command java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC "-Djava.io.tmpdir=$dir" -Dcom.zaxxer.hikari.aliveBypassWindowMs=600000 \
         -cp "$path:$clients/java/spring-boot-starter/src/main/resources" shop.Shop
     ;;

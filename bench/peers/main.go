@@ -1,6 +1,5 @@
-// Command peers measures the guard beside what else could keep a payment from
-// happening twice: the textbook's SQL, Redis, DBOS and River. It is a module of
-// its own, so that payonce does not carry their dependencies.
+// Command peers compares the guard with other ways to prevent duplicate payments: textbook SQL, Redis, DBOS and River.
+// It is a separate module, so that payonce does not depend on them.
 package main
 
 import (
@@ -27,8 +26,7 @@ const (
 // peer is one way to do a piece of work once.
 type peer struct {
 	name string
-	// fresh does the work under a new key, replay asks for it again under one
-	// whose work is done.
+	// fresh does the work under a new key. replay repeats a request whose key is already completed.
 	fresh, replay func(context.Context) error
 	close         func()
 }
@@ -76,8 +74,7 @@ func run(ctx context.Context, scale float64, quick bool, dataDir, out string) er
 	return s.Result.Write(out)
 }
 
-// openPeers starts them all; the ones that started are returned with an error
-// too, to be closed.
+// openPeers starts all peers. After an error it still returns those that started, so that the caller can close them.
 func openPeers(ctx context.Context, l *benchdb.Server) ([]*peer, error) {
 	var peers []*peer
 	for _, open := range []func(context.Context, *benchdb.Server) (*peer, error){

@@ -16,15 +16,14 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// entry is what stands under a key: of whom, and the response once there is one.
+// entry is the value stored under a key: the request's path and hash, and the response once there is one.
 type entry struct {
 	Path     string
 	Hash     []byte
 	Response *guard.Response `json:",omitempty"`
 }
 
-// redisPeer takes a key with SET NX GET, one round trip, and overwrites it with
-// the response, another one.
+// redisPeer claims a key with SET NX GET, and later overwrites it with the response. Each step takes one round trip.
 type redisPeer struct{ client *redis.Client }
 
 func openRedisAlways(ctx context.Context, l *benchdb.Server) (*peer, error) {
@@ -59,7 +58,7 @@ func openRedis(ctx context.Context, l *benchdb.Server, fsync string) (*peer, err
 	}, nil
 }
 
-// ready waits for the server and holds it to the durability it is named after.
+// ready waits for the server to start, and verifies that it has the expected fsync setting.
 func (r redisPeer) ready(ctx context.Context, fsync string) error {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
@@ -79,7 +78,7 @@ func (r redisPeer) ready(ctx context.Context, fsync string) error {
 	return nil
 }
 
-// take claims a key for a request, or returns what stands under it.
+// take claims a key for a request, or returns the key's existing entry.
 func (r redisPeer) take(ctx context.Context, request guard.Request) (*entry, error) {
 	mine, err := json.Marshal(entry{Path: request.Path, Hash: request.Hash})
 	if err != nil {

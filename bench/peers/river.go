@@ -16,7 +16,7 @@ import (
 	"github.com/payonce/payonce/bench/internal/benchdb"
 )
 
-// chargeJob is a job that stands once in the queue for one key.
+// chargeJob is a River job that is unique per key.
 type chargeJob struct {
 	Key string `json:"key"`
 }
@@ -24,8 +24,8 @@ type chargeJob struct {
 // Kind names the job.
 func (chargeJob) Kind() string { return "charge" }
 
-// openRiver puts unique jobs into the queue. Working them, and an answer to
-// whoever waits for it, come on top of what is measured.
+// openRiver measures inserting unique jobs into the queue. Running the jobs and returning their results would cost
+// extra, and is not measured.
 func openRiver(ctx context.Context, l *benchdb.Server) (*peer, error) {
 	db, err := l.Database(ctx, "bench_river")
 	if err != nil {

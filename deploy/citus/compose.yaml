@@ -11,7 +11,7 @@ x-node: &node
   command: [postgres, -c, wal_level=logical, -c, max_connections=300, -c, citus.node_connection_timeout=2s, -c, citus.max_adaptive_executor_pool_size=1]
   environment: *environment
   shm_size: 256mb
-  healthcheck:                      # over TCP, which is off during the first initialization
+  healthcheck:                      # check over TCP, which is off during the first initialization
     test: [CMD, pg_isready, --host=127.0.0.1, --username=postgres]
     interval: 2s
     retries: 30

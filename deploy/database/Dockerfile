@@ -10,6 +10,6 @@ COPY start.sh setup.sql /
 USER postgres
 ENV PATH=/usr/lib/postgresql/15/bin:$PATH
 EXPOSE 5432
-# A fast shutdown: open sessions are ended.
+# SIGINT is PostgreSQL's fast shutdown, which ends open sessions.
 STOPSIGNAL SIGINT
 CMD ["/start.sh"]

@@ -1,5 +1,5 @@
--- The database payonce: one role owns the schemas and migrates them, another
--- runs the server and may do no more than call functions.
+-- Creates the database payonce with two roles. One owns and migrates the schemas. The other runs the server, and may
+-- only call functions.
 \getenv owner_password OWNER_PASSWORD
 \getenv server_password SERVER_PASSWORD
 CREATE ROLE payonce_app NOLOGIN;

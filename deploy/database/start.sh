@@ -1,6 +1,6 @@
 #!/bin/sh
-# Starts PostgreSQL. On an empty volume it makes the cluster first; one that was
-# only half made is made anew. Needs OWNER_PASSWORD and SERVER_PASSWORD.
+# Starts PostgreSQL. On an empty volume it first creates the cluster, and it recreates a cluster whose creation was
+# interrupted. Needs OWNER_PASSWORD and SERVER_PASSWORD.
 set -eu
 data=/var/lib/postgresql/data/cluster
 settings='-c shared_preload_libraries=pg_cron -c cron.database_name=payonce -c cron.use_background_workers=on'

@@ -1,5 +1,5 @@
-# Brings the schema up to the version of its image. Runs before the server's
-# Deployment of that version; a Job does not change, so delete the former one.
+# Migrates the schema to the version of this image. Run it before deploying the server of that version. A Job cannot be
+# changed, so delete the previous Job first.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -21,7 +21,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: migrate
-          image: payonce              # your registry's, with its version
+          image: payonce              # replace with your registry's image and version
           args: [migrate]
           env:
             - {name: PAYONCE_DATABASE_URL_FILE, value: /etc/payonce/database/url}

@@ -1,4 +1,4 @@
-# The server with Alipay as its provider; docs/psp lists the settings of others.
+# Runs the server with Alipay as its provider. docs/psp lists the settings for other providers.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -14,7 +14,8 @@ spec:
       labels: {app: payonce}
     spec:
       automountServiceAccountToken: false
-      # Above --drain-delay, --stop-within and the 12 s that halted requests take.
+      # This must exceed the sum of --drain-delay, --stop-within, and the 12 s that interrupted requests need to
+      # finish.
       terminationGracePeriodSeconds: 75
       securityContext:
         runAsNonRoot: true
@@ -30,11 +31,11 @@ spec:
             matchLabels: {app: payonce}
       containers:
         - name: server
-          image: payonce              # your registry's, with its version
+          image: payonce              # replace with your registry's image and version
           args:
             - serve
             - --listen=0.0.0.0:8080
-            - --drain-delay=10s       # the time that endpoints take to turn away
+            - --drain-delay=10s       # time for Kubernetes to stop routing requests to this pod
             - --stop-within=45s
           env:
             - {name: PAYONCE_DATABASE_URL_FILE, value: /etc/payonce/database/url}
@@ -46,7 +47,7 @@ spec:
             - {name: PAYONCE_ALIPAY_NOTIFY_URL, value: "https://pay.example.com/webhooks/alipay"}
           ports:
             - {name: http, containerPort: 8080}
-          # While the database is away no server is ready, and none is restarted.
+          # While the database is unavailable, the servers are not ready, but they are not restarted.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 5

@@ -1,7 +1,7 @@
 # What to do about each alert: docs/observability.md.
 #
-# severity page: customers are failing or money may be unaccounted for, wake
-# somebody. severity ticket: for the next working day.
+# Severity "page" means that payments are failing or money may be unaccounted for,
+# so wake somebody. Severity "ticket" can wait until the next working day.
 groups:
   - name: payonce
     rules:

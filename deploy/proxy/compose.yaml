@@ -5,7 +5,7 @@ services:
       POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?set it in .env}
     volumes: ["data:/var/lib/postgresql/data"]
     healthcheck:
-      test: ["CMD", "pg_isready", "-U", "postgres", "-h", "127.0.0.1"]  # over TCP: there is none while the cluster is made
+      test: ["CMD", "pg_isready", "-U", "postgres", "-h", "127.0.0.1"]  # check over TCP, which is off during initialization
       interval: 2s
 
   migrate:

@@ -16,7 +16,7 @@ spec:
           image: shop
           env:
             - {name: LISTEN, value: "127.0.0.1:9000"}
-          lifecycle:                # Kubernetes 1.30: told to stop only when the guard takes no more
+          lifecycle:                # Kubernetes 1.30 or later: stop only after the guard has drained
             preStop: {sleep: {seconds: 15}}
         - name: guard
           image: payonce
@@ -26,14 +26,14 @@ spec:
             - --listen=0.0.0.0:8080
             - --probe-listen=0.0.0.0:8081
             - --routes=/etc/payonce/routes.yaml
-            - --drain-delay=10s     # the time that endpoints take to turn away
+            - --drain-delay=10s     # time for Kubernetes to stop routing requests to this pod
           env:
             - name: PAYONCE_DATABASE_URL
               valueFrom:
                 secretKeyRef: {name: payonce, key: database-url}
           ports:
             - {name: http, containerPort: 8080}
-          readinessProbe:           # not /readyz: without the database all but guarded requests pass
+          readinessProbe:           # not /readyz, because unguarded requests work without the database
             httpGet: {path: /healthz, port: 8081}
           livenessProbe:
             httpGet: {path: /healthz, port: 8081}

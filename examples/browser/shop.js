@@ -1,5 +1,5 @@
 'use strict'
-// Stands for your login and your payment provider.
+// A placeholder for your login and your payment provider.
 /** @import { RequestHandler } from 'express' */
 /** @typedef {{ quantity: number } | null} Charge */
 
@@ -20,7 +20,8 @@ const authenticate = (req, res, next) => {
 }
 
 /**
- * Takes a second, and declines anything but one to five tickets. It de-duplicates nothing, so that every second call shows as a row.
+ * A fake provider that takes a second, and declines anything but one to five tickets. It does not de-duplicate, so that a duplicate
+ * call shows up as an extra row.
  * @type {(user: string, order: unknown, quantity: unknown, key: string) => Promise<Charge>}
  */
 async function charge (user, order, quantity, key) {

@@ -1,9 +1,9 @@
-// Command checkout is a small shop that takes money through payonce, made to be
-// copied. It holds the API key and knows the price; page.js, in the buyer's browser,
-// makes the idempotency keys and sends a request again until it is answered.
+// Command checkout is a small example shop that takes payments through payonce, for you to copy. The server holds the
+// API key and knows the price. page.js, in the buyer's browser, creates the idempotency keys and retries each request
+// until it gets a response.
 //
-// PAYONCE_API_KEY is needed. PAYONCE_URL says where payonce is, SHOP_LISTEN where
-// the shop is served. With STRIPE_PUBLISHABLE_KEY, buyers type their cards in the page.
+// PAYONCE_API_KEY is required. PAYONCE_URL is the address of payonce, and SHOP_LISTEN is the shop's own address. With
+// STRIPE_PUBLISHABLE_KEY, buyers enter their cards in the page.
 package main
 
 import (
@@ -22,7 +22,7 @@ import (
 	"time"
 )
 
-// What is sold. The browser is never asked for it.
+// The product's price. It is set on the server, and never taken from the browser.
 const (
 	price    = 5800 // fen
 	currency = "CNY"
@@ -43,10 +43,10 @@ type shop struct {
 	card    card
 }
 
-// card is Stripe's form for cards. Without a key the page has none.
+// card configures Stripe's card form. If Key is empty, the page has no card form.
 type card struct{ Key, Script string }
 
-// policy is what the page may load. Stripe's hosts are those of docs.stripe.com/security/guide.
+// policy returns the page's Content-Security-Policy. Stripe's hosts are those listed at docs.stripe.com/security/guide.
 func (c card) policy() string {
 	policy := "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'"
 	if c.Key == "" {
@@ -71,13 +71,13 @@ func (s shop) handler() http.Handler {
 		back(w, r)
 	})
 	mux.Handle("GET /", http.FileServerFS(files))
-	// No other site may send a buyer's requests, but for a provider that leads him back.
+	// Reject cross-origin requests, except the POST with which a provider returns the buyer to the shop.
 	own := http.NewCrossOriginProtection()
 	own.AddInsecureBypassPattern("POST /{$}")
 	return own.Handler(mux)
 }
 
-// home shows the page, in Chinese to whom the browser says prefers it.
+// home shows the page, in Chinese if the browser prefers that language.
 func (s shop) home(w http.ResponseWriter, r *http.Request) {
 	if orderOf(r) == "" {
 		newOrder(w, r)
@@ -95,14 +95,14 @@ func readsChinese(r *http.Request) bool {
 	return strings.HasPrefix(r.Header.Get("Accept-Language"), "zh")
 }
 
-// view is what page.html is filled with.
+// view is the data for the template page.html.
 type view struct {
 	Card    card
 	Phone   bool
 	chinese bool
 }
 
-// Say chooses the text that the visitor can read.
+// Say returns the text in the visitor's language.
 func (v view) Say(english, chinese string) string {
 	if v.chinese {
 		return chinese
@@ -110,10 +110,10 @@ func (v view) Say(english, chinese string) string {
 	return english
 }
 
-// Price is the price as people write it.
+// Price returns the price formatted for display.
 func (view) Price() string { return fmt.Sprintf("¥%d.%02d", price/100, price%100) }
 
-// back leads to the page. Some providers send the buyer back with a POST.
+// back redirects to the shop's page. Some providers send the buyer back with a POST.
 func back(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/", http.StatusSeeOther) }
 
 const cookie = "tea_session"
@@ -126,8 +126,8 @@ func newOrder(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// orderOf is the number of the visitor's order, or empty. It follows from his session,
-// so that he cannot name another's; your shop has both in its database.
+// orderOf returns the ID of the visitor's order, or "". It is derived from the session, so that a visitor cannot name
+// someone else's order. A real shop would keep both in its database.
 func orderOf(r *http.Request) string {
 	session, err := r.Cookie(cookie)
 	if err != nil {

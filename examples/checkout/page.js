@@ -1,5 +1,5 @@
-// The buyer's side of the checkout. An attempt to pay is a way of paying and an idempotency key. As long as the way stays
-// the same, so does the key: however often Pay is clicked, the page reloaded or the network lost, it is one payment.
+// The browser's side of the checkout. A payment attempt is a payment method and an idempotency key. The key stays the
+// same as long as the method does, so repeated clicks, page reloads and network failures all lead to one payment.
 
 const main = document.querySelector("main");
 const [form, card] = main.querySelectorAll("form");
@@ -7,7 +7,8 @@ const message = main.querySelector("[role=status]");
 const link = main.querySelector("a");
 const code = main.querySelector("img");
 
-// The attempt is kept where a reload and other tabs find it, until it has an end.
+// The attempt is kept in localStorage until it has a final result, so that it survives a reload and other tabs can see
+// it.
 const attempt = {
   get: () => JSON.parse(localStorage.getItem("attempt") ?? "{}"),
   begin: (way) => localStorage.setItem("attempt", JSON.stringify({ way, key: randomKey() })),
@@ -16,30 +17,30 @@ const attempt = {
 
 const randomKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16)).join("-");
 
-let latest; // what ends the latest call of follow
+let latest; // the AbortController of the latest call of follow
 
 form.addEventListener("submit", (event) => {
   event.preventDefault();
   if (attempt.get().way !== form.way.value) {
     attempt.begin(form.way.value);
-    main.dataset.state = "new"; // nobody shall scan the old code any more
+    main.dataset.state = "new"; // hide the old QR code, so that nobody scans it
   }
   say("asking");
   follow(true);
 });
 
-// The page goes on by itself when it is opened again, and when the buyer did something in another tab.
+// Resume the attempt when the page is reopened, and when the buyer changes it in another tab.
 const resume = () => {
   form.way.value = attempt.get().way ?? form.way.value;
   follow();
 };
 resume();
 addEventListener("storage", resume);
-// It looks at once when the network is back, and when the buyer comes back from his wallet.
+// Check the order at once when the network is back, and when the buyer returns from the wallet app.
 addEventListener("online", () => follow());
 addEventListener("focus", () => follow());
 
-// follow sends the attempt and looks for the result until there is one. A new call takes over from the one before.
+// follow sends the attempt, and polls until it has a result. A new call cancels the previous one.
 async function follow(clicked = false) {
   latest?.abort();
   const { signal } = (latest = new AbortController());
@@ -50,12 +51,12 @@ async function follow(clicked = false) {
       const { way, key } = attempt.get();
       if (way && !payment) {
         payment = await ask("pay", { method: "POST", headers: { "Idempotency-Key": key }, body: new URLSearchParams({ way }), signal });
-        payment.ends = performance.now() + 1000 * payment.left; // NaN: nobody knows
+        payment.ends = performance.now() + 1000 * payment.left; // NaN if the expiry is unknown
         if (clicked && payment.state === "open") location.assign(payment.link);
       }
       const order = await ask(`order?charge=${payment?.charge ?? ""}`, { signal });
       if ((order.state === "failed" && payment.code) || (!order.state && performance.now() > payment?.ends)) {
-        attempt.begin(way); // the code or the link has run out: get a new one
+        attempt.begin(way); // the QR code or link has expired, so get a new one
         payment = undefined;
       } else {
         const result = { state: "new", ...payment, ...order };
@@ -72,7 +73,7 @@ async function follow(clicked = false) {
   }
 }
 
-// ask gives the shop's answer, or throws when the same has to be asked again.
+// ask returns the shop's response, or throws if the same request has to be retried.
 async function ask(path, options) {
   const answer = await fetch(path, options);
   if (!answer.ok) throw answer;
@@ -89,7 +90,7 @@ function show(result, way) {
   say(result.state === "scan" ? way : result.state);
 }
 
-// takeCard shows Stripe's form. A card that is refused ends nothing: the buyer tries another.
+// takeCard shows Stripe's card form. A declined card does not end the attempt, so the buyer can try another.
 async function takeCard(secret = "") {
   if (card.dataset.secret === secret) return;
   card.dataset.secret = secret;
@@ -97,7 +98,7 @@ async function takeCard(secret = "") {
   if (!window["Stripe"]) {
     const script = document.createElement("script");
     script.src = card.dataset.script;
-    script.onerror = () => delete card.dataset.secret; // the next look at the order tries again
+    script.onerror = () => delete card.dataset.secret; // the next poll of the order tries to load it again
     await new Promise((done) => {
       script.onload = done;
       document.head.append(script);
@@ -113,7 +114,8 @@ async function takeCard(secret = "") {
   };
 }
 
-// say tells how it stands; the texts are in the page. A text that stays is not read out again.
+// say shows a status message, whose text comes from the page. An unchanged text is not set again, so that screen
+// readers do not repeat it.
 function say(what) {
   const text = message.dataset[what] ?? "";
   if (message.textContent !== text) message.textContent = text;

@@ -18,39 +18,38 @@ import (
 	"github.com/boombuler/barcode/qr"
 )
 
-// told is what the page learns of its order.
+// told is the JSON response that tells the page the state of its order.
 type told struct {
-	// State is scan, open, card, failed, paid, closed or browser; empty: nothing has changed.
+	// State is scan, open, card, failed, paid, closed or browser. It is empty if nothing has changed.
 	State string `json:"state,omitempty"`
-	// Order is the number of an order that is paid.
+	// Order is the order's ID, once the order is paid.
 	Order string `json:"order,omitempty"`
-	// Charge is payonce's number of the attempt to pay, Link is where the buyer pays
-	// it, and Code the same as a picture.
+	// Charge is payonce's ID of the payment attempt. Link is where the buyer pays, and Code is that link as a QR code.
 	Charge string `json:"charge,omitempty"`
 	Link   string `json:"link,omitempty"`
 	Code   []byte `json:"code,omitempty"`
-	// Secret lets Stripe's form in the page take a card for this attempt.
+	// Secret is the client secret with which Stripe's form takes a card for this attempt.
 	Secret string `json:"secret,omitempty"`
-	// Left is for how many seconds they work, where that is known.
+	// Left is the number of seconds until the link or code expires, if that is known.
 	Left float64 `json:"left,omitempty"`
 }
 
-// terms are what payonce is asked for beside the order, for the way that the buyer chose;
-// nil: there is no such way.
+// terms returns the fields of the charge request for the payment method that the buyer chose, or nil if there is no
+// such method.
 func (s shop) terms(r *http.Request, way string) map[string]any {
 	here := r.Header.Get("Origin") + "/"
 	phone := onPhone(r)
 	switch {
 	case way == "card" && s.card.Key != "": // a form in our page
 		return map[string]any{"provider": "stripe", "method": "element"}
-	case way == "2c2p": // a page for cards
+	case way == "2c2p": // 2C2P's hosted page for cards
 		return map[string]any{"provider": way, "frontendReturnUrl": here}
-	case way == "alipay-page": // for whom logs in there, or scans the code there
+	case way == "alipay-page": // Alipay's page, where the buyer logs in or scans a code
 		return map[string]any{"provider": "alipay", "method": "page", "return_url": here}
 	case way == "alipay" && phone:
 		return map[string]any{"provider": way, "method": "wap", "return_url": here}
 	case way == "wechat" && phone:
-		address, _, _ := net.SplitHostPort(r.RemoteAddr) // behind a proxy: from the header that it sets
+		address, _, _ := net.SplitHostPort(r.RemoteAddr) // behind a proxy, read the address from the proxy's header instead
 		return map[string]any{"provider": way, "method": "h5", "h5_type": "Wap", "payer_client_ip": address}
 	case way == "alipay", way == "wechat": // a code to scan
 		return map[string]any{"provider": way}
@@ -58,17 +57,18 @@ func (s shop) terms(r *http.Request, way string) map[string]any {
 	return nil
 }
 
-// onPhone tells a phone, which cannot scan its own code: the wallet's app is opened there.
+// onPhone reports whether the buyer uses a phone. A phone cannot scan a code on its own screen, so it opens the wallet
+// app instead.
 func onPhone(r *http.Request) bool { return strings.Contains(r.UserAgent(), "Mobi") }
 
-// needsBrowser reports a wallet's page that does not work inside WeChat's own browser. WeChat blocks Alipay's pages, and
-// takes its own payments there only by the method jsapi.
+// needsBrowser reports whether the buyer must leave WeChat's built-in browser to pay. That browser blocks Alipay's
+// pages, and supports WeChat Pay only through the method jsapi.
 func needsBrowser(r *http.Request, terms map[string]any) bool {
 	method := terms["method"]
 	return strings.Contains(r.UserAgent(), "MicroMessenger") && (method == "h5" || method == "wap" || method == "page")
 }
 
-// pay begins an attempt to pay the order. The same key again gives the same answer.
+// pay starts a payment attempt for the order. A retry with the same key gets the same response.
 func (s shop) pay(r *http.Request) (told, error) {
 	order, key, request := orderOf(r), r.Header.Get("Idempotency-Key"), s.terms(r, r.PostFormValue("way"))
 	if order == "" || key == "" || len(key) > 100 || request == nil {
@@ -77,9 +77,9 @@ func (s shop) pay(r *http.Request) (told, error) {
 	if needsBrowser(r, request) {
 		return told{State: "browser"}, nil
 	}
-	key = order + "." + key // so that one visitor's key never meets another's
+	key = order + "." + key // so that the keys of different visitors never collide
 	if address, named := request["payer_client_ip"].(string); named {
-		key += "." + address // in another network it is another request
+		key += "." + address // the IP address is part of the request, so a new address needs a new key
 	}
 	request["order_id"], request["amount"], request["currency"], request["subject"] = order, price, currency, subject
 	var charge struct {
@@ -92,7 +92,7 @@ func (s shop) pay(r *http.Request) (told, error) {
 	switch errors.As(err, &refused); {
 	case refused.Code == "order_paid":
 		return told{State: "paid", Order: order}, nil
-	case refused.Retry == "never": // closed, or begun with another price
+	case refused.Retry == "never": // the order is closed, or was created with another price
 		return told{State: "closed"}, nil
 	case refused.Retry == "new_key":
 		return told{State: "failed"}, nil
@@ -116,7 +116,7 @@ func (s shop) pay(r *http.Request) (told, error) {
 	return result, err
 }
 
-// look tells whether the order has an end, or the charge that the page shows.
+// look reports whether the order, or the charge that the page is showing, has reached a final state.
 func (s shop) look(r *http.Request) (told, error) {
 	id, shown := orderOf(r), r.FormValue("charge")
 	if id == "" {
@@ -145,7 +145,7 @@ func (s shop) look(r *http.Request) (told, error) {
 
 var errPage = errors.New("paying needs JavaScript and cookies")
 
-// answer writes what a function tells. After 503 the page sends the same again.
+// answer returns a handler that sends the result of tell as JSON. After a 503, the page retries the same request.
 func answer(tell func(*http.Request) (told, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		result, err := tell(r)
@@ -169,7 +169,7 @@ func answer(tell func(*http.Request) (told, error)) http.HandlerFunc {
 	}
 }
 
-// picture is a QR code as PNG.
+// picture returns text as a QR code in PNG format.
 func picture(text string) ([]byte, error) {
 	code, err := qr.Encode(text, qr.M, qr.Auto)
 	if err == nil {

@@ -9,19 +9,19 @@ import (
 	"time"
 )
 
-// client speaks with payonce.
+// client calls the payonce API.
 type client struct {
 	url, apiKey string
 	http        http.Client
 }
 
 func newClient(url, apiKey string) *client {
-	// payonce itself waits up to 30 seconds for a provider.
+	// The timeout must exceed the 30 seconds for which payonce may wait for a provider.
 	return &client{url: url, apiKey: apiKey, http: http.Client{Timeout: 40 * time.Second}}
 }
 
-// problem is what payonce answers when it does not do what it was asked: see
-// docs/problems.md. Anything else that fails is another error.
+// problem is an error response from payonce; see docs/problems.md. Other failures, such as network errors, have other
+// types.
 type problem struct {
 	Code  string `json:"code"`
 	Retry string `json:"retry"`
@@ -36,7 +36,7 @@ func (c *client) get(ctx context.Context, path string, answer any) error {
 }
 
 func (c *client) post(ctx context.Context, path, key string, body, answer any) error {
-	text, err := json.Marshal(body) // equal bodies are equal bytes, as the key wants them
+	text, err := json.Marshal(body) // equal bodies encode to equal bytes, as a retry with the same key requires
 	if err != nil {
 		return fmt.Errorf("write to payonce: %w", err)
 	}
@@ -57,7 +57,7 @@ func (c *client) send(ctx context.Context, method, path, key string, body []byte
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode >= http.StatusBadRequest {
 		refused := problem{retryAfter: response.Header.Get("Retry-After")}
-		_ = json.NewDecoder(response.Body).Decode(&refused) // an answer of somebody between us has no code
+		_ = json.NewDecoder(response.Body).Decode(&refused) // an error response from a proxy or load balancer has no code
 		return refused
 	}
 	if err := json.NewDecoder(response.Body).Decode(answer); err != nil {

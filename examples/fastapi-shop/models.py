@@ -44,7 +44,7 @@ class Order(Base):
 
 
 class Mail(Base):
-    """An outbox. A mail that was sent from a handler could not be rolled back with its transaction."""
+    """An outbox of emails. An email sent directly from a handler could not be rolled back with its transaction."""
 
     __tablename__ = "mails"
     id: Mapped[int] = mapped_column(primary_key=True, init=False)

@@ -45,7 +45,7 @@ Outcome = Literal["paid", "declined", "not_charged", "unknown"]
 PAID = {"TRADE_SUCCESS", "TRADE_FINISHED"}
 NOT_PROCESSED = {"not_connected", "20001", "40001", "40002", "40003", "40005", "40006"}
 INVALID_CODE = "ACQ.PAYMENT_AUTH_CODE_INVALID"
-# Any code that is not listed leaves the result unknown, which is the safe mistake.
+# The error codes that mean a definite decline. Any other code leaves the result unknown, which is the safe default.
 DECLINES = {
     INVALID_CODE,
     "ACQ.BUYER_BALANCE_NOT_ENOUGH",
@@ -67,7 +67,8 @@ def charge_alipay(order_id: str, amount: int, subject: str, auth_code: str, *, i
             return classify_trade(trade, amount)
     terms = {"out_trade_no": order_id, "total_amount": f"{Decimal(amount) / 100:.2f}", "subject": subject}
     response = call_alipay("alipay.trade.pay", scene="bar_code", auth_code=auth_code, **terms)
-    # On a retry, the earlier attempt may still be on its way, or may have used up the payment code.
+    # "Not processed" proves that nothing was charged only on the first attempt. On a retry, the earlier attempt may
+    # still be in flight, or may have used up the payment code.
     if response.get("code") in NOT_PROCESSED and not is_retry:
         return "not_charged"
     is_declined = response.get("sub_code") in (DECLINES - {INVALID_CODE} if is_retry else DECLINES)
@@ -87,7 +88,9 @@ def to_fen(yuan: str) -> int:
 
 
 def call_alipay(method: str, **content: str) -> dict[str, Any]:
-    """Returns the verified response, or nothing after a timeout or any other error that proves nothing."""
+    """Returns the verified response, or an empty dict after a timeout or any other error that leaves the result
+    unknown.
+    """
     try:
         return dict(alipay.server_api(method, content))
     except Exception as error:

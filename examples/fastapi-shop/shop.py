@@ -47,8 +47,8 @@ def load_order(order_id: uuid.UUID, customer_id: CustomerID, db: Database) -> Or
 OwnOrder = Annotated[Order, Depends(load_order)]
 
 
-# The order has a request of its own. If the payment's handler committed it, that key would
-# have effects, and no failure could free it. Neither handler commits: the guard does.
+# The order is created in a separate request. If the payment's handler committed the order, its key would count as
+# having effects, and a failure could no longer release the key. Neither handler commits: the guard does.
 @app.post("/orders", status_code=201, response_model=OrderView)
 @guard.route(scope=Depends(authenticate), transaction=Depends(get_db))
 def create_order(
@@ -105,7 +105,10 @@ def pay_with_wechat(order: OwnOrder) -> dict[str, str]:
 
 
 def require_provider(order: Order, provider: str) -> None:
-    """Each provider accepts an order ID once, but two providers would each take the money."""
+    """Keeps an order with one provider.
+
+    Each provider charges an order ID only once, but two providers would each take the money.
+    """
     if order.provider != provider:
         raise HTTPException(400, f"This order must be paid with {order.provider}.")
 
@@ -119,7 +122,10 @@ def mark_paid(db: Session, order: Order) -> None:
 
 
 def accept_webhook(db: Session, webhook: providers.Webhook | None) -> bool:
-    """Returns whether to acknowledge. It commits first, because a provider does not resend what was acknowledged."""
+    """Returns whether to acknowledge the webhook.
+
+    It commits first, because a provider does not resend an acknowledged webhook.
+    """
     if not webhook:
         return False
     if not webhook.is_paid:
@@ -136,7 +142,7 @@ def accept_webhook(db: Session, webhook: providers.Webhook | None) -> bool:
 
 @app.post("/webhooks/alipay")
 def receive_alipay_webhook(webhook: Annotated[providers.Webhook | None, Depends(providers.verify_alipay)], db: Database) -> Response:
-    # Alipay resends until the body is exactly these seven letters. JSON would add quotes.
+    # Alipay resends the webhook until the response body is exactly success. A JSON response would add quotes.
     return PlainTextResponse("success") if accept_webhook(db, webhook) else PlainTextResponse("failure", 400)
 
 

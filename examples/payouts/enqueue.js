@@ -1,5 +1,6 @@
 'use strict'
-// Stands for your application: puts each line of JSON from standard input on the queue, and prints how its job ended.
+// A placeholder for your application. It puts each line of JSON from standard input on the queue, and prints how that
+// job ended.
 
 const { createInterface } = require('node:readline')
 const { Queue, QueueEvents } = require('bullmq')

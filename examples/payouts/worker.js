@@ -20,7 +20,10 @@ const stripe = new Stripe(process.env.STRIPE_SECRET_KEY ?? '', {
   host: api.hostname, port: api.port, protocol: api.protocol === 'http:' ? 'http' : 'https', maxNetworkRetries: 0 // the queue retries
 })
 
-/** @param {Withdrawal} withdrawal Nothing went to Stripe before it was requested, so Stripe's key is at most this old. */
+/**
+ * Returns the withdrawal's age in seconds. Its idempotency key at Stripe cannot be older than that.
+ * @param {Withdrawal} withdrawal
+ */
 const measureAge = (withdrawal) => (Date.now() - Date.parse(withdrawal.requestedAt)) / 1000
 
 /** @param {Withdrawal} withdrawal @param {Claim} claim */
@@ -30,7 +33,8 @@ async function sendTransfer (withdrawal, claim) {
   if (mayHaveRun) {
     const [earlier] = (await stripe.transfers.list({ transfer_group: id, limit: 1 })).data
     if (earlier) return { transfer: earlier.id }
-    // An empty list is no proof, because it may lag. Only Stripe's memory of the key makes a second request safe.
+    // An empty list does not prove that no transfer exists, because Stripe's list may lag. Resending is safe only while
+    // Stripe still remembers the idempotency key.
     if (measureAge(withdrawal) >= RESEND_WINDOW) return claim.abandon()
   }
   try {
@@ -38,7 +42,8 @@ async function sendTransfer (withdrawal, claim) {
     const transfer = await stripe.transfers.create(parameters, { idempotencyKey: claim.downstreamKey })
     return { transfer: transfer.id }
   } catch (error) {
-    // Stripe validates a request before it looks at the key, so only a replayed refusal speaks for earlier requests too.
+    // Stripe validates a request before it checks the key. So if an earlier request may have run, only a replayed
+    // refusal proves that it was refused too.
     if (error instanceof Stripe.errors.StripeInvalidRequestError && (!mayHaveRun || error.headers?.['idempotent-replayed'] === 'true')) {
       return { refused: error.code ?? error.message }
     }
@@ -47,7 +52,7 @@ async function sendTransfer (withdrawal, claim) {
 }
 
 /**
- * Returning acknowledges the job. An error parks it among the queue's failed jobs.
+ * Returning acknowledges the job. Throwing moves it to the queue's failed jobs.
  * @param {Job<Withdrawal>} job @param {string} [token]
  */
 async function handleJob (job, token) {

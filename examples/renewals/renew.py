@@ -60,7 +60,11 @@ def open_order(row):
 
 
 def store_request(row, order):
-    """Returns the first request of the current attempt. Its key accepts no other, even if the card has changed since."""
+    """Stores and returns the request of the current attempt.
+
+    If one is already stored, that one is returned, because its key accepts no other request, even if the card has
+    changed since.
+    """
     request = {name: order[name] for name in ("order_id", "amount", "currency")}
     request |= {"provider": "stripe", "customer": row["customer"], "payment_method": row["payment_method"], "off_session": True}
     attempt = (row["order_id"], row["attempt"])

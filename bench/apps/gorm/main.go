@@ -25,7 +25,7 @@ type order struct {
 }
 
 func main() {
-	// The guard hooks into the handle that it joins, so the baseline has another.
+	// The guard installs hooks in the GORM handle that it joins, so the unguarded baseline uses a separate handle.
 	plain, guarded := connect(), connect()
 	g := guard.Must(guard.New(context.Background(), os.Getenv("DATABASE_URL")))
 	readUser := func(c *gin.Context) string { return c.GetHeader("Authorization") }

@@ -15,7 +15,8 @@ function connect (pool: ConstructorParameters<typeof PrismaPg>[0], options?: Con
   return new PrismaClient({ adapter: new PrismaPg(pool, options), transactionOptions: { maxWait: 60000, timeout: 60000 } })
 }
 
-// The guard wraps the methods of its client, so the baseline has another. Only named statements are prepared.
+// The guard wraps the methods of its client, so the unguarded baseline uses a separate client. Only named statements
+// are prepared.
 const settings = { connectionString, idleTimeoutMillis: 0 }
 const guarded = connect(settings)
 const pool = new Pool(settings)
@@ -78,6 +79,6 @@ app.post('/peer', async (req, res) => {
 
 const connecting = process.env.REDIS_URL ? redis.connect() : Promise.resolve()
 connecting.then(() => {
-  // Connections must outlast the time in which the other apps are measured.
+  // Turn off the keep-alive timeout, so that connections stay open while the other apps are measured.
   app.listen(Number(process.env.PORT), '127.0.0.1').keepAliveTimeout = 0
 })

@@ -54,7 +54,8 @@ def create_order(request: HttpRequest) -> JsonResponse:
 def execute_on_driver(statement: str, *values: object) -> None:
     connection.ensure_connection()
     driver = connection.connection
-    # Django turns prepared statements off, and the other routes must find that setting unchanged.
+    # Django turns prepared statements off. Turn them on for this statement only, so that the other routes are not
+    # affected.
     threshold, driver.prepare_threshold = driver.prepare_threshold, 0
     with psycopg.Cursor(driver) as cursor:
         cursor.execute(statement.encode(), values)

@@ -16,7 +16,8 @@ CLAIM = "INSERT INTO floor_keys (key) VALUES ($1)"
 STORE = "UPDATE floor_keys SET body = $1 WHERE key = $2"
 
 app = dispatch
-engine = create_async_engine(make_url(os.environ["DATABASE_URL"]).set(drivername="postgresql+asyncpg", query={}))  # It has no sslmode.
+# Asyncpg does not accept the URL's sslmode.
+engine = create_async_engine(make_url(os.environ["DATABASE_URL"]).set(drivername="postgresql+asyncpg", query={}))
 middleware: Any = IdempotencyHeaderMiddleware  # Its declared return type is not the one that Starlette expects.
 if os.environ["REDIS_URL"]:
     peer.add_middleware(middleware, backend=RedisBackend(Redis.from_url(os.environ["REDIS_URL"])))
@@ -43,7 +44,10 @@ async def create_unguarded(body: dict[str, Any], db: AsyncSession = Depends(get_
 
 
 async def execute_on_driver(db: AsyncSession, statement: str, *values: object) -> None:
-    """The statement commits by itself, unless the session has sent one of its own in this transaction."""
+    """Runs a statement directly on asyncpg.
+
+    It commits by itself, unless the session has already sent a statement in this transaction.
+    """
     connection = await db.connection()
     driver: Any = (await connection.get_raw_connection()).driver_connection
     await driver.execute(statement, *values)

@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// The file systems in memory that statfs(2) tells by these numbers.
+// The magic numbers by which statfs(2) identifies in-memory file systems.
 const (
 	tmpfsMagic = 0x01021994
 	ramfsMagic = 0x858458f6
@@ -31,8 +31,7 @@ func inMemory(dir string) bool {
 	return kind == tmpfsMagic || kind == ramfsMagic
 }
 
-// Machine describes what the benchmark runs on; it names neither the host nor
-// anybody.
+// Machine describes the machine that the benchmark runs on. It includes no host name or user name.
 func (l *Server) Machine(ctx context.Context) (map[string]string, error) {
 	flush, err := flushTime(l.dir)
 	if err != nil {
@@ -54,8 +53,7 @@ func (l *Server) Machine(ctx context.Context) (map[string]string, error) {
 	})
 }
 
-// Settings are the server's settings that are not its defaults, and those that
-// make a commit durable.
+// Settings returns the server's non-default settings, and the settings that make a commit durable.
 func (l *Server) Settings(ctx context.Context) (map[string]string, error) {
 	found := map[string]string{}
 	return found, l.With(ctx, "postgres", func(conn *pgx.Conn) error {
@@ -91,8 +89,7 @@ func fromFile(path, pattern string) string {
 	return strings.TrimSpace(string(match[1]))
 }
 
-// flushTime is the median time to write 8 kB and have them on disk: what no
-// durable commit can be faster than.
+// flushTime is the median time to write 8 kB and flush it to disk, which is the lower bound for a durable commit.
 func flushTime(dir string) (time.Duration, error) {
 	file, err := os.Create(filepath.Join(dir, "flush-test")) //nolint:gosec // in a folder of our own
 	if err != nil {
@@ -116,8 +113,8 @@ func flushTime(dir string) (time.Duration, error) {
 	return times[len(times)/2], nil
 }
 
-// BusyTime reads how much time all cores together have worked and how much
-// there was, in ticks since boot; zero where the system does not tell.
+// BusyTime returns the busy time and the total time of all cores since boot, in ticks. Both are zero if /proc/stat is
+// not available.
 func BusyTime() (busy, all float64) {
 	file, err := os.Open("/proc/stat")
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package benchdb is where the benchmark measures: a PostgreSQL server of its own
-// with durable commits, its databases, and what machine it all runs on.
+// Package benchdb provides the benchmark's environment: a private PostgreSQL server with durable commits, its
+// databases, and a description of the machine.
 package benchdb
 
 import (
@@ -24,8 +24,7 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
-// appRole is what the measured calls connect as: it may do what payonce_app
-// may and no more, as a service would.
+// appRole is the role that the measured calls use. Like a real service, it has only the privileges of payonce_app.
 const (
 	appRole     = "payonce_bench_app"
 	appPassword = "payonce_bench_app" //nolint:gosec // of a server that only this machine reaches, for minutes
@@ -33,8 +32,8 @@ const (
 
 const createRoles = "CREATE ROLE payonce_app NOLOGIN; CREATE ROLE " + appRole + " LOGIN PASSWORD '" + appPassword + "' IN ROLE payonce_app"
 
-// settings are what differs from PostgreSQL's defaults. None of them touches
-// what a commit promises; durable holds the server to that.
+// settings returns the settings that differ from PostgreSQL's defaults. None of them affects durability, which the
+// function durable verifies.
 func settings() map[string]string {
 	return map[string]string{
 		"shared_preload_libraries": "pg_stat_statements",
@@ -48,32 +47,30 @@ func settings() map[string]string {
 	}
 }
 
-// recycleWAL has PostgreSQL make segments of WAL in advance, which a server that has
-// run for a while has from earlier ones. A new server makes each when it is needed,
-// and until its 16 MB are on disk, for tens of milliseconds, no commit ends.
+// recycleWAL makes PostgreSQL create WAL segments in advance, as a long-running server has them from recycling. A new
+// server creates each 16 MB segment on demand, which blocks all commits for tens of milliseconds.
 const recycleWAL = `SELECT pg_catalog.pg_logical_emit_message(false, 'bench', ''), pg_catalog.pg_switch_wal()
   FROM pg_catalog.generate_series(1, 60);
 CHECKPOINT`
 
-// mustBe are the settings without which a commit is not durable.
+// mustBe has the settings that durable commits require.
 var mustBe = map[string]string{
 	"fsync": "on", "synchronous_commit": "on", "full_page_writes": "on",
 }
 
 // Server is a running server.
 type Server struct {
-	// Then is run in each database once it is migrated: to measure a guard that
-	// was changed.
+	// Then is SQL that runs in each database after its migration, to measure a modified guard.
 	Then string
 
 	cluster, standby *localpg.Cluster
 	dir              string
-	// reading is the CPU time that Work itself has used.
+	// reading is the CPU time that the method Work has itself spent on taking readings.
 	reading time.Duration
 }
 
-// Start brings the server up, with its files in a folder of its own below dir,
-// which has to be on a disk: a file system in memory has nothing to flush.
+// Start starts the server, with its files in a new folder below dir. That must be on a disk, because flushes cost
+// nothing on an in-memory file system.
 func Start(ctx context.Context, dir string) (*Server, error) {
 	folder, err := os.MkdirTemp(dir, "payonce-bench-")
 	if err != nil {
@@ -90,7 +87,7 @@ func (l *Server) start(ctx context.Context) error {
 	if inMemory(l.dir) {
 		return fmt.Errorf("%s is a file system in memory: name a folder on a disk with --data-dir", l.dir)
 	}
-	// PostgreSQL's account has to pass through.
+	// PostgreSQL's system account must be able to enter the folder.
 	if err := os.Chmod(l.dir, 0o755); err != nil { //nolint:gosec // see above
 		return fmt.Errorf("open the server's folder: %w", err)
 	}
@@ -124,8 +121,7 @@ func (l *Server) Stop(ctx context.Context) error {
 	return errors.Join(append(errs, os.RemoveAll(l.dir))...)
 }
 
-// AwaitStandby starts a standby beside the server, for which each commit waits from
-// then on.
+// AwaitStandby starts a synchronous standby. From then on, every commit waits for it.
 func (l *Server) AwaitStandby(ctx context.Context) error {
 	dir := filepath.Join(l.dir, "standby")
 	if err := os.Mkdir(dir, 0o755); err != nil { //nolint:gosec // PostgreSQL's account has to pass through
@@ -141,7 +137,7 @@ func (l *Server) AwaitStandby(ctx context.Context) error {
 // Dir is the folder of the server's files.
 func (l *Server) Dir() string { return l.dir }
 
-// durable refuses a server that answers a commit before it is on disk.
+// durable returns an error if the server could acknowledge a commit before it is on disk.
 func durable(ctx context.Context, conn *pgx.Conn) error {
 	for name, want := range mustBe {
 		var got string
@@ -181,7 +177,7 @@ func (l *Server) urlOf(database string, as *url.Userinfo) string {
 type DB struct {
 	server *Server
 	Name   string
-	// URL is the superuser's, AppURL that of a role that has payonce_app only.
+	// URL connects as the superuser. AppURL connects as a role with only the privileges of payonce_app.
 	URL    string
 	AppURL string
 }
@@ -238,8 +234,7 @@ func (d *DB) Exec(ctx context.Context, sql string, args ...any) error {
 	})
 }
 
-// Grant lets the measured calls use what an experiment made for comparison in
-// a schema.
+// Grant lets the benchmark's role use the baseline tables and functions that an experiment created in a schema.
 func (d *DB) Grant(ctx context.Context, schema string) error {
 	name := pgx.Identifier{schema}.Sanitize()
 	return d.Exec(ctx, "GRANT USAGE ON SCHEMA "+name+" TO payonce_app; "+
@@ -248,8 +243,7 @@ func (d *DB) Grant(ctx context.Context, schema string) error {
 		"GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA "+name+" TO payonce_app")
 }
 
-// At is the database seen through another address than the server's own, such as a
-// proxy's.
+// At returns the same database, reached through another address, such as a proxy's.
 func (d *DB) At(address string) (*DB, error) {
 	at, err := url.Parse(d.AppURL)
 	if err != nil {
@@ -261,8 +255,8 @@ func (d *DB) At(address string) (*DB, error) {
 	return &seen, nil
 }
 
-// Pool opens the pool that the product uses, of the given size, with all its
-// connections made, as the app role. Further statements are prepared with it.
+// Pool opens the kind of pool that payonce uses, as the app role, and establishes all its connections. It also prepares
+// the given statements.
 func (d *DB) Pool(ctx context.Context, size int, statements ...string) (*pgxpool.Pool, error) {
 	at, err := url.Parse(d.AppURL)
 	if err != nil {
@@ -288,7 +282,7 @@ func (d *DB) Pool(ctx context.Context, size int, statements ...string) (*pgxpool
 	return pool, nil
 }
 
-// fill makes all connections of the pool, so that none is made while measuring.
+// fill opens all connections of the pool, so that none is opened during a measurement.
 func fill(ctx context.Context, pool *pgxpool.Pool, size int) error {
 	held := make([]*pgxpool.Conn, 0, size)
 	defer func() {

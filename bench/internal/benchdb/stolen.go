@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// CPUTime is what the cores did since the machine started, in seconds.
+// CPUTime is the total and the stolen CPU time since boot, in seconds.
 type CPUTime struct{ all, stolen float64 }
 
 // ReadCPUTime is zero where there is no /proc/stat.
@@ -23,8 +23,8 @@ func ReadCPUTime() CPUTime {
 	return CPUTime{t.User + t.Nice + t.System + t.Idle + t.Iowait + t.IRQ + t.SoftIRQ + t.Steal, t.Steal}
 }
 
-// StolenSince says how much of the cores' time other machines of the same host
-// took while the benchmark wanted it.
+// StolenSince formats the share of CPU time that the hypervisor gave to other virtual machines since the earlier
+// reading.
 func (t CPUTime) StolenSince(before CPUTime) string {
 	if t.all <= before.all {
 		return "unknown"

@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
-// Wire is a relay with the delay of a network.
+// Wire is a TCP relay that simulates network latency.
 type Wire struct {
 	*relay.Relay
 	roundTrips *atomic.Int64
@@ -47,7 +47,8 @@ func StartWire(ctx context.Context, to string, roundTrip time.Duration) (Wire, e
 	return Wire{link, roundTrips}, err
 }
 
-// copyDelayed goes on reading while earlier pieces wait, so that the delay does not limit the throughput.
+// copyDelayed copies data with a delay. It keeps reading while earlier pieces wait, so that the delay does not limit
+// the throughput.
 func copyDelayed(to io.Writer, from io.Reader, delay time.Duration, beforeWrite func()) (written int64, err error) {
 	type piece struct {
 		data []byte

@@ -11,9 +11,9 @@ import (
 	"github.com/payonce/payonce/bench/internal/load"
 )
 
-// Work reads how long PostgreSQL, the handlers and this process have been at work so
-// far. A process that has ended is not in it, so that the connections must be the same
-// at two readings that are compared. Zero where there is no /proc.
+// Work returns the CPU time that PostgreSQL, the handlers and this process have used so far. Processes that have exited
+// are not counted, so the same connections must be open at two readings that are compared. It returns zero if there is
+// no /proc.
 func (l *Server) Work() load.Work {
 	before := readOwnTime()
 	defer func() { l.reading += readOwnTime() - before }()
@@ -59,9 +59,9 @@ func (l *Server) ServerMemory() (resident int) {
 	return resident
 }
 
-// comesAndGoes tells the processes of PostgreSQL that work for no call, and when they
-// like: autovacuum's end and take their time with them, the checkpointer writes what
-// all operations left behind.
+// comesAndGoes reports whether a process is a PostgreSQL background process whose CPU time should not be counted.
+// Autovacuum workers exit at any time, which would remove their time from the sum, and the checkpointer writes the
+// pages of all operations together.
 func comesAndGoes(process procfs.Proc) bool {
 	title, err := process.CmdLine()
 	if err != nil {
@@ -71,8 +71,7 @@ func comesAndGoes(process procfs.Proc) bool {
 	return strings.Contains(name, "autovacuum worker") || strings.Contains(name, "checkpointer")
 }
 
-// coreTime is how long a process's threads had a core, and how long they could
-// have used one and waited.
+// coreTime returns how long a process's threads have run on a core, and how long they were runnable but waited for one.
 func coreTime(process procfs.Proc) (ran, waited time.Duration) {
 	threads, err := procfs.AllThreads(process.PID)
 	if err != nil {

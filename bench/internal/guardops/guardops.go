@@ -1,5 +1,5 @@
-// Package guardops are the guard's calls as the experiments make them: with
-// new random keys and a response of usual size, and each answer checked.
+// Package guardops makes the guard's calls for the experiments. It uses new random keys and a response of typical size,
+// and checks every result.
 package guardops
 
 import (
@@ -17,20 +17,20 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// How long a claim is held and a key lives, the product's defaults.
+// The lease and the TTL of a key, equal to the product's defaults.
 const (
 	Lease = 60 * time.Second
 	TTL   = 24 * time.Hour
 )
 
-// NewRequest makes a request with a new key: a random UUID, as clients make.
+// NewRequest returns a request whose key is a new random UUID, like a real client's.
 func NewRequest() guard.Request {
 	key := uuid.NewString()
 	hash := sha256.Sum256([]byte(key))
 	return guard.Request{Scope: "bench", Key: key, Path: "POST /v1/charges", Hash: hash[:]}
 }
 
-// Response is the answer that is stored: a charge as the API writes it.
+// Response returns the response to store: a charge in the API's format.
 func Response() guard.Response {
 	return guard.Response{
 		Status:  201,
@@ -53,7 +53,7 @@ func Claim(ctx context.Context, db guard.DB, request guard.Request) (guard.Holde
 	return guard.Holder{Scope: request.Scope, Key: request.Key, Fence: result.Fence}, nil
 }
 
-// Route returns where the first and the second call for a key are sent.
+// Route returns the database handles for a key's first call (the claim) and its second call (the completion).
 type Route func(key string) (start, finish guard.DB)
 
 // Direct commits each call by itself.
@@ -102,7 +102,7 @@ func Pair(ctx context.Context, db guard.DB, request guard.Request) error {
 	return nil
 }
 
-// Replay claims a key that Pair or Serve completed.
+// Replay claims a key that Pair or Serve has completed, and checks that it gets a replay.
 func Replay(ctx context.Context, db guard.DB, request guard.Request) error {
 	result, err := guard.Claim(ctx, db, request, Lease, TTL)
 	if err != nil {

@@ -1,9 +1,8 @@
-// Package load sends calls at a set rate, or as fast as they go, and keeps
-// their latencies in HDR histograms.
+// Package load sends calls at a set rate, or as fast as possible, and records their latencies in HDR histograms.
 //
-// With a rate the load is open: calls start on a schedule that does not wait
-// for slow answers, and a latency counts from the scheduled start. What a
-// stalled server does to the calls queued behind it is so part of the result.
+// With a rate, the load is open-loop: calls start on a schedule that does not wait for slow responses, and latency is
+// measured from the scheduled start. The result therefore includes the delay of the calls that queue behind a stalled
+// server.
 package load
 
 import (
@@ -26,12 +25,12 @@ const (
 	digits  = 3
 )
 
-// primingCalls outlasts the five executions for which a new PostgreSQL connection plans a prepared statement anew.
+// primingCalls is more than the first five executions, for which a new PostgreSQL connection replans a prepared
+// statement.
 const primingCalls = 6
 
-// Call is one measured call. client counts from 0 and is served by one
-// goroutine at a time; number counts the calls of the whole operation. An error
-// means a wrong answer as much as none.
+// Call is one measured call. client is the client's index, starting at 0, and only one goroutine at a time uses it.
+// number counts the calls of the whole operation. It returns an error if the response is wrong or missing.
 type Call func(ctx context.Context, client int, number int64) error
 
 // Op is an operation to measure.
@@ -54,30 +53,30 @@ func (o *Op) Calls() int64 { return o.calls.Load() }
 type Plan struct {
 	// Clients is how many calls may be under way at once.
 	Clients int
-	// Rate is how many calls start in a second; zero: each client calls again
-	// as soon as it has its answer.
+	// Rate is how many calls start per second. If it is zero, each client makes its next call as soon as it has a
+	// response.
 	Rate float64
 	// Pause is how long a client without a Rate waits before each call. It is not part of the latency.
 	Pause time.Duration
-	// For is the length of a slice.
+	// For is the duration of one slice, which is one uninterrupted measurement of the operation.
 	For time.Duration
 	// Primed is how many clients make unmeasured calls before the slice. That reopens
 	// the connections that were closed while the operation was idle.
 	Primed int
 	// Seed selects the arrival schedule.
 	Seed int
-	// Work reads how long the cores have worked so far; nil: that is not measured.
+	// Work returns the CPU time used so far. If it is nil, CPU time is not measured.
 	Work func() Work
-	// Sleep waits for a call's start; nil: the function Sleep. Tests on a fake
-	// clock need another one.
+	// Sleep waits until a call's start time. If it is nil, the package's Sleep is used. Tests with a fake clock replace
+	// it.
 	Sleep func(until time.Time)
 }
 
-// Work is what calls take of the machine's cores.
+// Work is the CPU time that calls have used.
 type Work struct {
-	// Database is how long PostgreSQL had a core and Waited how long it was ready and
-	// had none. Server is how long the handlers had one where they have a process of
-	// their own, and Own how long this process had: the clients, and what it serves.
+	// Database is PostgreSQL's CPU time, and Waited is how long PostgreSQL was runnable but had no core. Server is the
+	// handlers' CPU time if they run in a separate process. Own is the CPU time of this process, which runs the clients
+	// and any in-process servers.
 	Database, Waited, Server, Own time.Duration
 }
 
@@ -95,7 +94,7 @@ type Sample struct {
 	Work      Work
 }
 
-// Rate is the number of calls a second that were answered.
+// Rate returns the number of completed calls per second.
 func (s Sample) Rate() float64 { return float64(s.Histogram.TotalCount()) / s.Elapsed.Seconds() }
 
 // NewHistogram makes an empty histogram of latencies in nanoseconds, 1 µs to
@@ -185,7 +184,7 @@ func (r *Recorder) Millis(percentile float64) float64 {
 	return float64(r.histogram.ValueAtQuantile(percentile)) / 1e6
 }
 
-// serve is one client: it takes the next scheduled call until there is none.
+// serve runs one client, which makes the next scheduled call until none is left.
 func (p Plan) serve(
 	ctx context.Context, start time.Time, next func() (time.Duration, bool), op *Op, client int, latencies *Recorder,
 ) error {
@@ -203,8 +202,7 @@ func (p Plan) serve(
 			p.Sleep(intended)
 		}
 		if err := op.Call(ctx, client, op.calls.Add(1)); err != nil {
-			// When another client failed first, this error is of no interest:
-			// Run keeps the first cause only.
+			// If another client failed first, this error is dropped, because Run keeps only the first cause.
 			return err
 		}
 		latencies.Record(time.Since(intended))
@@ -231,9 +229,8 @@ func (p Plan) schedule() func() (time.Duration, bool) {
 	}
 }
 
-// Arrivals are the starts of independent calls at a rate (a Poisson process),
-// the same ones for equal arguments: operations that are compared meet the same
-// crowd. There is at least one.
+// Arrivals returns the start times of independent calls at a rate (a Poisson process). Equal arguments give equal
+// times, so that compared operations get the same load. The result has at least one entry.
 func Arrivals(rate float64, length time.Duration, seed int) []time.Duration {
 	random := rand.New(rand.NewPCG(math.Float64bits(rate), uint64(seed))) //nolint:gosec // has to repeat
 	var arrivals []time.Duration
@@ -247,11 +244,9 @@ func Arrivals(rate float64, length time.Duration, seed int) []time.Duration {
 	}
 }
 
-// Interleave measures operations against each other, by one plan or several:
-// repetition after repetition, each a slice of every operation, so that whatever
-// else the machine does meets all of them. Odd repetitions go backward, which evens
-// out a drift. A warm-up round comes first and is not counted. The samples are
-// indexed by plan and operation, then by repetition.
+// Interleave compares operations under one or more plans. Each repetition measures one slice of every operation, so
+// that other activity on the machine affects them all alike. Odd repetitions run in reverse order, to cancel out drift.
+// The first round is a warm-up and is not counted. The samples are indexed by plan and operation, then by repetition.
 func Interleave(ctx context.Context, plans []Plan, repetitions int, ops ...*Op) ([][]Sample, error) {
 	samples := make([][]Sample, len(plans)*len(ops))
 	for repetition := -1; repetition < repetitions; repetition++ {

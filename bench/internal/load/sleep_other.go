@@ -4,5 +4,5 @@ package load
 
 import "time"
 
-// Sleep waits for a time to come.
+// Sleep waits until the given time.
 func Sleep(until time.Time) { time.Sleep(time.Until(until)) }

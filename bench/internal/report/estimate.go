@@ -30,8 +30,8 @@ func EstimateAdded(of, to *Series, percentile float64) Figure {
 	return f
 }
 
-// EstimateAddedRatio divides the p50 that one operation adds to its baseline by what another adds to its own.
-// All four must be of the same rounds, and come from NewSeries.
+// EstimateAddedRatio divides the p50 that one operation adds to its baseline by what another adds to its own. All four
+// series must cover the same rounds, and come from NewSeries.
 func EstimateAddedRatio(of, ofBaseline, to, toBaseline *Series) Figure {
 	a, aBase, b, bBase := of.sortBuckets(), ofBaseline.sortBuckets(), to.sortBuckets(), toBaseline.sortBuckets()
 	f := bootstrap(len(of.rounds), func(weights []int) float64 {

@@ -32,8 +32,7 @@ func (r *Result) writeLines(w io.Writer) error {
 	return nil
 }
 
-// benchmarkName is a name as Go benchmarks have it: no space, conditions as
-// name=value.
+// benchmarkName returns the series' name in Go's benchmark format: without spaces, and with conditions as name=value.
 func (s *Series) benchmarkName() string {
 	name := strings.ToUpper(s.Experiment[:1]) + s.Experiment[1:] + "/" + strings.NewReplacer(" ", "_", "/", "_").Replace(s.Operation)
 	if s.RTT != "" {

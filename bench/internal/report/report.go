@@ -26,7 +26,7 @@ type Result struct {
 	Started time.Time `json:"started"`
 	Took    string    `json:"took"`
 	Scale   float64   `json:"scale"`
-	// Note is written by hand: what a reader has to know of this run.
+	// Note is free text, added manually, with anything that a reader should know about this run.
 	Note     string            `json:"note,omitempty"`
 	Machine  map[string]string `json:"machine"`
 	Settings map[string]string `json:"settings"`
@@ -43,7 +43,7 @@ type Part struct {
 	Scale  float64 `json:"scale"`
 	// Stolen is the hypervisor's steal time.
 	Stolen string `json:"stolen"`
-	// Machine is where that invocation ran. Without it, the run's machine applies.
+	// Machine describes the machine on which this part ran. If it is empty, the run's machine applies.
 	Machine map[string]string `json:"machine,omitempty"`
 }
 
@@ -58,12 +58,12 @@ type Series struct {
 	Keys    int64  `json:"keys,omitempty"`
 	// Pause is the time between a response and the next call, if there is one.
 	Pause time.Duration `json:"pause_ns,omitempty"`
-	// Load is what is offered as a part of what is possible, in percent, where it
-	// varies.
+	// Load is the offered rate as a percentage of the maximum throughput. It is set only in experiments that vary it.
 	Load int `json:"load_percent,omitempty"`
-	// Rate is Offered where the experiment fixes it, so that it identifies the series.
+	// Rate equals Offered in experiments with fixed rates, where it is part of the series' identity. Otherwise it is
+	// zero.
 	Rate int `json:"rate,omitempty"`
-	// Offered is the rate of scheduled calls a second; zero: as fast as they go.
+	// Offered is the number of calls scheduled per second. Zero means as fast as possible.
 	Offered     float64      `json:"offered_per_second,omitempty"`
 	Repetitions []Repetition `json:"repetitions"`
 	// Histogram holds all repetitions' latencies in nanoseconds, in
@@ -84,7 +84,7 @@ type Repetition struct {
 	P99       float64 `json:"p99_us"`
 	P999      float64 `json:"p999_us"`
 	Max       float64 `json:"max_us"`
-	// What a call took of the cores' time, on average: see load.Work.
+	// The average CPU time per call; see load.Work.
 	Database float64 `json:"database_cpu_us,omitempty"`
 	Waited   float64 `json:"database_waited_us,omitempty"`
 	Server   float64 `json:"server_cpu_us,omitempty"`
@@ -101,11 +101,11 @@ type Figure struct {
 	Column string `json:"column,omitempty"`
 	// Interval is the lower and upper bound, if there are any. Note says of which kind.
 	Interval []float64 `json:"interval,omitempty"`
-	// Note says where the number comes from, where that is not plain.
+	// Note explains how the number was obtained, if that is not obvious.
 	Note string `json:"note,omitempty"`
 }
 
-// Condition describes under what a series was measured.
+// Condition describes the conditions under which a series was measured.
 type Condition struct {
 	Experiment string
 	Clients    int
@@ -117,7 +117,7 @@ type Condition struct {
 	Offered    float64
 }
 
-// NewSeries sums the slices of one operation up.
+// NewSeries summarizes the slices of one operation.
 func NewSeries(condition Condition, operation string, samples []load.Sample) (Series, error) {
 	s := Series{
 		Experiment: condition.Experiment, Operation: operation, Clients: condition.Clients, RTT: condition.RTT,
@@ -161,7 +161,7 @@ func (s *Series) Quantile(quantile float64) float64 { return micros(s.merged, qu
 // Count is the number of calls.
 func (s *Series) Count() int64 { return s.merged.TotalCount() }
 
-// PerSecond is the median rate of answered calls.
+// PerSecond is the median number of completed calls per second.
 func (s *Series) PerSecond() float64 { return s.Median(PerSecond) }
 
 // Median is the median of the repetitions' values.
@@ -184,19 +184,17 @@ func P99(r Repetition) float64 { return r.P99 }
 // PerSecond is the rate of a repetition.
 func PerSecond(r Repetition) float64 { return r.PerSecond }
 
-// Database is how long a call kept PostgreSQL on a core.
+// Database returns PostgreSQL's CPU time per call.
 func Database(r Repetition) float64 { return r.Database }
 
-// Server is how long a call kept the handlers on a core; 0 where they had no
-// process of their own.
+// Server returns the handlers' CPU time per call, or 0 if they did not run in a separate process.
 func Server(r Repetition) float64 { return r.Server }
 
-// Own is how long a call kept the benchmark's own process on a core.
+// Own returns the CPU time per call of the benchmark's own process.
 func Own(r Repetition) float64 { return r.Own }
 
-// Ratio is the median, over the repetitions, of one operation's value divided
-// by the other's of the same repetition: a disturbance that meets both cancels
-// out, and one that meets one of them is outvoted.
+// Ratio divides one operation's value by the other's in each repetition, and returns the median. Noise that affects
+// both cancels out, and the median discards noise that affects only one.
 func Ratio(of, to *Series, value func(Repetition) float64) float64 {
 	return Median(paired(of, to, value, func(a, b float64) float64 { return a / b }))
 }
@@ -210,7 +208,7 @@ func paired(of, to *Series, value func(Repetition) float64, join func(a, b float
 	return joined
 }
 
-// Median of values; 0 for none.
+// Median returns the median of values, or 0 if there are none.
 func Median(values []float64) float64 {
 	if len(values) == 0 {
 		return 0
@@ -223,8 +221,8 @@ func Median(values []float64) float64 {
 	return (sorted[middle-1] + sorted[middle]) / 2
 }
 
-// Lookup returns the series of an operation under a condition, whose Offered is
-// not looked at; nil: the run did not measure it.
+// Lookup returns the series of an operation under a condition, or nil if the run did not measure it. The condition's
+// Offered is ignored.
 func (r *Result) Lookup(condition Condition, operation string) *Series {
 	for i := range r.Series {
 		s := &r.Series[i]
@@ -236,7 +234,7 @@ func (r *Result) Lookup(condition Condition, operation string) *Series {
 	return nil
 }
 
-// Find is Lookup for what has to be there.
+// Find is like Lookup, but returns an error if the series is missing.
 func (r *Result) Find(condition Condition, operation string) (*Series, error) {
 	if s := r.Lookup(condition, operation); s != nil {
 		return s, nil
@@ -258,7 +256,7 @@ func (r *Result) Figure(experiment, name, column string) (Figure, bool) {
 // Name names the run by its first day. Its parts may come from different machines, so it names none.
 func (r *Result) Name() string { return r.Started.Format(time.DateOnly) }
 
-// Write stores the run in a folder, which is made.
+// Write stores the run in a folder, and creates the folder if necessary.
 func (r *Result) Write(folder string) error {
 	if err := os.MkdirAll(folder, 0o750); err != nil {
 		return fmt.Errorf("make the folder of the results: %w", err)
@@ -267,7 +265,7 @@ func (r *Result) Write(folder string) error {
 	if err != nil {
 		return fmt.Errorf("encode the results: %w", err)
 	}
-	// One series or figure a line.
+	// Put each series and each figure on its own line.
 	encoded = bytes.ReplaceAll(encoded, []byte(`{"experiment":`), []byte("\n"+`{"experiment":`))
 	if err := os.WriteFile(filepath.Join(folder, FileName), append(encoded, '\n'), 0o600); err != nil {
 		return fmt.Errorf("store the results: %w", err)
@@ -311,7 +309,7 @@ func (r *Result) decode() error {
 	return nil
 }
 
-// Add takes over another result. Its parts replace earlier ones of the same experiments.
+// Add merges another result into this one. Its parts replace earlier parts of the same experiments.
 func (r *Result) Add(other *Result) {
 	if r.Parts == nil {
 		r.Parts = map[string]Part{}

@@ -18,25 +18,25 @@ import (
 type Suite struct {
 	Postgres *benchdb.Server
 	Result   *report.Result
-	// Scale stretches every measurement; 1 is the reference run.
+	// Scale multiplies the duration of every measurement. The reference run uses 1.
 	Scale float64
 	// Quick leaves out the conditions that take long.
 	Quick bool
 	// MostKeys bounds the tables of the growth and fulltable experiments.
 	MostKeys int64
-	// Capacity, in orders per second, replaces the search of the peak experiment.
+	// Capacity, in orders per second, makes the peak experiment use this value instead of searching for it.
 	Capacity float64
 	// Apps limits the frameworks and distant experiments to some apps. Empty means all.
 	Apps []string
 	// DataDir is where the servers' files are.
 	DataDir string
-	// Out takes the progress.
+	// Out receives progress messages.
 	Out io.Writer
 
 	started time.Time
 }
 
-// New starts a run on a server and notes where it happens.
+// New starts a run on a server, and records the machine's description.
 func New(ctx context.Context, l *benchdb.Server, scale float64, quick bool, out io.Writer) (*Suite, error) {
 	machine, err := l.Machine(ctx)
 	if err != nil {
@@ -74,12 +74,12 @@ func (s *Suite) Measure(ctx context.Context, name string, measure func(context.C
 	return nil
 }
 
-// Seconds is a length of n seconds at the reference scale.
+// Seconds returns n seconds, multiplied by Scale.
 func (s *Suite) Seconds(n float64) time.Duration {
 	return time.Duration(n * s.Scale * float64(time.Second))
 }
 
-// Rows is a number of rows, of which a quick run has a part, at least 1000.
+// Rows returns n, or in a quick run a fraction of n that is at least 1000.
 func (s *Suite) Rows(n int64) int64 {
 	if !s.Quick {
 		return n
@@ -100,9 +100,9 @@ func (s *Suite) Compare(
 type Point struct {
 	report.Condition
 	Slice time.Duration
-	// Primed is that of load.Plan.
+	// Primed has the same meaning as in load.Plan.
 	Primed int
-	// WithoutCPU saves the time that reading the CPU time of many processes takes.
+	// WithoutCPU skips measuring CPU time, which is slow when there are many processes.
 	WithoutCPU bool
 }
 

@@ -1,5 +1,6 @@
-// Package textbook is the guard that articles describe: the application looks a key up, inserts it,
-// works and updates it. Its table is a copy of payonce's. It has no fencing token, so only its holder can free a key.
+// Package textbook implements the idempotency pattern that articles usually describe: the application looks the key up,
+// inserts it, does the work and stores the response. Its table is a copy of payonce's. It has no fencing token, so only
+// a key's holder can free it.
 package textbook
 
 import (
@@ -44,7 +45,7 @@ func Install(ctx context.Context, db *benchdb.DB) error {
 // Statements lists what a pool should prepare.
 func Statements() []string { return []string{selectSQL, insertSQL, updateSQL} }
 
-// Find returns the stored response of a request; nil when its key is new.
+// Find returns the stored response of a request, or nil if its key is new.
 func Find(ctx context.Context, pool *pgxpool.Pool, r guard.Request) (*guard.Response, error) {
 	var path string
 	var hash []byte

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Pays an order once, however often it is tried.
+# Pays an order once, however often it is run.
 #
 #     PAYONCE_API_KEY=... pay.sh ORDER AMOUNT CURRENCY [PROVIDER]
 #
 # AMOUNT is in minor units: 1000 CNY is 10.00 yuan. PAYONCE_URL says where payonce
 # is, PAYONCE_BUDGET for how many seconds to try (300). Run it again with the same
-# words to go on where it was. Exit code 0: paid. 1: refused for good. 2: not
-# known yet, whatever went wrong. 64: called in a wrong way.
+# arguments to resume. Exit codes: 0 paid, 1 refused permanently, 2 result not
+# known yet (after any other error), 64 wrong usage.
 set -uo pipefail
 
 paid=0 refused=1 unknown=2 usage=64
@@ -23,8 +23,8 @@ order=$1 amount=$2 currency=$3 provider=${4:-alipay}
 work=$(mktemp -d) || exit $unknown
 trap 'rm -rf "$work"' EXIT
 
-# The order's key is on disk before anything is sent. Of two processes that make
-# one at once, one wins and both use it.
+# Save the order's idempotency key to disk before sending anything. If two processes create a key at once, one wins and
+# both use that key.
 new=false
 if [ ! -e "$order.key" ]; then
     key=$(cat /proc/sys/kernel/random/uuid 2>/dev/null || uuidgen) draft=$order.key.$key
@@ -34,12 +34,12 @@ if [ ! -e "$order.key" ]; then
 fi
 key=$(cat "$order.key") && [ -n "$key" ] || exit $unknown
 
-# The key belongs to these bytes: put nothing in that changes, such as a time.
+# A retry with this key must send the same bytes, so include nothing that changes, such as a timestamp.
 printf '{"order_id":"%s","provider":"%s","amount":%s,"currency":"%s","subject":"Order %s"}' \
     "$order" "$provider" "$amount" "$currency" "$order" >"$work/body"
 
-# send [CURL ARGUMENTS] URL: one try. Sets status; $work/answer is the body. The
-# api key goes in by a file, since a command line can be seen by all.
+# send [CURL ARGUMENTS] URL: sends one request. It sets status, and writes the body to $work/answer. The API key is
+# passed in a file, because other users can see a command line.
 printf 'Authorization: Bearer %s\n' "$PAYONCE_API_KEY" >"$work/authorization"
 send() {
     local left=$((budget - SECONDS))
@@ -50,12 +50,12 @@ send() {
         --write-out '%{http_code}' "$@")
 }
 
-# member NAME: a member of the JSON answer whose value is a plain string. That
-# much sed can do with what payonce writes; a program would parse it.
+# member NAME: prints a string field of the JSON response. sed is enough for payonce's responses, but a real program
+# should use a JSON parser.
 member() { sed -n 's/.*"'"$1"'": *"\([A-Za-z0-9_]*\)".*/\1/p' "$work/answer"; }
 
-# asked: the answer's Retry-After (RFC 9110, 10.2.3), seconds or a date, in
-# seconds. One that is neither counts 0.
+# asked: prints the response's Retry-After (RFC 9110, 10.2.3) in seconds. The header may be seconds or a date; any
+# other value gives 0.
 asked() {
     local value date
     value=$(sed -n 's/^[Rr]etry-[Aa]fter: *\([^[:cntrl:]]*\).*/\1/p' "$work/headers" | tail -n 1)
@@ -68,8 +68,8 @@ asked() {
     fi
 }
 
-# pause ATTEMPT [SECONDS]: waits what the server asks for and a random time
-# besides; fails when the budget would be spent.
+# pause ATTEMPT [SECONDS]: waits as long as the server asked, plus random jitter. It fails if that would exceed the
+# time budget.
 pause() {
     local wait
     wait=$(awk -v attempt="$1" -v asked="${2:-0}" -v random=$((RANDOM * 32768 + RANDOM)) 'BEGIN {
@@ -78,9 +78,8 @@ pause() {
     awk -v wait="$wait" -v left=$((budget - SECONDS)) 'BEGIN { exit !(wait < left) }' && sleep "$wait"
 }
 
-# until_answered [CURL ARGUMENTS] URL: sends the same bytes until there is an
-# answer that a retry would not change. Sets status and earlier, the number of
-# tries before it; fails when the budget is spent.
+# until_answered [CURL ARGUMENTS] URL: retries the same request until the response is final. It sets status, and sets
+# earlier to the number of previous tries. It fails when the time budget is used up.
 until_answered() {
     local retry_after
     for ((earlier = 0; ; earlier++)); do
@@ -105,14 +104,15 @@ fi
 if [ "$status" != 201 ]; then
     echo "$status: $(cat "$work/answer")" >&2
     case $(member retry) in new_key | never) exit $refused ;; esac
-    # Refused before the key was looked at, which tells nothing of earlier tries.
+    # The request was refused before its key was checked, so an earlier try may have paid. The refusal is final only if
+    # there was no earlier try.
     if [ $new = true ] && [ "$earlier" = 0 ]; then exit $refused; fi
     exit $unknown
 fi
-# What the buyer needs, if anything, stands in it: a link, a QR code.
+# The response has whatever the buyer needs in order to pay, such as a link or a QR code.
 echo "charge: $(cat "$work/answer")" >&2
 
-# Look at the charge until the buyer has paid it, or never will.
+# Poll the charge until it has succeeded or failed.
 charge_id=$(member charge_id)
 for ((look = 0; ; look++)); do
     until_answered "$url/v1/charges/$charge_id" && [ "$status" = 200 ] || exit $unknown

@@ -1,11 +1,11 @@
-// Command pay pays an order once, however often it is tried.
+// Command pay pays an order once, however often it is run.
 //
 //	PAYONCE_API_KEY=... go run main.go ORDER AMOUNT CURRENCY [PROVIDER]
 //
 // AMOUNT is in minor units: 1000 CNY is 10.00 yuan. PAYONCE_URL says where
 // payonce is, PAYONCE_BUDGET for how many seconds to try (300). Run it again
-// with the same words to go on where it was. Exit code 0: paid. 1: refused for
-// good. 2: not known yet, whatever went wrong. 64: called in a wrong way.
+// with the same arguments to resume. Exit codes: 0 paid, 1 refused permanently,
+// 2 result not known yet (after any other error), 64 wrong usage.
 package main
 
 import (
@@ -28,7 +28,7 @@ import (
 	"time"
 )
 
-// perTry bounds one try: longer than the server's --provider-deadline.
+// perTry is the timeout of one request. It must be longer than the server's --provider-deadline.
 const perTry = 40 * time.Second
 
 // The exit codes.
@@ -45,17 +45,17 @@ type client struct {
 	http        http.Client
 }
 
-// answer is a response, read to its end.
+// answer is an HTTP response whose body has been read completely.
 type answer struct {
 	status     int
 	retryAfter string
 	body       []byte
-	// earlier is how many tries went before this one.
+	// earlier is the number of tries before this one.
 	earlier int
 }
 
-// retry is what the problem says may be done; empty for an answer that is not
-// payonce's.
+// retry returns the "retry" field of an error response, which says whether and how to retry. It is empty if the
+// response is not from payonce.
 func (a answer) retry() string {
 	var problem struct {
 		Retry string `json:"retry"`
@@ -69,9 +69,8 @@ func (a answer) again() bool {
 		a.retry() == "same_key"
 }
 
-// keyOf reads the order's key, or makes it, and tells whether it is new. It is
-// on disk before anything is sent; of two processes that make one at once, one
-// wins and both use it.
+// keyOf reads or creates the order's idempotency key, and reports whether it is new. The key is saved to disk before
+// anything is sent. If two processes create a key at once, one wins and both use that key.
 func keyOf(order string) (key string, fresh bool, err error) {
 	folder, err := os.OpenRoot(".")
 	if err != nil {
@@ -115,7 +114,7 @@ func writeKey(folder *os.Root, path, key string) error {
 	return errors.Join(err, file.Sync(), file.Close())
 }
 
-// send makes one try. An error means that no answer came, or not to its end.
+// send sends one request. An error means that the response was missing or incomplete.
 func (c *client) send(ctx context.Context, method, path string, header http.Header, body []byte) (answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, perTry)
 	defer cancel()
@@ -134,18 +133,16 @@ func (c *client) send(ctx context.Context, method, path string, header http.Head
 	return answer{status: response.StatusCode, retryAfter: response.Header.Get("Retry-After"), body: text}, err
 }
 
-// asked is a Retry-After (RFC 9110, 10.2.3): seconds or a date. One that is
-// neither counts 0.
+// asked parses a Retry-After header (RFC 9110, 10.2.3), which has seconds or a date. Any other value gives 0.
 func asked(retryAfter string) time.Duration {
 	if date, err := http.ParseTime(retryAfter); err == nil {
 		return max(0, time.Until(date))
 	}
-	seconds, _ := strconv.ParseUint(retryAfter, 10, 31) // the largest when it is out of range
+	seconds, _ := strconv.ParseUint(retryAfter, 10, 31) // a value that is too large gives the maximum
 	return time.Duration(seconds) * time.Second
 }
 
-// pause waits what the server asks for and a random time besides. It reports
-// false when the budget would be spent.
+// pause waits as long as the server asked, plus random jitter. It returns false if that would exceed the time budget.
 func pause(ctx context.Context, attempt int, retryAfter string) bool {
 	most := min(10*time.Second, 100*time.Millisecond<<min(attempt, 10))
 	wait := asked(retryAfter) + mathrand.N(most) //nolint:gosec // spreads load, keeps no secret
@@ -158,8 +155,7 @@ func pause(ctx context.Context, attempt int, retryAfter string) bool {
 
 var errTimeIsUp = errors.New("the time is up")
 
-// untilAnswered sends the same bytes until there is an answer that a retry would
-// not change.
+// untilAnswered retries the same request until the response is final.
 func (c *client) untilAnswered(ctx context.Context, method, path string, header http.Header, body []byte) (answer, error) {
 	for attempt := 0; ; attempt++ {
 		got, err := c.send(ctx, method, path, header, body)
@@ -185,7 +181,7 @@ type charge struct {
 	Status   string `json:"status"`
 }
 
-// outcome looks at the charge until the buyer has paid it, or never will.
+// outcome polls the charge until it has succeeded or failed.
 func (c *client) outcome(ctx context.Context, chargeID string) (int, error) {
 	for attempt := 0; ; attempt++ {
 		got, err := c.untilAnswered(ctx, http.MethodGet, "/v1/charges/"+chargeID, nil, nil)
@@ -214,7 +210,7 @@ func (c *client) pay(ctx context.Context, order string, amount json.Number, curr
 	if err != nil {
 		return unknown, err
 	}
-	// The key belongs to these bytes: put nothing in that changes, such as a time.
+	// A retry with this key must send the same bytes, so include nothing that changes, such as a timestamp.
 	body, err := json.Marshal(map[string]any{
 		"order_id": order, "provider": provider, "amount": amount, "currency": currency, "subject": "Order " + order,
 	})
@@ -227,7 +223,7 @@ func (c *client) pay(ctx context.Context, order string, amount json.Number, curr
 		return unknown, err
 	}
 	if got.status == http.StatusCreated {
-		// What the buyer needs, if anything, stands in it: a link, a QR code.
+		// The response has whatever the buyer needs in order to pay, such as a link or a QR code.
 		fmt.Fprintf(os.Stderr, "charge: %s\n", got.body)
 		var made charge
 		if err := json.Unmarshal(got.body, &made); err != nil {
@@ -239,7 +235,7 @@ func (c *client) pay(ctx context.Context, order string, amount json.Number, curr
 	if retry := got.retry(); retry == "new_key" || retry == "never" || (fresh && got.earlier == 0) {
 		return refused, err
 	}
-	// Refused before the key was looked at, which tells nothing of earlier tries.
+	// The request was refused before its key was checked, so an earlier try may have paid.
 	return unknown, err
 }
 
@@ -254,7 +250,7 @@ func run() (int, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(budget)*time.Second)
 	defer cancel()
 	c := client{url: cmp.Or(os.Getenv("PAYONCE_URL"), "http://127.0.0.1:8080"), apiKey: apiKey}
-	// A redirect is an answer: the api key goes to one address only.
+	// Do not follow redirects, so that the API key is never sent to another address.
 	c.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return c.pay(ctx, words[0], json.Number(words[1]), words[2], words[3])
 }

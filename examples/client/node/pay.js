@@ -1,11 +1,11 @@
-// Pays an order once, however often it is tried.
+// Pays an order once, however often it is run.
 //
 //     PAYONCE_API_KEY=... node pay.js ORDER AMOUNT CURRENCY [PROVIDER]
 //
 // AMOUNT is in minor units: 1000 CNY is 10.00 yuan. PAYONCE_URL says where
 // payonce is, PAYONCE_BUDGET for how many seconds to try (300). Run it again
-// with the same words to go on where it was. Exit code 0: paid. 1: refused for
-// good. 2: not known yet, whatever went wrong. 64: called in a wrong way.
+// with the same arguments to resume. Exit codes: 0 paid, 1 refused permanently,
+// 2 result not known yet (after any other error), 64 wrong usage.
 //
 // Needs Node.js 18 or newer.
 'use strict';
@@ -20,8 +20,8 @@ const deadline = now() + Number(process.env.PAYONCE_BUDGET ?? 300);
 const timeout = 40; // seconds for one try: longer than the server's --provider-deadline
 const [PAID, REFUSED, UNKNOWN, USAGE] = [0, 1, 2, 64];
 
-// The order's key, and whether it is new. It is on disk before anything is
-// sent; of two processes that make one at once, one wins and both use it.
+// Returns the order's idempotency key, and whether it is new. The key is saved to disk before anything is sent. If two
+// processes create a key at once, one wins and both use that key.
 function keyOf(order) {
   const path = `${order}.key`;
   let fresh = !fs.existsSync(path);
@@ -43,8 +43,8 @@ function keyOf(order) {
   return { key: fs.readFileSync(path, 'ascii').trim(), fresh };
 }
 
-// One try. It throws when no answer came, or not to its end. A redirect is an
-// answer: the api key goes to one address only.
+// Sends one request, and throws if the response is missing or incomplete. It does not follow redirects, so that the API
+// key is never sent to another address.
 async function send(method, path, headers, body) {
   const left = Math.max(1, Math.min(timeout, deadline - now()));
   const signal = AbortSignal.timeout(Math.ceil(left * 1000));
@@ -52,7 +52,8 @@ async function send(method, path, headers, body) {
   return { status: answer.status, retryAfter: answer.headers.get('Retry-After'), text: await answer.text() };
 }
 
-// What the problem says may be done; undefined for an answer that is not payonce's.
+// Returns the "retry" field of an error response, which says whether and how to retry. It is undefined if the response
+// is not from payonce.
 function retryOf(text) {
   try {
     return JSON.parse(text)?.retry;
@@ -61,16 +62,14 @@ function retryOf(text) {
   }
 }
 
-// A Retry-After (RFC 9110, 10.2.3), seconds or a date, in seconds. One that is
-// neither counts 0.
+// Converts a Retry-After header (RFC 9110, 10.2.3), which has seconds or a date, to seconds. Any other value gives 0.
 function asked(retryAfter) {
   if (/^\d+$/.test(retryAfter ?? '')) return Number(retryAfter);
   const date = / GMT$/.test(retryAfter ?? '') ? Date.parse(retryAfter) : NaN;
   return date > Date.now() ? (date - Date.now()) / 1000 : 0;
 }
 
-// Waits what the server asks for and a random time besides; false when the
-// budget would be spent.
+// Waits as long as the server asked, plus random jitter. Returns false if that would exceed the time budget.
 async function pause(attempt, retryAfter) {
   const wait = asked(retryAfter) + Math.random() * Math.min(10, 0.1 * 2 ** attempt);
   if (now() + wait >= deadline) return false;
@@ -78,8 +77,8 @@ async function pause(attempt, retryAfter) {
   return true;
 }
 
-// Sends the same bytes until there is an answer that a retry would not change:
-// status, text, and how many tries went before. Status 0: the budget is spent.
+// Retries the same request until the response is final. Returns its status and text, and the number of earlier tries.
+// Status 0 means that the time budget is used up.
 async function untilAnswered(method, path, headers, body) {
   for (let attempt = 0; ; attempt++) {
     let retryAfter;
@@ -98,7 +97,7 @@ async function untilAnswered(method, path, headers, body) {
   }
 }
 
-// Looks at the charge until the buyer has paid it, or never will.
+// Polls the charge until it has succeeded or failed.
 async function outcome(chargeId, headers) {
   for (let attempt = 0; ; attempt++) {
     const { status, text } = await untilAnswered('GET', `/v1/charges/${chargeId}`, headers);
@@ -118,20 +117,21 @@ async function outcome(chargeId, headers) {
 async function pay(order, amount, currency, provider = 'alipay') {
   const { key, fresh } = keyOf(order);
   const headers = { Authorization: `Bearer ${process.env.PAYONCE_API_KEY}` };
-  // The key belongs to these bytes: put nothing in that changes, such as a time.
+  // A retry with this key must send the same bytes, so include nothing that changes, such as a timestamp.
   const body = JSON.stringify({
     order_id: order, provider, amount: Number(amount), currency, subject: `Order ${order}`,
   });
   const { status, text, earlier } = await untilAnswered('POST', '/v1/charges',
     { ...headers, 'Idempotency-Key': key, 'Content-Type': 'application/json' }, body);
   if (status === 201) {
-    // What the buyer needs, if anything, stands in it: a link, a QR code.
+    // The response has whatever the buyer needs in order to pay, such as a link or a QR code.
     console.error('charge:', text);
     return outcome(JSON.parse(text).charge_id, headers);
   }
   console.error(status ? `${status}: ${text}` : 'the time is up');
   if (['new_key', 'never'].includes(retryOf(text))) return REFUSED;
-  // Refused before the key was looked at, which tells nothing of earlier tries.
+  // The request was refused before its key was checked, so an earlier try may have paid. The refusal is final only if
+  // there was no earlier try.
   return status && fresh && !earlier ? REFUSED : UNKNOWN;
 }
 
@@ -143,7 +143,7 @@ async function main(words) {
   }
   try {
     return await pay(...words);
-  } catch (error) { // nothing that breaks here says that no money moved
+  } catch (error) { // after an unexpected error, the money may still have moved
     console.error(error);
     return UNKNOWN;
   }

@@ -1,11 +1,11 @@
-"""Pays an order once, however often it is tried.
+"""Pays an order once, however often it is run.
 
     PAYONCE_API_KEY=... python3 pay.py ORDER AMOUNT CURRENCY [PROVIDER]
 
 AMOUNT is in minor units: 1000 CNY is 10.00 yuan. PAYONCE_URL says where payonce
 is, PAYONCE_BUDGET for how many seconds to try (300). Run it again with the same
-words to go on where it was. Exit code 0: paid. 1: refused for good. 2: not
-known yet, whatever went wrong. 64: called in a wrong way.
+arguments to resume. Exit codes: 0 paid, 1 refused permanently, 2 result not
+known yet (after any other error), 64 wrong usage.
 """
 
 import http.client
@@ -28,7 +28,7 @@ PAID, REFUSED, UNKNOWN, USAGE = 0, 1, 2, 64
 
 
 class NoRedirect(urllib.request.HTTPRedirectHandler):
-    """Hands a redirect out as the answer: the api key goes to one address only."""
+    """Does not follow redirects, so that the API key is never sent to another address."""
 
     def redirect_request(self, *_):
         return None
@@ -38,8 +38,11 @@ OPENER = urllib.request.build_opener(NoRedirect)
 
 
 def key_of(order):
-    """The order's key, and whether it is new. It is on disk before anything is
-    sent; of two processes that make one at once, one wins and both use it."""
+    """Returns the order's idempotency key, and whether it is new.
+
+    The key is saved to disk before anything is sent. If two processes create a key at once, one wins and both use that
+    key.
+    """
     path = f"{order}.key"
     new = not os.path.exists(path)
     if new:
@@ -59,7 +62,10 @@ def key_of(order):
 
 
 def send(method, path, headers, body):
-    """One try: status, headers and body. OSError or HTTPException: no answer."""
+    """Sends one request and returns its status, headers and body.
+
+    Raises OSError or HTTPException if there is no response.
+    """
     request = urllib.request.Request(URL + path, data=body, headers=headers, method=method)
     timeout = max(1, min(TIMEOUT, DEADLINE - time.monotonic()))
     try:
@@ -71,7 +77,7 @@ def send(method, path, headers, body):
 
 
 def retry_of(body):
-    """What the problem says may be done; None for an answer that is not payonce's."""
+    """Returns the "retry" field of an error response, or None if the response is not from payonce."""
     try:
         return json.loads(body)["retry"]
     except (ValueError, TypeError, KeyError):
@@ -79,8 +85,10 @@ def retry_of(body):
 
 
 def asked(retry_after):
-    """A Retry-After (RFC 9110, 10.2.3), seconds or a date, in seconds. One that
-    is neither counts 0."""
+    """Converts a Retry-After header (RFC 9110, 10.2.3), which has seconds or a date, to seconds.
+
+    Any other value gives 0.
+    """
     if re.fullmatch(r"[0-9]+", retry_after or ""):
         return float(retry_after)
     try:
@@ -90,8 +98,7 @@ def asked(retry_after):
 
 
 def pause(attempt, retry_after):
-    """Waits what the server asks for and a random time besides; False when the
-    budget would be spent."""
+    """Waits as long as the server asked, plus random jitter. Returns False if that would exceed the time budget."""
     wait = asked(retry_after) + random.uniform(0, min(10, 0.1 * 2 ** min(attempt, 10)))
     if time.monotonic() + wait >= DEADLINE:
         return False
@@ -100,9 +107,10 @@ def pause(attempt, retry_after):
 
 
 def until_answered(method, path, headers, body=None):
-    """Sends the same bytes until there is an answer that a retry would not
-    change: status, body, and how many tries went before. Status 0: the budget
-    is spent."""
+    """Retries the same request until the response is final.
+
+    Returns its status and body, and the number of earlier tries. Status 0 means that the time budget is used up.
+    """
     attempt = 0
     while True:
         retry_after = None
@@ -121,7 +129,7 @@ def until_answered(method, path, headers, body=None):
 
 
 def outcome(charge_id, headers):
-    """Looks at the charge until the buyer has paid it, or never will."""
+    """Polls the charge until it has succeeded or failed."""
     attempt = 0
     while True:
         status, text, _ = until_answered("GET", f"/v1/charges/{charge_id}", headers)
@@ -140,19 +148,20 @@ def outcome(charge_id, headers):
 def pay(order, amount, currency, provider="alipay"):
     key, new = key_of(order)
     headers = {"Authorization": "Bearer " + os.environ["PAYONCE_API_KEY"]}
-    # The key belongs to these bytes: put nothing in that changes, such as a time.
+    # A retry with this key must send the same bytes, so include nothing that changes, such as a timestamp.
     body = json.dumps({"order_id": order, "provider": provider, "amount": int(amount),
                        "currency": currency, "subject": f"Order {order}"}).encode()
     status, text, earlier = until_answered(
         "POST", "/v1/charges", {**headers, "Idempotency-Key": key, "Content-Type": "application/json"}, body)
     if status == 201:
-        # What the buyer needs, if anything, stands in it: a link, a QR code.
+        # The response has whatever the buyer needs in order to pay, such as a link or a QR code.
         print("charge:", text.decode(), file=sys.stderr)
         return outcome(json.loads(text)["charge_id"], headers)
     print(f"{status}: {text.decode(errors='replace')}" if status else "the time is up", file=sys.stderr)
     if retry_of(text) in ("new_key", "never"):
         return REFUSED
-    # Refused before the key was looked at, which tells nothing of earlier tries.
+    # The request was refused before its key was checked, so an earlier try may have paid. The refusal is final only if
+    # there was no earlier try.
     return REFUSED if status and new and not earlier else UNKNOWN
 
 
@@ -163,7 +172,7 @@ def main(words):
         return USAGE
     try:
         return pay(*words)
-    except Exception:  # nothing that breaks here says that no money moved
+    except Exception:  # after an unexpected error, the money may still have moved
         traceback.print_exc()
         return UNKNOWN
 

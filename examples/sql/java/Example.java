@@ -33,7 +33,7 @@ public class Example {
     record Answer(int status, String body) {}
 
     record Claim(String outcome, long fence, boolean recovered, Answer stored, int retryAfterMs) {
-        /** The answer to a request that did not get the key. */
+        /** Returns the response for a request that did not get the key, and so must not do the work. */
         Answer withoutWork() {
             return switch (outcome) {
                 case "replay" -> stored;
@@ -47,8 +47,7 @@ public class Example {
     static class NotSent extends RuntimeException {}
 
     /**
-     * Stands for a payment provider, which knows an order by its number: one that is sent twice
-     * is charged once.
+     * A fake payment provider. It identifies a payment by its order ID, so an order that is sent twice is charged once.
      */
     static class Provider {
         final List<String> trades = new ArrayList<>();
@@ -89,7 +88,7 @@ public class Example {
         }
     }
 
-    /** Stores the answer; returns the one to give, or null when a newer holder is to give it. */
+    /** Stores the response and returns the one to send, or null if another attempt has taken the key over. */
     static Answer complete(Connection db, String key, long fence, String body) throws SQLException {
         try (PreparedStatement call = db.prepareStatement(COMPLETE)) {
             call.setString(1, key);
@@ -118,10 +117,7 @@ public class Example {
         }
     }
 
-    /**
-     * Answers one request. db commits each statement by itself, so that the claim is stored before
-     * the provider is called.
-     */
+    /** Handles one request. db is in autocommit mode, so that the claim is stored before the provider is called. */
     static Answer charge(Connection db, Provider provider, String key, String body) throws Exception {
         Claim claim = claimKey(db, key, "POST /charges", body, "60 seconds");
         if (!claim.outcome().equals("claimed")) {
@@ -130,7 +126,7 @@ public class Example {
         String orderId = orderId(body);
         Integer trade = null;
         try {
-            // An earlier holder of the key may have charged already: ask first.
+            // An earlier attempt may have charged already, so ask the provider first.
             if (claim.recovered()) {
                 trade = provider.find(orderId);
             }
@@ -150,8 +146,8 @@ public class Example {
     }
 
     /**
-     * Answers one request whose whole effect is in this database: claim, own writes and complete
-     * are one transaction, kept or lost together. The caller has it open and ends it.
+     * Handles a request that writes only to this database. The claim, the writes and the completion are one
+     * transaction, so they commit or roll back together. The caller begins and ends that transaction.
      */
     static Answer placeOrder(Connection db, String key, String body) throws Exception {
         execute(db, "SET LOCAL lock_timeout = '100ms'");
@@ -214,7 +210,7 @@ public class Example {
         body = "{\"order_id\": \"A3\", \"amount\": 1000}";
         claimKey(db, "key-3", "POST /charges", body, "100 milliseconds");
         provider.charge("A3");
-        // Here the process died. Its lease runs out, and the client tries again.
+        // Suppose that the process dies here. Its lease expires, and the client retries.
         execute(db, "SELECT pg_sleep(0.2)");
         show("retry after a crash", charge(db, provider, "key-3", body));
         System.out.println("charged at the provider: " + String.join(" ", provider.trades));

@@ -21,8 +21,7 @@ const ABANDON = `SELECT guard.abandon(p_scope => 'shop', p_key => $1, p_fence =>
 // The provider was never reached.
 class NotSent extends Error {}
 
-// Stands for a payment provider, which knows an order by its number: one that is
-// sent twice is charged once.
+// A fake payment provider. It identifies a payment by its order ID, so an order that is sent twice is charged once.
 class Provider {
   trades = [];
   fail = null;
@@ -41,13 +40,13 @@ class Provider {
   }
 }
 
-// The fence is a bigint: pg hands it over as a string, and takes it back so.
+// The fencing token is a bigint, which pg returns and accepts as a string.
 async function claimKey(db, key, path, body, lease = '60 seconds') {
   const digest = createHash('sha256').update(body).digest();
   return (await db.query(CLAIM, [key, path, digest, lease])).rows[0];
 }
 
-// The answer to a request that did not get the key.
+// Returns the response for a request that did not get the key, and so must not do the work.
 function answerWithoutWork(claim) {
   switch (claim.outcome) {
     case 'replay':
@@ -59,8 +58,7 @@ function answerWithoutWork(claim) {
   }
 }
 
-// Answers one request. No transaction is open here, so that the claim is
-// stored before the provider is called.
+// Handles one request. No transaction is open here, so that the claim is stored before the provider is called.
 async function charge(db, provider, key, body) {
   const claim = await claimKey(db, key, 'POST /charges', body);
   if (claim.outcome !== 'claimed') return answerWithoutWork(claim);
@@ -68,7 +66,7 @@ async function charge(db, provider, key, body) {
   const orderId = JSON.parse(body).order_id;
   let trade;
   try {
-    // An earlier holder of the key may have charged already: ask first.
+    // An earlier attempt may have charged already, so ask the provider first.
     trade = claim.recovered ? await provider.find(orderId) : null;
     trade ??= await provider.charge(orderId);
   } catch (error) {
@@ -88,8 +86,8 @@ async function charge(db, provider, key, body) {
   return [409, 'this holder was too slow, another one answers'];
 }
 
-// Answers one request whose whole effect is in this database: claim, own
-// writes and complete are one transaction, kept or lost together.
+// Handles a request that writes only to this database. The claim, the writes and the completion are one transaction, so
+// they commit or roll back together.
 async function placeOrder(db, key, body) {
   await db.query("SET LOCAL lock_timeout = '100ms'");
   const claim = await claimKey(db, key, 'POST /orders', body);
@@ -143,7 +141,7 @@ async function main(db, other) {
   body = '{"order_id": "A3", "amount": 1000}';
   await claimKey(db, 'key-3', 'POST /charges', body, '100 milliseconds');
   await provider.charge('A3');
-  // Here the process died. Its lease runs out, and the client tries again.
+  // Suppose that the process dies here. Its lease expires, and the client retries.
   await db.query('SELECT pg_sleep(0.2)');
   show('retry after a crash', await charge(db, provider, 'key-3', body));
   console.log('charged at the provider:', ...provider.trades);

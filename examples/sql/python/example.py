@@ -27,8 +27,7 @@ class NotSent(Exception):
 
 
 class Provider:
-    """Stands for a payment provider, which knows an order by its number: one
-    that is sent twice is charged once."""
+    """A fake payment provider. It identifies a payment by its order ID, so an order sent twice is charged once."""
 
     def __init__(self):
         self.trades = []
@@ -54,7 +53,7 @@ def claim_key(db, key, path, body, lease="60 seconds"):
 
 
 def answer_without_work(claim):
-    """The answer to a request that did not get the key."""
+    """Returns the response for a request that did not get the key, and so must not do the work."""
     if claim.outcome == "replay":
         return claim.response_status, claim.response_body
     if claim.outcome == "conflict":
@@ -63,15 +62,14 @@ def answer_without_work(claim):
 
 
 def charge(db, provider, key, body):
-    """Answers one request. db commits each statement by itself, so that the
-    claim is stored before the provider is called."""
+    """Handles one request. db is in autocommit mode, so that the claim is stored before the provider is called."""
     claim = claim_key(db, key, "POST /charges", body)
     if claim.outcome != "claimed":
         return answer_without_work(claim)
 
     order_id = json.loads(body)["order_id"]
     try:
-        # An earlier holder of the key may have charged already: ask first.
+        # An earlier attempt may have charged already, so ask the provider first.
         trade = provider.find(order_id) if claim.recovered else None
         trade = trade or provider.charge(order_id)
     except NotSent:
@@ -89,8 +87,10 @@ def charge(db, provider, key, body):
 
 
 def place_order(db, key, body):
-    """Answers one request whose whole effect is in this database: claim, own
-    writes and complete are one transaction, kept or lost together."""
+    """Handles a request that writes only to this database.
+
+    The claim, the writes and the completion are one transaction, so they commit or roll back together.
+    """
     with db.transaction():
         db.execute("SET LOCAL lock_timeout = '100ms'")
         claim = claim_key(db, key, "POST /orders", body)
@@ -132,7 +132,7 @@ def run(db, other):
     body = b'{"order_id": "A3", "amount": 1000}'
     claim_key(db, "key-3", "POST /charges", body, lease="100 milliseconds")
     provider.charge("A3")
-    # Here the process died. Its lease runs out, and the client tries again.
+    # Suppose that the process dies here. Its lease expires, and the client retries.
     db.execute("SELECT pg_sleep(0.2)")
     show("retry after a crash", charge(db, provider, "key-3", body))
     print("charged at the provider:", *provider.trades)

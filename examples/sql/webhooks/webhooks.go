@@ -56,7 +56,7 @@ func Receive(pool *pgxpool.Pool, provider Provider) http.Handler {
 	}), 1<<20)
 }
 
-// Alipay uses trade_no: TRADE_SUCCESS and TRADE_FINISHED report one payment under two notify_ids.
+// Alipay uses trade_no as the key, because TRADE_SUCCESS and TRADE_FINISHED report one payment under two notify_ids.
 func Alipay(client *alipay.Client, appID string) Provider {
 	return Provider{"webhook:alipay", "text/plain", "success", func(r *http.Request) (Payment, error) {
 		if err := r.ParseForm(); err != nil {
@@ -75,7 +75,7 @@ func Alipay(client *alipay.Client, appID string) Provider {
 	}}
 }
 
-// WeChat uses the transaction_id of the decrypted resource.
+// WeChat uses the transaction_id of the decrypted resource as the key.
 func WeChat(handler *notify.Handler, merchantID string) Provider {
 	return Provider{"webhook:wechat", "application/json", `{"code":"SUCCESS"}`, func(r *http.Request) (Payment, error) {
 		var trade struct {
@@ -94,7 +94,7 @@ func WeChat(handler *notify.Handler, merchantID string) Provider {
 	}}
 }
 
-// Stripe uses the event's type and object: two events can report one change.
+// Stripe uses the event's type and object ID as the key, because two events can report the same change.
 func Stripe(secret string) Provider {
 	return Provider{"webhook:stripe", "text/plain", "", func(r *http.Request) (Payment, error) {
 		body, err := io.ReadAll(r.Body)

@@ -11,6 +11,6 @@ cp -R clients/conformance/frameworks/nestjs "$dir/app"
 mkdir "$dir/app/node_modules"
 cp -R clients/node "$dir/app/node_modules/payonce"
 cd "$dir/app"
-# Only migrations use the schema engine. Naming one keeps Prisma from downloading it.
+# Only migrations use Prisma's schema engine. Pointing the variable to a dummy keeps Prisma from downloading it.
 PRISMA_SCHEMA_ENGINE_BINARY=/bin/false CHECKPOINT_DISABLE=1 prisma generate --no-hints --schema schema.prisma
 tsc "$@"
