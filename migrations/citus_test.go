@@ -16,6 +16,7 @@ func TestLaterMigrationOnCitus(t *testing.T) {
 	tables, functions := next(t, `
 		ALTER TABLE payments.orders ADD COLUMN note text;
 		CREATE INDEX orders_note ON payments.orders (note);
+		DROP TRIGGER IF EXISTS late_data_is_erased ON payments.movements;
 		ALTER TYPE payments.evidence ADD ATTRIBUTE note text;
 		ALTER TABLE payments.installation ADD COLUMN note text DEFAULT 'added'`, map[string]string{
 		"payments/orders/cancel_order.sql": `

@@ -88,7 +88,7 @@ func TestRetentionCoversEveryWriteToAnOldRow(t *testing.T) {
 	p.applyRetention(48 * time.Hour)
 	for _, write := range []string{
 		`orders SET metadata = '{"name": "Mei Lin"}'`, `movements SET metadata = '{"name": "Mei Lin"}'`, `movements SET subject = 'Mei Lin'`,
-		`movements SET reason = 'Mei Lin'`, `movements SET next_action = '{"url": "https://pay.example/Mei Lin"}'`,
+		`movements SET reason = 'Mei Lin'`, `movements SET next_action = '{"url": "https://pay.example/Mei Lin"}'`, `movements SET saved_method = 'Mei Lin'`,
 	} {
 		p.exec("UPDATE payments." + write)
 		p.applyRetention(23 * time.Hour)

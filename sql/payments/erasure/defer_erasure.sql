@@ -31,11 +31,12 @@ BEGIN
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t
                     WHERE t.tgrelid = 'payments.movements'::pg_catalog.regclass AND t.tgname = 'late_data_is_erased') THEN
         CREATE TRIGGER late_data_is_erased
-            AFTER UPDATE OF metadata, subject, reason, next_action ON payments.movements
+            AFTER UPDATE OF metadata, subject, reason, next_action, saved_method ON payments.movements
             FOR EACH ROW
             WHEN ((old.origin <> 'client' OR old.created_at < pg_catalog.statement_timestamp() - interval '5 minutes')
                   AND pg_catalog.num_nonnulls(nullif(new.metadata, old.metadata), nullif(new.subject, old.subject), nullif(new.reason, old.reason),
-                                              nullif(nullif(new.next_action, '{}'), old.next_action), nullif(nullif(new.token, ''), old.token)) > 0)
+                                              nullif(nullif(new.next_action, '{}'), old.next_action), nullif(nullif(new.token, ''), old.token),
+                                              nullif(nullif(new.saved_method, ''), old.saved_method)) > 0)
             EXECUTE FUNCTION payments.defer_erasure();
     END IF;
 END;
