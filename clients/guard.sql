@@ -45,19 +45,22 @@ BEGIN
     PERFORM pg_catalog.set_config('client_min_messages', 'warning', true),
             pg_catalog.set_config('standard_conforming_strings', 'on', true);
     EXECUTE $install$
--- Runs before tables and functions are made, in their transaction: refuses what is
--- somebody else's, and notes what there is already for install.sql.
+-- Runs before the tables and functions are created, in the same transaction. It refuses to
+-- install into a schema that is not payonce's, and records which objects already exist, for
+-- install.sql.
 DO $do$
 DECLARE
     v_schema    record;
     v_installed int;
 BEGIN
-    -- One install at a time: the lock that tern takes.
+    -- Only one install may run at a time. This is the advisory lock that the migration tool tern
+    -- takes.
     PERFORM pg_catalog.pg_advisory_xact_lock(9628173550095224);
     IF pg_catalog.to_regclass('pg_catalog.pg_dist_object') IS NOT NULL THEN
         SET LOCAL citus.enable_unsafe_triggers = on;
-        -- Until something is distributed, the workers need nothing. Citus would copy older roles
-        -- to them in this transaction, which only a superuser may.
+        -- Citus workers need none of this DDL until an object of ours is distributed. With
+        -- propagation on, Citus would copy existing roles to the workers in this transaction,
+        -- which only a superuser may do.
         IF NOT EXISTS (SELECT FROM pg_catalog.pg_dist_object AS d JOIN pg_catalog.pg_namespace AS n ON n.oid = d.objid
                         WHERE d.classid = n.tableoid AND n.nspname = ANY (ARRAY['guard'])) THEN
             SET LOCAL citus.enable_ddl_propagation = off;
@@ -100,7 +103,8 @@ DO $do$
 DECLARE
     v_owner text;
 BEGIN
-    -- Citus changes a distributed table only so.
+    -- Citus can alter a distributed table in this transaction only in
+    -- sequential mode.
     PERFORM pg_catalog.set_config('citus.multi_shard_modify_mode', 'sequential', true);
     IF pg_catalog.current_setting('server_version_num')::int < 150000 THEN
         RAISE EXCEPTION 'the guard needs PostgreSQL 15 or newer, this is %',
@@ -396,7 +400,8 @@ COMMENT ON FUNCTION guard.abandon(text, text, bigint) IS
 Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Raises IK001, IK002 and IK007 for invalid arguments.';
 
--- Callers first test the usual arguments with one expression, and call this only if that test fails.
+-- Callers first check for typical, valid arguments in one cheap expression, and call this function
+-- only if that check fails.
 CREATE OR REPLACE FUNCTION guard.check_claim(
     p_scope        text,
     p_key          text,
@@ -427,7 +432,8 @@ BEGIN
     IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
         RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
     END IF;
-    -- PostgreSQL counts a month as 30 days in a comparison, but adds a calendar month.
+    -- PostgreSQL counts a month as 30 days when it compares intervals, but as a calendar month
+    -- when it adds one to a timestamp. The limit is therefore checked in both ways.
     IF p_ttl IS NULL OR p_ttl < p_lease OR p_ttl > interval '3650 days'
         OR timestamp 'epoch' + p_ttl > timestamp 'epoch' + interval '10 years'
     THEN
@@ -655,7 +661,7 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    c_utc     CONSTANT interval := interval '0'; -- faster than by its name
+    c_utc     CONSTANT interval := interval '0'; -- an offset is faster than a zone name
     v_row     guard.idempotency_keys;
     v_now     timestamptz := clock_timestamp();
     v_address tid;
@@ -668,8 +674,9 @@ BEGIN
         RAISE EXCEPTION 'p_headers must be a JSON object or null' USING ERRCODE = 'IK009';
     END IF;
 
-    -- The TTL starts again, so that even work that outlasted it is replayed. The sum is computed in
-    -- UTC, because Citus rejects arithmetic on a column that depends on the session's time zone.
+    -- The TTL restarts at completion, so that the response is replayed even if the work took longer
+    -- than the TTL. The sum is computed in UTC, because Citus rejects arithmetic on a column that
+    -- depends on the session's time zone.
     IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
         PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
@@ -762,7 +769,8 @@ BEGIN
         (SELECT s.setting FROM pg_settings AS s WHERE s.name = 'cron.database_name'),
         (SELECT a.datname FROM pg_stat_activity AS a
           WHERE a.application_name = 'pg_cron scheduler' AND a.usesysid = 10 LIMIT 1));
-    -- While that process starts, a permission error shows that pg_cron is loaded.
+    -- While pg_cron's process is still starting, neither source above finds it. A permission error on
+    -- reading its setting then shows that pg_cron is loaded.
     IF database IS NULL THEN
         BEGIN
             PERFORM current_setting('cron.database_name', true);
@@ -837,7 +845,7 @@ COMMENT ON FUNCTION guard.detect_loss() IS
 'Returns when a possible loss of commits (a promotion, restore or crash) was first detected, or null. Records a new one.';
 
 -- Aurora and Neon replace PostgreSQL's storage with their own, which makes a commit durable whatever fsync says.
--- Aurora has two signs, because some of its versions hide its functions from the catalog.
+-- Aurora is detected in two ways, because some of its versions hide its functions from the catalog.
 CREATE OR REPLACE FUNCTION guard.detect_platform()
 RETURNS text
 LANGUAGE plpgsql
@@ -904,9 +912,10 @@ BEGIN
            AND ('p_key' = ANY (p.proargnames) OR p.provolatile = 'i')
            -- The operators' functions stay on the coordinator, where their log is.
            AND p.proname NOT LIKE 'operator\_%'
-           -- This one reads the continuity row, which is on the coordinator too.
+           -- open_request reads the continuity row, which is on the coordinator too.
            AND p.proname <> 'open_request'
-           -- These need the locks and the standby of the node that runs the application's transaction.
+           -- These functions need the locks and the standby of the node that runs the application's
+           -- transaction.
            AND p.proname NOT IN ('enter_request', 'store_request', 'record_claim', 'pin_claim')
          ORDER BY p.proname <> 'claim', p.proname -- its result type must reach the workers first
     LOOP
@@ -916,7 +925,8 @@ BEGIN
             EXECUTE format('SELECT create_distributed_function(%L)', v_function.signature);
         END IF;
     END LOOP;
-    -- Citus creates a function on a worker with the default right for PUBLIC.
+    -- Citus creates the functions on the workers with the default EXECUTE privilege for PUBLIC, so revoke it
+    -- again.
     REVOKE ALL ON ALL ROUTINES IN SCHEMA guard FROM PUBLIC;
 END;
 $function$;
@@ -982,7 +992,8 @@ DECLARE
     v_headers jsonb := p_headers::jsonb;
     v_result  guard.result;
 BEGIN
-    -- A shortcut for the lease holder's success. It writes the row that end_request would write.
+    -- A fast path for the usual case, in which the lease holder reports a success. It writes the
+    -- same row as end_request.
     IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 306 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
         AND p_transaction IN ('committing', 'none', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object'
         AND current_setting('transaction_isolation') = 'read committed'
@@ -1102,7 +1113,7 @@ element per request, and member is the position of a request in them, from 1. A 
 its fencing token is stale, its arguments are invalid, or the table is distributed: call close_request for it after this
 transaction has ended. A fencing token that is no bigint, or headers that are no jsonb, raise an error for the whole batch.';
 
--- Locks: as extend.
+-- Locks: the same as extend.
 CREATE OR REPLACE FUNCTION guard.extend_request(p_scope text, p_key text, p_fence text, p_lease_seconds double precision, OUT ok boolean)
 LANGUAGE plpgsql
 VOLATILE
@@ -1118,7 +1129,7 @@ $function$;
 COMMENT ON FUNCTION guard.extend_request(text, text, text, double precision) IS
 'The same as extend, for a claim that open_request made.';
 
--- Locks: as hold.
+-- Locks: the same as hold.
 CREATE OR REPLACE FUNCTION guard.hold_request(p_scope text, p_key text, p_fence text, OUT ok boolean)
 LANGUAGE plpgsql
 VOLATILE
@@ -1134,7 +1145,7 @@ $function$;
 COMMENT ON FUNCTION guard.hold_request(text, text, text) IS
 'The same as hold, for a claim that open_request made.';
 
--- Locks: with p_transactional, those of lock_key, and then as claim. The short lock_timeout keeps a blocked call
+-- Locks: with p_transactional, those of lock_key, and then those of claim. The short lock_timeout keeps a blocked call
 -- from claiming the key long after its caller gave up.
 CREATE OR REPLACE FUNCTION guard.open_request(
     p_scope            text,
@@ -1199,7 +1210,8 @@ BEGIN
                 check_first := false;
                 RETURN;
             END IF;
-        -- This is the presence lock of lock_key. If it is free, nobody runs the request under enter_request.
+        -- This is the presence lock of lock_key. If it is free, no session is running this request through
+        -- enter_request.
         ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
             v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (
@@ -1231,7 +1243,9 @@ BEGIN
     END IF;
 
     v_path := guard.request_path(p_target);
-    -- Another server may run this route with enter_request, whose claim has no row. A row that is held refuses by itself.
+    -- Another server may be running this request through enter_request, which claims the key with advisory locks and
+    -- writes no row, so check those locks. That is unnecessary if the key has a row with an active lease, because
+    -- claim_request then refuses the request.
     IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
              THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
     THEN
@@ -1335,7 +1349,8 @@ BEGIN
         SELECT m.scope, m.key, m.target, m.hash, v_fence,
                v_now, v_now + make_interval(secs => m.lease), v_now, v_now + make_interval(secs => m.ttl), m.token
           FROM valid AS m
-         -- The insert alone would wait for a transaction that is changing an existing key. OFFSET 0 keeps this one lookup per key.
+         -- The insert alone would wait for a transaction that is changing an existing key. OFFSET 0 makes the planner
+         -- do one index lookup per key instead of a join.
          WHERE NOT EXISTS (SELECT 1 FROM guard.idempotency_keys AS o WHERE o.scope = m.scope AND o.key = m.key OFFSET 0)
          ORDER BY m.scope COLLATE "C", m.key COLLATE "C", m.position
         ON CONFLICT (scope, key) DO NOTHING
@@ -1367,7 +1382,7 @@ BEGIN
         body := NULL;
         v_name := ARRAY[p_scopes[member], p_keys[member]]::text;
         IF v_name = ANY (v_inserted) THEN
-            -- Only the first member with this key has claimed it.
+            -- If several requests in the batch have the same key, only the first one has claimed it.
             v_inserted := array_remove(v_inserted, v_name);
             outcome := 'claimed';
             fence := v_fence::text;
@@ -1381,7 +1396,8 @@ BEGIN
             SELECT * INTO v_row
               FROM guard.idempotency_keys AS k
              WHERE k.scope = p_scopes[member] AND k.key = p_keys[member];
-            -- A takeover would have to wait for the row's lock.
+            -- Skip a key whose lease or TTL has expired. Taking it over could mean waiting for the row's lock, which
+            -- would delay the whole batch.
             CONTINUE WHEN (CASE WHEN v_row.completed_at IS NULL THEN v_row.lease_until ELSE v_row.expires_at END > v_now) IS NOT TRUE;
             fence := '0';
             check_first := false;
@@ -1408,7 +1424,8 @@ or invalid arguments, or the table is distributed: call open_request for it afte
 Unlike open_request, it returns no downstream key. Arrays of different lengths are invalid arguments.
 Raises 55P03 after waiting 250 ms for a transaction that is inserting one of the keys.';
 
--- Locks: the key's row until the transaction ends, so a takeover either comes first or sees the mark.
+-- Locks: the key's row until the transaction ends, so a takeover either happens before this call or
+-- sees that has_effects is set.
 CREATE OR REPLACE FUNCTION guard.record_commit(p_scope text, p_key text, p_fence text, OUT ok boolean)
 LANGUAGE plpgsql
 VOLATILE
@@ -1443,8 +1460,7 @@ COMMENT ON FUNCTION guard.record_commit(text, text, text) IS
 response. After that commit, a failure or crash leaves the key in doubt instead of running the handler again.
 Returns false if the key was taken over, completed or deleted: roll back in that case. Raises IK001, IK002 and IK007.';
 
--- Earlier releases of the packages call this.
--- Locks: as open_request.
+-- Earlier releases of the packages call this. Locks: the same as open_request.
 CREATE OR REPLACE FUNCTION guard.begin_request(
     p_scope              text,
     p_key                text,
@@ -1523,7 +1539,8 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 BEGIN
-    -- This function never keeps the lease after a timeout status, so it reports those as unknown.
+    -- This function never keeps the lease after a timeout status (408, 503 or 504). It passes
+    -- such a status to end_request as the result unknown, which ends the lease.
     RETURN guard.end_request(
         p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
         p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
@@ -1596,7 +1613,8 @@ DECLARE
 BEGIN
     BEGIN
         SELECT s.system_identifier::text INTO v_system FROM pg_control_system() AS s;
-        -- The control file has a new timeline only after the next checkpoint.
+        -- Read the timeline from the WAL file name, because the control file shows a new timeline only after the next
+        -- checkpoint.
         v_timeline := left(pg_walfile_name(pg_current_wal_lsn()), 8);
     EXCEPTION WHEN OTHERS THEN
         v_timeline := 'unknown';
@@ -1724,8 +1742,8 @@ COMMENT ON FUNCTION guard.inspect(text, text) IS
 'Returns one key without its stored body, or no row. The state is held (an attempt is running), in_doubt (the lease ended
 without a response), completed, or expired (completed and past its TTL).';
 
--- Citus runs a call on the key's worker only if it is a transaction of its own, so callers
--- must know when not to combine calls.
+-- Citus runs a call on the key's worker only if the call is a transaction of its own. Callers therefore check this
+-- function before they combine several calls in one transaction.
 CREATE OR REPLACE FUNCTION guard.is_distributed()
 RETURNS boolean
 LANGUAGE plpgsql
@@ -1768,7 +1786,8 @@ $function$;
 COMMENT ON FUNCTION guard.is_held(text, text) IS
 'Returns true if the key is claimed, not completed and within its lease.';
 
--- Separate from claim: callers opt in, and on Citus the row is on the coordinator.
+-- This check is not part of claim, because only some callers want it, and because
+-- on Citus the continuity row that it reads is on the coordinator.
 CREATE OR REPLACE FUNCTION guard.is_recovering(p_ttl interval DEFAULT '24 hours')
 RETURNS boolean
 LANGUAGE plpgsql
@@ -1796,7 +1815,8 @@ DECLARE
     v_lineage text := guard.get_lineage();
 BEGIN
     INSERT INTO guard.continuity (only_row, stamp) VALUES (true, '0') ON CONFLICT (only_row) DO UPDATE SET stamp = excluded.stamp;
-    -- Not pg_current_xact_id(): under a savepoint, xmin is the subtransaction's ID.
+    -- The stamp is copied from xmin and not from pg_current_xact_id(), because
+    -- under a savepoint xmin is the subtransaction's ID.
     UPDATE guard.continuity AS c
        SET stamp = c.xmin, loss_detected_at = p_at, started_at = pg_postmaster_start_time(), lineage = v_lineage, restart_only = false
      WHERE c.only_row;
@@ -1895,14 +1915,16 @@ SET enable_seqscan = off
 SET plan_cache_mode = force_custom_plan
 AS $function$
 BEGIN
-    -- A null key alone must not mean every key, because a script's unset variable looks the same.
+    -- Deleting every key of a scope needs p_whole_scope. A null p_key is not enough, because an
+    -- unset variable in a script also arrives as null.
     IF p_whole_scope AND p_key IS NOT NULL THEN
         RAISE EXCEPTION 'p_key must be null if p_whole_scope is set' USING ERRCODE = 'IK014';
     END IF;
     PERFORM guard.check_holder(p_scope => p_scope, p_key => CASE WHEN p_whole_scope THEN '*' ELSE p_key END, p_fence => 0);
     PERFORM guard.check_operator(p_actor, p_reason);
 
-    -- The log may have the row's own fencing token already, from the operator who resolved it.
+    -- The entry is logged under the next fencing token. If an operator resolved this key
+    -- earlier, the log already has an entry under the current token.
     WITH deleted AS (
         DELETE FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key) AND k.completed_at IS NOT NULL
@@ -1952,7 +1974,7 @@ $function$;
 COMMENT ON FUNCTION guard.operator_history(text, text) IS
 'Lists which operators took this key over or forgot it, when and why, oldest first. The entries outlive the key.';
 
--- This relies on the indexes of missing_indexes. See stats for enable_bitmapscan.
+-- This relies on the indexes of missing_indexes. The header of stats explains why enable_bitmapscan is off.
 CREATE OR REPLACE FUNCTION guard.operator_list(
     p_scope      text DEFAULT NULL,
     p_prefix     text DEFAULT NULL,
@@ -2102,7 +2124,7 @@ BEGIN
         RETURN;
     END IF;
 
-    -- Keep the TTL that the claim asked for.
+    -- Keep the TTL that the original claim requested.
     UPDATE guard.idempotency_keys AS k
        SET fence = k.fence + 1,
            claim_token = NULL,
@@ -2138,7 +2160,8 @@ LANGUAGE plpgsql
 SECURITY INVOKER
 AS $procedure$
 DECLARE
-    -- If catching up with pauses would take longer than this, it works without pauses, in batches of this size.
+    -- The purge counts as behind if clearing the backlog with pauses would take longer than c_behind. It then works
+    -- without pauses, in batches of c_large keys.
     c_behind CONSTANT pg_catalog.interval := '1 minute'::pg_catalog.interval;
     c_large  CONSTANT pg_catalog.int4 := 5000;
     c_share  CONSTANT pg_catalog.float8 := 0.05::pg_catalog.float8;
@@ -2148,7 +2171,7 @@ DECLARE
     v_from   pg_catalog.timestamptz := '-infinity'::pg_catalog.timestamptz;
     v_batch  record;
     v_began  pg_catalog.timestamptz := pg_catalog.clock_timestamp();
-    -- An earlier position and its time, to measure progress.
+    -- An earlier position of the purge and the time when it was reached. They measure how fast the purge advances.
     v_mark   pg_catalog.timestamptz;
     v_marked pg_catalog.timestamptz;
     -- Stop before the caller's statement_timeout would raise an error.
@@ -2206,7 +2229,7 @@ BEGIN
             v_mark := v_from;
             v_marked := v_began;
         ELSIF p_share IS NULL AND v_began OPERATOR(pg_catalog.>) (v_marked OPERATOR(pg_catalog.+) '0.5 s'::pg_catalog.interval) THEN
-            -- Compare the backlog with a minute of progress at this rate.
+            -- The purge is behind if, at its current rate, it cannot clear the backlog within c_behind.
             v_behind := (v_began OPERATOR(pg_catalog.-) v_from) OPERATOR(pg_catalog.>) (
                 c_behind OPERATOR(pg_catalog.*) (
                     pg_catalog.date_part('epoch', v_from OPERATOR(pg_catalog.-) v_mark) OPERATOR(pg_catalog./)
@@ -2227,8 +2250,8 @@ claims. With null it works a twentieth of the time, or without pause and in batc
 within a minute. No result of claim depends on whether it has run. Raises IK011 for invalid arguments.';
 
 -- Each batch continues where the last one ended, because the deleted rows are still in the index.
--- See stats for enable_bitmapscan.
--- Locks: the deleted rows, until the caller commits. It skips locked rows.
+-- The header of stats explains why enable_bitmapscan is off. Locks: the deleted rows, until the
+-- caller commits. It skips locked rows.
 CREATE OR REPLACE FUNCTION guard.purge_batch(
     p_batch          int,
     p_from           timestamptz,
@@ -2284,7 +2307,8 @@ BEGIN
     )
     SELECT coalesce(array_agg(due.address), '{}'), max(due.expires_at) INTO v_rows, last
       FROM due;
-    -- Keys in doubt are evidence, so they get a grace period. There are few of them.
+    -- A key in doubt shows that work may have happened, so it is kept for a grace period after it
+    -- expires. There are few such keys.
     IF cardinality(v_rows) < p_batch THEN
         v_rows := v_rows || ARRAY(
             SELECT k.ctid
@@ -2422,8 +2446,8 @@ $function$;
 COMMENT ON FUNCTION guard.retry_after_ms(interval) IS
 'Internal: how many milliseconds a client should wait after a conflict, from 1 to 1000.';
 
--- A safety net for applications with one schema per tenant, whose scope does not name the tenant.
--- Locks: none.
+-- Refuses to replay a response that was stored under another application schema. This protects applications
+-- with one schema per tenant whose scope does not name the tenant. Locks: none.
 CREATE OR REPLACE FUNCTION guard.check_replay(
     p_scope  text,
     p_key    text,
@@ -2465,8 +2489,8 @@ $function$;
 COMMENT ON FUNCTION guard.check_replay(text, text, text, guard.result) IS
 'Internal: returns p_result, unless it replays a response that was stored under another schema than p_schema.';
 
--- Decides whether a request may run. The functions that begin a request call this for everything but a new key and a replay.
--- Locks: as claim.
+-- Decides whether a request may run. The functions that begin a request call this for everything but a new key and a
+-- replay. Locks: the same as claim.
 CREATE OR REPLACE FUNCTION guard.claim_request(
     p_scope         text,
     p_key           text,
@@ -2510,8 +2534,9 @@ BEGIN
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key;
         IF v_row.app_schema <> p_schema OR (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
-            -- Nobody will use the new fencing token, so a holder that only stalled gets its own back.
-            -- That is not safe after the TTL, when the row may describe a different request.
+            -- This request will not run, so restore the previous fencing token: an earlier holder that has only
+            -- stalled can then still finish. After the TTL the token is not restored, because the row may by then
+            -- describe a different request.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
@@ -2521,7 +2546,8 @@ BEGIN
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
-        -- After the TTL the row looks like a first claim, and cancel_request would delete the doubt with it.
+        -- After a takeover of an expired key, the row looks like a first claim. Store no claim token then, or
+        -- cancel_request would delete the row although the earlier attempt is still in doubt.
         IF v_row.created_at = v_row.locked_at THEN
             RETURN v_claim;
         END IF;
@@ -2538,9 +2564,8 @@ $function$;
 COMMENT ON FUNCTION guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval, text) IS
 'Internal: the rules of open_request. It compares p_schema before a takeover, and the caller stores it.';
 
--- Gives an attempt that began with enter_request the row that a durable claim would have. The row gets the ticket's
--- claim token, by which later calls of the same attempt find it.
--- Locks: the key's row.
+-- Writes the key's row for an attempt that began with enter_request and so has no row yet. The row stores the ticket's
+-- claim token, by which later calls of the same attempt find it. Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.claim_ticket(
     p_scope         text,
     p_key           text,
@@ -2584,13 +2609,15 @@ BEGIN
         RETURN v_claim;
     END IF;
 
-    -- An attempt that finished while this one ran has won, even if its TTL has passed since.
+    -- If another attempt completed the key after this one began, that attempt's result stands, even if its TTL has
+    -- passed since.
     PERFORM 1 FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key AND k.completed_at >= v_entered;
     IF FOUND THEN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- Only a claim that succeeds is made for real, because an in_doubt outcome would erase the token of the row's holder.
+    -- The claim is repeated for real only if the preview succeeded, because an in_doubt outcome would erase the claim
+    -- token of the row's current holder.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
@@ -2696,7 +2723,8 @@ BEGIN
         RETURN v_result;
     END IF;
 
-    -- A success is never stored apart from the rows that it reports.
+    -- A successful response is not stored if the handler's transaction has already ended, because it must commit
+    -- together with the rows that it reports.
     IF v_final AND NOT (v_meaning = 'success' AND p_transaction = 'ended') THEN
         IF p_body IS NULL THEN
             p_status := 409;
@@ -2709,7 +2737,8 @@ BEGIN
         END IF;
         v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => p_fence,
                                    p_status => p_status, p_headers => p_headers, p_body => p_body);
-        -- A late result is still the result: keep it unless another attempt is running.
+        -- This attempt lost its claim, but its work is done. Claim the key again and store the response, unless another
+        -- attempt is running or has finished.
         IF v_result.outcome <> 'completed' AND p_transaction = 'none' THEN
             v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
                                     p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
@@ -2748,7 +2777,8 @@ BEGIN
         v_result.outcome := CASE WHEN v_held THEN 'failed' ELSE 'conflict' END;
     END IF;
 
-    -- Another attempt may have won, or a commit that seemed lost went through.
+    -- Return the stored response if there is one: another attempt may have completed the key, or a commit of this
+    -- attempt that seemed to fail may have succeeded.
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k
      WHERE k.scope = p_scope AND k.key = p_key;
@@ -2770,8 +2800,8 @@ $function$;
 COMMENT ON FUNCTION guard.end_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, text, text, boolean, boolean, interval) IS
 'Internal: the rules of close_request.';
 
--- A retry that takes a key over under its previous hash must send the provider the key of the earlier attempt.
--- Locks: none.
+-- If a retry takes over a key that was stored with p_previous_hash, it must send the provider the same
+-- downstream key as the earlier attempt did. Locks: none.
 CREATE OR REPLACE FUNCTION guard.find_downstream_key(
     p_scope         text,
     p_key           text,
@@ -2843,7 +2873,8 @@ DECLARE
 BEGIN
     CASE p_action
     WHEN 'take', 'unpin' THEN
-        -- The deadline comes before the presence, so whoever sees a holder also sees until when it holds.
+        -- The deadline lock is taken before the presence lock, so a session that sees a holder can also see when that
+        -- holder's lease ends.
         v_locked := CASE WHEN NOT pg_try_advisory_xact_lock(v_this) THEN false
                          WHEN NOT pg_try_advisory_xact_lock(v_next) THEN false
                          WHEN NOT pg_try_advisory_xact_lock_shared(v_deadline) THEN false
@@ -2854,15 +2885,16 @@ BEGIN
     WHEN 'share' THEN
         v_locked := pg_try_advisory_xact_lock_shared(v_this);
         IF v_locked THEN
-            -- This waits only for a new row's commit, as an insert of the key would.
+            -- This waits only while another session commits a new row for the key, just as an INSERT of the key would.
             PERFORM pg_advisory_xact_lock_shared(v_presence);
         END IF;
     ELSE -- compare
         IF NOT pg_try_advisory_xact_lock_shared(v_key, v_request) THEN
             RETURN true;
         END IF;
-        -- A free marker proves nothing, because a holder takes and releases its locks one by one. A false mismatch
-        -- would tell the client to pay under a new key, so another request's marker must be seen.
+        -- Report a mismatch only if another request's marker lock is visible. The absence of this request's marker
+        -- proves nothing, because a holder takes and releases its locks one by one. A false mismatch would tell the
+        -- client to pay under a new key.
         RETURN NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
              WHERE l.locktype = 'advisory' AND l.mode = 'ExclusiveLock' AND l.objsubid = 2
@@ -2871,9 +2903,11 @@ BEGIN
 
     IF p_action = 'unpin' THEN
         PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next), pg_advisory_unlock_shared(v_deadline), pg_advisory_unlock_shared(v_presence);
-    -- Usually nobody else is present, which an exclusive lock proves. One expression takes and returns it, so no cancel can leak it.
+    -- Usually no other session holds the presence lock, and getting it exclusively proves that. One expression takes
+    -- and releases it, so a cancelled query cannot leave it locked.
     ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
-        -- A session without a deadline is writing the key's row, which a claim without a row could not see yet.
+        -- A session that holds the presence lock but no deadline lock is writing the key's row. It blocks the action
+        -- take, because that claim could not see the uncommitted row.
         v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
         v_locked := NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
@@ -2882,7 +2916,8 @@ BEGIN
             HAVING bool_or(((l.classid::bigint << 32) | l.objid::bigint) = v_presence)
                AND coalesce(bool_or(((l.objid::bigint - v_now) & c_half) < c_half / 2) FILTER (WHERE l.classid = v_key::oid), p_action = 'take'));
     END IF;
-    -- The holder may go on without its marker. Another body then gets conflict instead of mismatch.
+    -- The holder continues even if it cannot get its marker lock. A request with the same key and another body then
+    -- gets conflict instead of mismatch.
     RETURN CASE WHEN v_locked AND p_action <> 'share' THEN pg_try_advisory_xact_lock(v_key, v_request) IS NOT NULL ELSE v_locked END;
 END;
 $function$;
@@ -2891,8 +2926,8 @@ COMMENT ON FUNCTION guard.lock_key(text, text, text, bytea, double precision, ti
 'Internal: take locks the key for this transaction, and share keeps it from being taken. pin and unpin move the lock to the
 session and back. Each returns false if another session has the key. compare returns false if that session runs another request.';
 
--- Asks claim_request and undoes its writes. A row lock that lasted as long as the handler would let a frozen holder block for ever.
--- Locks: as claim, but only during the call.
+-- Calls claim_request and rolls back its writes, which releases the row lock. If that lock lasted as long as the
+-- handler, a frozen holder would block the key for ever. Locks: the same as claim, but only during the call.
 CREATE OR REPLACE FUNCTION guard.preview_claim(
     p_scope         text,
     p_key           text,
@@ -2954,8 +2989,8 @@ $function$;
 COMMENT ON FUNCTION guard.read_ticket(text) IS
 'Internal: returns the time at which a ticket was issued. Raises IK017.';
 
--- Decides the outcome for a key that another transaction has locked. A stored row outranks the lock, whose holder may only be replaying it.
--- Locks: as lock_key.
+-- Decides the outcome for a key that another transaction has locked. If the key has a stored row, the row decides,
+-- because the lock's holder may only be replaying its response. Locks: the same as lock_key.
 CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
     p_scope         text,
     p_key           text,
@@ -3002,7 +3037,8 @@ $function$;
 COMMENT ON FUNCTION guard.refuse_locked_key(text, text, text, bytea, bytea) IS
 'Internal: returns replay, conflict or mismatch for a key that lock_key could not lock.';
 
--- Fits a request's method, path and query into the key's row.
+-- Returns the value that the key's row stores for a request's method, path and
+-- query. A long value is replaced by its hash.
 CREATE OR REPLACE FUNCTION guard.request_path(p_target text)
 RETURNS text
 LANGUAGE plpgsql
@@ -3012,7 +3048,8 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
     IF char_length(p_target) > 2048 THEN
-        -- decode is immutable and convert_to is not; chr(92) is the backslash.
+        -- This uses decode because convert_to is not immutable. chr(92) is the
+        -- backslash, which decode needs doubled.
         RETURN 'sha256:' || encode(sha256(decode(replace(p_target, chr(92), repeat(chr(92), 2)), 'escape')), 'hex');
     END IF;
     RETURN p_target;
@@ -3115,7 +3152,8 @@ Returns the ID of the job payonce-purge. The owner needs LOGIN, and USAGE on sch
 Raises IK011 for an empty schedule, 22023 for an invalid one, and IK012 if pg_cron is not in this database. The hint of
 IK012 has the statements to run.';
 
--- Business outcomes are returned as data and never appear here.
+-- This lists only errors. Business outcomes are returned as data, so they have
+-- no SQLSTATE.
 CREATE OR REPLACE FUNCTION guard.sqlstates()
 RETURNS TABLE (sqlstate text, name text, meaning text)
 LANGUAGE plpgsql
@@ -3252,7 +3290,8 @@ COMMENT ON FUNCTION guard.stats() IS
 without a response, and since when a key has been in doubt, even if a retry now holds it. held and in_doubt are exact.
 completed and total are estimates if the table exceeds 32 MB, and so is expired above 20,000.';
 
--- The caller of purge may not read the table itself.
+-- This function exists because purge runs with its caller's privileges, and
+-- that caller may have no access to the table.
 CREATE OR REPLACE FUNCTION guard.table_pages()
 RETURNS bigint
 LANGUAGE plpgsql
@@ -3277,7 +3316,8 @@ CREATE OR REPLACE FUNCTION guard.enter_request(
     p_previous_hash    bytea DEFAULT NULL,
     p_lease_seconds    double precision DEFAULT 60,
     p_ttl_seconds      double precision DEFAULT 86400,
-    -- The caller evaluates a default, so this one sees the application's search_path.
+    -- A parameter's default is evaluated in the caller's context, so current_schema() here sees the
+    -- application's search_path.
     p_schema           text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
     OUT outcome        text,
     OUT status         int,
@@ -3379,7 +3419,7 @@ the response, also a replay, only after this transaction has committed without a
 Raises IK001 to IK006 for invalid arguments, 25006 instead of claiming a key in a read-only transaction, and 55P03 after
 waiting 250 ms for a lock.';
 
--- Locks: as lock_key.
+-- Locks: the same as lock_key.
 CREATE OR REPLACE FUNCTION guard.pin_claim(
     p_scope         text,
     p_key           text,
@@ -3478,7 +3518,8 @@ DECLARE
     v_token   bytea;
     v_claim   guard.result;
 BEGIN
-    -- A shortcut for the success of a new key. The primary key is the fence: of two attempts, one inserts.
+    -- A fast path for a successful response to a new key. If two attempts get here, the primary key lets only
+    -- one of them insert its row.
     IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
         AND p_transaction IN ('committing', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) >= 32
         AND '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
@@ -3504,7 +3545,8 @@ BEGIN
     IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN
-        -- A retry is running and may succeed, so this late failure is stored only in a row that it already has.
+        -- A retry holds the key and may still succeed. This attempt's late failure is therefore stored only if
+        -- the attempt already has a row of its own.
         v_token := decode(left(p_ticket, 32), 'hex');
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k
@@ -3558,8 +3600,8 @@ COMMENT ON FUNCTION guard.unclaim(text, text, interval) IS
 identified by its p_ttl alone, which must therefore have random microseconds. Returns false, and changes nothing, if there
 is no such claim. Raises IK001, IK002, and IK006 for a TTL of whole seconds.';
 
--- The caller never saw the fencing token. cancel_request identifies the claim by its token, and unclaim by its TTL.
--- Locks: the key's row. Waits for a claim that is still being committed.
+-- Undoes a claim whose caller never received the fencing token. cancel_request identifies the claim by its claim
+-- token, and unclaim by its TTL. Locks: the key's row. Waits for a claim that is still being committed.
 CREATE OR REPLACE FUNCTION guard.undo_claim(p_scope text, p_key text, p_token bytea, p_ttl interval)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -3651,13 +3693,14 @@ $function$;
 COMMENT ON FUNCTION guard.version() IS
 'The version of the installed guard. An install refuses to replace a newer one.';
 
--- Runs after the functions of this version, in their transaction, for each schema
--- that has some of them: all that were just installed have its number.
+-- Runs after this version's functions are created, in the same transaction, for each schema that received
+-- some. The functions that were just installed are recognized by their xmin, which is this transaction's
+-- ID.
 DO $do$
 DECLARE
     c_now    CONSTANT pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
     c_gone   CONSTANT text := 'Gone since version 15.';
-    -- An owner who may not create roles installs the guard without this one.
+    -- The role payonce_app is missing if the guard was installed by an owner who may not create roles.
     c_app    CONSTANT pg_catalog.oid := (SELECT r.oid FROM pg_catalog.pg_roles AS r WHERE r.rolname = 'payonce_app');
     v_schema text;
     v_old    record;
@@ -3703,7 +3746,7 @@ BEGIN
             END IF;
         END LOOP;
 
-        -- A table of before goes with the last function that knows its rows.
+        -- Drop a retired table once no function uses its row type any more.
         FOR v_old IN
             SELECT pg_catalog.format('%I.%I', v_schema, c.relname) AS name
               FROM pg_catalog.pg_class AS c
@@ -3715,8 +3758,8 @@ BEGIN
             EXECUTE 'DROP TABLE ' || v_old.name || ' CASCADE';
         END LOOP;
 
-        -- A new function starts with EXECUTE for PUBLIC, and a restored dump may have
-        -- other rights than these: grants.sql gives the server what it needs.
+        -- Reset the privileges: a new function starts with EXECUTE for PUBLIC, and a restored dump may
+        -- have other grants. grants.sql then grants what the server needs.
         EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM PUBLIC', v_schema);
         EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM PUBLIC', v_schema);
         -- The functions run as the owner, who must keep all rights even if it is also the service's role.
@@ -3724,8 +3767,8 @@ BEGIN
             EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM payonce_app', v_schema);
             EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM payonce_app', v_schema);
         END IF;
-        -- Default privileges open what is new to others, too. What they were given of
-        -- something older stays theirs.
+        -- Default privileges (ALTER DEFAULT PRIVILEGES) may have granted the new objects to other roles,
+        -- so revoke those grants. Grants on objects that existed before this install are kept.
         FOR v_old IN
             SELECT o.name, pg_catalog.pg_get_userbyid(a.grantee) AS grantee
               FROM (SELECT p.oid, p.proowner, p.proacl, 'ROUTINE ' || p.oid::pg_catalog.regprocedure
@@ -3768,7 +3811,8 @@ BEGIN
 END;
 $do$;
 
--- A new continuity row learns which server it is on, so that even a backup taken right now is recognized.
+-- Record the current server's identity in a new continuity row, so that a restore is detected even from a
+-- backup taken right after the install.
 DO $do$
 BEGIN
     IF EXISTS (SELECT FROM guard.continuity AS c WHERE c.xmin = c.stamp AND c.started_at IS NULL) THEN
@@ -3777,8 +3821,8 @@ BEGIN
 END;
 $do$;
 
--- Where the table is large or in use, an index would keep claims waiting: that is
--- for `payonce migrate`, which makes it afterwards, or for a person.
+-- Build the missing indexes now only if the table is small and idle, because the build blocks claims.
+-- Otherwise `payonce migrate` or an operator builds them afterwards.
 DO $do$
 DECLARE
     v_statement text;

@@ -103,23 +103,26 @@ import javax.sql.DataSource;
  * Reserve the pool for the guard. Manual: https://github.com/payonce/payonce/blob/main/clients/java/README.md
  */
 public class IdempotencyGuard implements Filter {
-    /** The servlet checks Claim.recovered, so it may run again for a key in doubt. */
+    /** Set this if the servlet checks Claim.recovered. The servlet may then run again for a key in doubt. */
     public boolean recovers;
     /** If set, Claim.tx() comes from this pool and commits together with the response. After a failure the servlet runs again. */
     public DataSource transaction;
-    /** With transaction, the claim commits on the guard's pool before the transaction begins. It is slower, and rarely needed. */
+    /** If transaction is set, this commits the claim on the guard's pool before the transaction begins. It is slower, and rarely needed. */
     public boolean durableClaim;
     /** How long a stalled or crashed attempt may keep its key. */
     public Duration lease = Duration.ofMinutes(1);
     /** How long a response is replayed. */
     public Duration ttl = Duration.ofDays(1);
-    /** Bytes of the largest request body and stored response. */
+    /** The maximum size, in bytes, of a request body and of a stored response. */
     public int limit = 1 << 20;
-    /** More response headers to replay. */
+    /** Additional response headers to store and replay. */
     public List<String> store = List.of();
     /** Where the guard's SQL is installed. */
     public String schema = "guard";
-    /** If set, returns the key, or null for none, instead of the Idempotency-Key header. It may read the body. */
+    /**
+     * If set, this function supplies the key instead of the Idempotency-Key header. It returns null for a request without a key, and may read the
+     * body.
+     */
     public Function<HttpServletRequest, String> key;
     /** A request without a key runs unguarded instead of being rejected. */
     public boolean optional;
@@ -127,11 +130,11 @@ public class IdempotencyGuard implements Filter {
     public Classifier classify;
     /** What a retry must repeat, besides the method, the path and the query. */
     public Fingerprint fingerprint = Fingerprint.RAW;
-    /** The limit for connecting and claiming a key. Raise it for a database that sleeps. */
+    /** The timeout for connecting and claiming a key. Raise it for a database that is suspended when idle. */
     public Duration claimTimeout = Guard.CLAIM_TIMEOUT;
     /** How long a duplicate waits for the request that is running, before it gets 409. */
     public Duration waitFor = Duration.ZERO;
-    /** The most duplicates that wait at one time. Each holds a thread of the server, so keep it far below their number. */
+    /** The maximum number of duplicates that wait at once. Each blocks a server thread, so keep this far below the number of threads. */
     public int maxWaiters = Waiting.MAX_HOLDING_WAITERS;
 
     private final DataSource pool;
@@ -162,7 +165,7 @@ public class IdempotencyGuard implements Filter {
         return new Guard(pool, schema).once(tx, owner, id, keep);
     }
 
-    /** With transaction, logs an error if the guard's SQL is missing or too old. The guard's own pool stays closed until it is needed. */
+    /** If transaction is set, logs an error if the guard's SQL is missing or too old. The guard's own pool stays closed until it is needed. */
     @Override
     public void init(FilterConfig config) throws ServletException {
         if (transaction != null && !GuardTesting.isStandInActive()) {
@@ -220,8 +223,8 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * Hashes a job's arguments as JSON. Stored keys are compared by that hash, so it must never change. The application's library
-     * writes only classes that this one does not know, because its settings may change, and may drop the values that tell two jobs apart.
+     * Hashes a job's arguments as JSON. Stored keys are compared by that hash, so it must never change. The application's JSON library is used only for
+     * types that this class cannot write itself, because the library's settings may change, and it may omit values that distinguish two jobs.
      */
     private static record Arguments(Json library) {
         byte[] hash(Object arguments) {
@@ -250,7 +253,7 @@ public class IdempotencyGuard implements Filter {
             return isText(value) ? writeName(value) : writeWithLibrary(value);
         }
 
-        /** Only a value that comes back equal has lost nothing. */
+        /** Encodes a value with the application's library, and throws unless decoding gives an equal value, which proves that nothing was lost. */
         private String writeWithLibrary(Object value) {
             String refusal = "JSON cannot hold an argument of " + value.getClass() + " exactly; pass a record or a Map";
             try {
@@ -274,7 +277,7 @@ public class IdempotencyGuard implements Filter {
             return CanonicalJson.quote(name instanceof Enum<?> constant ? constant.name() : name.toString());
         }
 
-        /** A binary fraction gets the fewest digits that identify it. Its toString has more in some versions of Java. */
+        /** Writes a float or a double with the fewest digits that identify it. Its toString is not used, because some Java versions print more digits. */
         private static String writeNumber(Number number) {
             if (!(number instanceof Double || number instanceof Float)) {
                 return number.toString();
@@ -322,7 +325,10 @@ public class IdempotencyGuard implements Filter {
         volatile Connection connection;
         private boolean unused;
 
-        /** previousHash is that of the body's bytes if the route has another fingerprint, so that older keys still replay. */
+        /**
+         * Identifies a request. If the route has a custom fingerprint, previousHash is the hash of the raw body, so that keys stored before the
+         * fingerprint was set still replay.
+         */
         record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash) { }
 
         /** A response as it is stored. A null body is too large to store, and a null result lets the status decide. */
@@ -369,7 +375,7 @@ public class IdempotencyGuard implements Filter {
         /** Ends the transaction and records the response. PostgreSQL decides what it means for the key. */
         abstract Row store(Ending ending) throws SQLException;
 
-        /** Returns the connection as the handler sees it, or null. */
+        /** Returns the connection to give to the handler, or null if there is no transaction. */
         Connection lendConnection() {
             return connection;
         }
@@ -386,7 +392,8 @@ public class IdempotencyGuard implements Filter {
 
         /** Ends the attempt, and returns what to send. */
         final Row close(Ending ending) {
-            boolean wasInterrupted = Thread.interrupted(); // A pool gives an interrupted thread no connection.
+            // Clear the flag for now, because a pool refuses connections to an interrupted thread.
+            boolean wasInterrupted = Thread.interrupted();
             try {
                 Row row = store(ending);
                 if (unused && row.outcome().equals("abandoned")) {
@@ -405,7 +412,7 @@ public class IdempotencyGuard implements Filter {
 
         /** Begins the transaction with its first statement. If it throws, no transaction is open. */
         final Row beginTransaction(Guard.Call first) throws SQLException {
-            // After a database restart, a pool may hand out each of its dead connections once.
+            // Retry, because after a database restart the pool may hand out each of its dead connections once.
             for (Backoff backoff = new Backoff();;) {
                 try {
                     connection = transaction.begin(claim);
@@ -418,13 +425,13 @@ public class IdempotencyGuard implements Filter {
                     endTransaction();
                     backoff.pauseOrThrow(e, guard.claimTimeoutMs);
                 } catch (RuntimeException e) {
-                    endTransaction(); // A transaction that stays bound to this thread would swallow a later request's writes.
+                    endTransaction(); // Otherwise the transaction stays bound to this thread, and a later request's writes would be lost in it.
                     throw new SQLException(e.toString(), "XX000", e);
                 }
             }
         }
 
-        /** Returns the schema in which the transaction will work, or null if there is no transaction. It leaves none open. */
+        /** Returns the schema in which the transaction will work, or null if there is no transaction. It leaves no transaction open. */
         final String findSchema() throws SQLException {
             for (Backoff backoff = new Backoff(); transaction != null;) {
                 try {
@@ -439,7 +446,7 @@ public class IdempotencyGuard implements Filter {
             return null;
         }
 
-        /** Commits and ends the transaction if the outcome of its last statement is completed. */
+        /** Runs the last statement, and commits and ends the transaction if that statement returns the outcome "completed". */
         final boolean commitTransaction(Guard.Call last) {
             try {
                 transaction.flush();
@@ -462,7 +469,10 @@ public class IdempotencyGuard implements Filter {
             endTransaction();
         }
 
-        /** Remembers whether the handler has used the transaction, which a rollback would hide. A stand-in has no key that depends on it. */
+        /**
+         * Records whether the handler has used the transaction, because that cannot be seen after a rollback. The stand-in stores no key, so it skips
+         * this.
+         */
         final void noteUse() {
             if (connection != null && route != null) {
                 unused = !transaction.isUsed();
@@ -502,7 +512,7 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** The request with its body still to be read. */
+    /** Wraps a request whose body the guard has consumed, so that the handler can read the body from the start. */
     private static final class BufferedRequest extends HttpServletRequestWrapper {
         private final ByteArrayInputStream body;
 
@@ -558,7 +568,7 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** A response whose body stays here until it is recorded. No method may commit the wrapped response. */
+    /** A response that buffers its body until the guard has stored it. No method may commit the wrapped response. */
     private static final class BufferedResponse extends HttpServletResponseWrapper {
         private static final String LENGTH = "Content-Length";
         private static final String TYPE = "Content-Type";
@@ -573,7 +583,10 @@ public class IdempotencyGuard implements Filter {
             super(response);
         }
 
-        /** Returns whether the declared length was written. Closing proves nothing: try-with-resources does that after an exception too. */
+        /**
+         * Returns whether the body has reached the declared Content-Length. A closed stream is no sign of a complete body, because try-with-resources
+         * also closes it after an exception.
+         */
         boolean isComplete() {
             return length == body().length;
         }
@@ -634,7 +647,7 @@ public class IdempotencyGuard implements Filter {
             length = bytes;
         }
 
-        // The container calculates the length. A declared one may be that of a body that an error has replaced.
+        // Content-Length is not passed on, so the container calculates it. The handler's value would be wrong if an error response replaced the body.
         @Override
         public void setHeader(String name, String value) {
             if (!LENGTH.equalsIgnoreCase(name)) {
@@ -661,7 +674,7 @@ public class IdempotencyGuard implements Filter {
 
         @Override
         public void setStatus(int status) {
-            if (error == null) { // A container ignores it after sendError.
+            if (error == null) { // A container also ignores setStatus after sendError.
                 super.setStatus(status);
             }
         }
@@ -690,7 +703,7 @@ public class IdempotencyGuard implements Filter {
         @Override
         public PrintWriter getWriter() throws IOException {
             if (writer == null) {
-                setCharacterEncoding(getCharacterEncoding()); // This names it in Content-Type, as the container's own writer does.
+                setCharacterEncoding(getCharacterEncoding()); // This adds the charset to Content-Type, as the container's own writer does.
                 writer = new PrintWriter(new OutputStreamWriter(body, getCharacterEncoding()));
             }
             return writer;
@@ -762,7 +775,7 @@ public class IdempotencyGuard implements Filter {
 
         private final String text;
         private final Matcher number;
-        /** The text comes from a program and not from a client, so its long numbers and its U+FFFD are meant. */
+        /** True if the text comes from the application and not from a client. Long numbers and U+FFFD are then accepted as intended. */
         private final boolean isTrusted;
         private int at;
 
@@ -773,14 +786,14 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Returns null unless every parser reads the same value from the body. Otherwise two amounts could share a form,
-         * because parsers drop duplicate names, round long numbers and replace invalid text.
+         * Returns the canonical form of the body, or null unless every parser reads the same value from it. Otherwise two different amounts could get the
+         * same form, because parsers drop duplicate names, round long numbers and replace invalid text.
          */
         static String format(byte[] body) {
             return new CanonicalJson(new String(body, StandardCharsets.UTF_8), false).copyAll(); // Invalid bytes become U+FFFD.
         }
 
-        /** Returns the same form for a job's arguments, but keeps every digit of a long number. */
+        /** Returns the canonical form of a job's arguments. Unlike format, it keeps every digit of a long number. */
         static String sort(String json) {
             String sorted = new CanonicalJson(json, true).copyAll();
             Values.require(sorted != null, "JSON cannot hold the arguments: two keys of a Map have the same text, or a string or a number is invalid");
@@ -950,7 +963,9 @@ public class IdempotencyGuard implements Filter {
             this.downstreamKey = key == null ? UUID.randomUUID().toString() : downstreamKey;
         }
 
-        /** Without the starter's argument resolver, as under MockMvc's standaloneSetup, Spring MVC creates a parameter through this constructor. */
+        /**
+         * Spring MVC calls this constructor for a Claim parameter when the starter's argument resolver is missing, as under MockMvc's standaloneSetup.
+         */
         private Claim() {
             this(new StandInAttempt(null, null, null), null, false);
             if (!GuardTesting.isStandInActive()) {
@@ -990,7 +1005,10 @@ public class IdempotencyGuard implements Filter {
             return Objects.requireNonNull(attempt.lendConnection(), "tx() needs the option transaction, and ends with the handler");
         }
 
-        /** Fences a transaction of your own: throws, or blocks takeovers until it ends. */
+        /**
+         * Protects a transaction that you opened yourself: throws if another attempt has the key, and otherwise blocks takeovers until the transaction
+         * ends.
+         */
         public void hold(Connection own) throws SQLException {
             if (key != null) {
                 requireHeld(attempt.hold(own));
@@ -1019,7 +1037,7 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** Reads the result from a response, for APIs whose status does not show it. */
+    /** Decides what a response means for its key, for APIs whose HTTP status does not show success or failure. */
     @FunctionalInterface
     public interface Classifier {
         /**
@@ -1088,27 +1106,31 @@ public class IdempotencyGuard implements Filter {
      * The claim uses the connection of the route's transaction if that has no statements yet, and otherwise the guard's pool.
      */
     private static final class DatabaseAttempt extends Attempt {
-        /** The claim, with the columns of READ_SETTINGS as the next transaction will have them. */
+        /** Claims the key, and also returns the settings of READ_SETTINGS that the next transaction on this connection will have. */
         private static final String CLAIM_HERE = "SELECT pg_catalog.current_setting('default_transaction_isolation') AS transaction_isolation,"
             + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
             + Contract.OPEN_HERE.substring("SELECT".length()) + "; COMMIT";
         private static final String CLAIM_AND_SEAL = CLAIM_HERE + "; BEGIN; " + Contract.SEAL;
-        /** Cancels the first backend if it waits for the second, also behind others. */
+        /** Cancels the first backend's statement if it waits for a lock of the second backend, directly or through other backends. */
         private static final String END_SELF_WAIT = "WITH RECURSIVE waits (waiter, pid) AS (SELECT p, p FROM (SELECT ?::int) AS first (p)"
             + " UNION SELECT waiter, pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) FROM waits)"
             + " SELECT pg_catalog.pg_cancel_backend(waiter) AS ok FROM waits WHERE pid = ? AND pid <> waiter";
         private static final List<String> LEVELS = List.of("read committed", "repeatable read", "serializable");
         private static final long CANCEL_TIMEOUT_MS = 60_000;
-        /** Ten leases: a hung handler must not keep its key forever. */
+        /** Stops extending the lease after ten lease lengths, so that a hung handler cannot keep its key forever. */
         private static final int MAX_EXTENSIONS = 30;
         private static final SecureRandom RANDOM = new SecureRandom();
         private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
-        /** Whether the last request's seal waited for its handler. A wrong guess from this costs only a round trip. */
+        /**
+         * Whether the previous request had to postpone sealing its transaction. It predicts the same for the next request; a wrong prediction costs only
+         * a round trip.
+         */
         private static volatile boolean sealedLate;
 
         static {
             TIMERS.setRemoveOnCancelPolicy(true);
-            // The executor wakes a thread whenever a new task is the next one due. This task is due before the usual extension.
+            // The executor wakes a thread whenever a new task becomes the earliest one. This empty task is always due before a typical lease extension,
+            // so scheduling an extension wakes no thread.
             TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
         }
 
@@ -1123,7 +1145,7 @@ public class IdempotencyGuard implements Filter {
         private boolean sealedEarly;
         private String isolation;
         private HandlerConnection lent;
-        /** Null unless a lock replaces the row. */
+        /** Set only if the key is claimed with a lock instead of a committed row. */
         private KeyLock lock;
 
         DatabaseAttempt(Guard guard, Route route, Transaction transaction, Identity id) {
@@ -1139,7 +1161,7 @@ public class IdempotencyGuard implements Filter {
             }
             claim = new Claim(this, claimed.text("downstream_key"), claimed.is("check_first") || claimed.is("recovered"));
             if (transaction != null) {
-                // The lease is not extended, because above READ COMMITTED that would fail the commit.
+                // The lease is not extended, because above READ COMMITTED, updating the key's row would make the handler's commit fail.
                 try {
                     sealTransaction();
                 } catch (SQLException e) {
@@ -1186,7 +1208,9 @@ public class IdempotencyGuard implements Filter {
             return guard.call(Guard.CLOSE_TIMEOUT_MS, chooseRecordStatement(), listRecordArguments()).is("ok");
         }
 
-        /** Records in a transaction that its commit gives the request effects. It throws if another attempt has the key. */
+        /**
+         * Records, inside the given transaction, that the request has had effects once that transaction commits. Throws if another attempt has the key.
+         */
         void recordCommit(Connection db) throws SQLException {
             if (id.key() != null) {
                 claim.requireHeld(guard.check(db, chooseRecordStatement(), listRecordArguments()));
@@ -1227,7 +1251,8 @@ public class IdempotencyGuard implements Filter {
                 responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
             }
             if (!row.outcome().equals("claimed") && sent.get() > responses) {
-                for (int delay : List.of(500, 5000)) { // Twice, because the lost claim may still be running.
+                // Cancel twice, because the claim whose result was lost may still be running the first time.
+                for (int delay : List.of(500, 5000)) {
                     CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS, Pools.WORKERS)
                         .execute(() -> guard.tryCall(CANCEL_TIMEOUT_MS, Contract.CANCEL, id.scope(), id.key(), token));
                 }
@@ -1244,7 +1269,8 @@ public class IdempotencyGuard implements Filter {
                 if (claimedHere) {
                     return settings;
                 }
-                if (!HandlerConnection.isReadCommitted(settings)) { // The transaction has its snapshot, which lacks the claim.
+                // The transaction already has its snapshot, so it would never see a claim committed now.
+                if (!HandlerConnection.isReadCommitted(settings)) {
                     if (!transaction.canBeginAgain()) {
                         lock = KeyLock.take(this, schema);
                         return lock.row();
@@ -1257,7 +1283,10 @@ public class IdempotencyGuard implements Filter {
             return guard.call(guard.claimTimeoutMs, sent, Contract.OPEN_REQUEST, withSchema);
         }
 
-        /** Returns the transaction's settings with the claim, or with only the schema if a commit would include earlier statements. */
+        /**
+         * Claims the key on the transaction's connection if no statement has run there, since the claim's commit would also commit earlier statements.
+         * Returns the transaction's settings, together with the claim's result or, without a claim, the schema.
+         */
         private Row claimIfIdle(AtomicInteger sent, Object... arguments) throws SQLException {
             claimedHere = !transaction.hasEarlierWork(connection);
             sealedEarly = claimedHere && !sealedLate;
@@ -1297,7 +1326,7 @@ public class IdempotencyGuard implements Filter {
                 : guard.query(connection, unseal + chooseStoreStatement(), listStoreArguments(ending, "open"));
         }
 
-        /** Records a response without the handler's rows. It prefers the pool or the connection that made the claim. */
+        /** Records a response without committing the handler's writes. If possible, it uses the pool or the connection that made the claim. */
         private Row storeAlone(Ending ending) throws SQLException {
             noteUse();
             Object[] arguments = listStoreArguments(ending, claim.lost || transaction != null && !isUnused() ? "ended" : "none");
@@ -1417,7 +1446,7 @@ public class IdempotencyGuard implements Filter {
             return content != null || reject("body_too_large");
         }
 
-        /** Returns the request with its whole body still to be read. */
+        /** Returns a copy of the request from which the handler can read the whole body. */
         public HttpServletRequest request() {
             return new BufferedRequest(request, content.body());
         }
@@ -1529,7 +1558,7 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** Throws if the body was gone before {@link #readBody}. */
+        /** Throws if other code had consumed the body before {@link #readBody} ran. */
         public void requireBody() {
             if (content.consumed()) {
                 throw new IllegalStateException("an earlier filter has consumed the body, so retries cannot be compared");
@@ -1573,7 +1602,10 @@ public class IdempotencyGuard implements Filter {
             return false;
         }
 
-        /** Spring Security's filter responds to these exceptions with 403 and 401. Any other ends as a server error. */
+        /**
+         * Predicts the status that the client will get for an exception. Spring Security's filter turns its own exceptions into 403 and 401, and any
+         * other exception becomes a server error.
+         */
         private static int predictStatus(Throwable error) {
             for (Throwable cause = error; cause != null; cause = cause.getCause()) {
                 for (Class<?> type = cause.getClass(); type != null; type = type.getSuperclass()) {
@@ -1592,7 +1624,7 @@ public class IdempotencyGuard implements Filter {
             return key == null || key.isEmpty() ? List.of() : List.of(key);
         }
 
-        /** A key in quotes (RFC 9651) equals the same key without them or its parameters. A malformed one gives "". */
+        /** Removes the quotes and parameters from a quoted key (RFC 9651), so that it equals the bare key. Returns "" for a malformed key. */
         private static String unquote(String value) {
             if (!value.startsWith("\"")) {
                 return value;
@@ -1605,9 +1637,12 @@ public class IdempotencyGuard implements Filter {
     /** Selects what a retry must repeat, besides the method, the path and the query. */
     @FunctionalInterface
     public interface Fingerprint {
-        /** The bytes of the body. */
+        /** Compares the raw bytes of the body. */
         Fingerprint RAW = request -> null;
-        /** The meaning of a JSON body (RFC 8785). A body that parsers may read differently is compared by its bytes. */
+        /**
+         * Compares a JSON body in canonical form (RFC 8785), ignoring white space and the order of names. A body that parsers may read differently is
+         * compared by its bytes.
+         */
         Fingerprint JSON = request -> CanonicalJson.format(request.getInputStream().readAllBytes());
 
         /** Returns bytes, a string, a number, a UUID, a list of strings, numbers, UUIDs and nulls, or null for {@link #RAW}. It may read the body. */
@@ -1619,24 +1654,29 @@ public class IdempotencyGuard implements Filter {
         /** The default limit for connecting and claiming a key. */
         public static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(2);
         static final long CLOSE_TIMEOUT_MS = 10_000;
-        /** It has the filter's name. A worker without the servlet API could not load that class. */
+        /**
+         * The logger is named after the class IdempotencyGuard. The name is built as text, because a worker without the servlet API cannot load that
+         * class.
+         */
         static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
         private static final long BUSY_TIMEOUT_MS = 10_000;
-        /** Statements in progress. Without any, a pool that gives no connection is not full: it cannot connect. */
+        /** The number of statements in progress. If it is zero and the pool gives no connection, the pool is not full but unable to connect. */
         private static final AtomicInteger RUNNING = new AtomicInteger();
 
         final long claimTimeoutMs;
         private final DataSource pool;
         private final String schema;
-        /** Null for the default schema, whose statements need no change. */
+        /** The qualifier to put in the statements for a custom schema. It is null for the default schema, whose statements need no change. */
         private final String qualifier;
 
-        /** The pool must be reserved for the guard: a request that holds one of its connections could wait for a second. */
+        /**
+         * The pool must be reserved for the guard. In a shared pool, requests that each hold one connection could deadlock while waiting for a second.
+         */
         public Guard(DataSource pool, String schema) {
             this(pool, schema, CLAIM_TIMEOUT);
         }
 
-        /** Makes a guard with another limit for connecting and claiming, for a database that sleeps. */
+        /** Creates a guard with a custom timeout for connecting and claiming, such as for a database that is suspended when idle. */
         public Guard(DataSource pool, String schema, Duration claimTimeout) {
             claimTimeoutMs = claimTimeout.toMillis();
             if (claimTimeoutMs <= 0 || claimTimeoutMs > Integer.MAX_VALUE) {
@@ -1652,7 +1692,7 @@ public class IdempotencyGuard implements Filter {
             return GuardTesting.isStandInActive() || check(tx, Contract.ONCE, scope, key, toSeconds(keep));
         }
 
-        /** Throws the warning of a cancelled wait for a synchronous standby: a failover may lose that commit. */
+        /** Throws if the warnings say that the wait for a synchronous standby was cancelled, because a failover may then lose the commit. */
         public static void requireConfirmed(SQLWarning first) throws SQLWarning {
             for (SQLWarning warning = first; warning != null; warning = warning.getNextWarning()) {
                 if (Contract.STANDBY_WARNINGS.contains(PgDriver.readServerField(warning, "Routine"))) {
@@ -1661,19 +1701,27 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** Throws if the transaction has failed or ended. The driver would report its commit as a success. */
+        /**
+         * Throws if the transaction has failed or ended. Without this check, the driver would report its commit as a success although nothing commits.
+         */
         public static void requireCommittable(Connection tx) throws SQLException {
             if (PgDriver.isPostgres(tx) && !PgDriver.readTransactionState(tx).equals("OPEN")) {
                 throw new SQLException("the transaction failed or ended before its commit", "25P02");
             }
         }
 
-        /** For adapters: gives a claim's transaction at least a level, "repeatable read" or "serializable". Returns false if it is too late for that. */
+        /**
+         * For adapters: raises the isolation level of a claim's transaction to at least "repeatable read" or "serializable". Returns false if it is too
+         * late to change the level.
+         */
         public static boolean raiseIsolation(Claim claim, String level) throws SQLException {
             return claim.attempt.raiseIsolation(level);
         }
 
-        /** For adapters: until the result is run, cancels a statement on one connection of a claim's thread that waits for a lock of another. */
+        /**
+         * For adapters: cancels any statement on waiter that blocks on a lock of holder, where the claim's thread uses both connections. Run the returned
+         * Runnable to stop watching.
+         */
         public static Runnable watchForSelfWait(Claim claim, Connection waiter, Connection holder) throws SQLException {
             return claim.attempt.watchForSelfWait(waiter, holder);
         }
@@ -1682,7 +1730,7 @@ public class IdempotencyGuard implements Filter {
             return call(timeoutMs, new AtomicInteger(), sql, arguments);
         }
 
-        /** Runs and commits one statement, retrying transient errors. It counts in sent how often the server may have got it. */
+        /** Runs and commits one statement, retrying transient errors. It increments sent for each try that may have reached the server. */
         Row call(long timeoutMs, AtomicInteger sent, String sql, Object... arguments) throws SQLException {
             for (Backoff backoff = new Backoff();;) {
                 try (Connection db = borrow(timeoutMs)) {
@@ -1753,8 +1801,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Begins a transaction at READ COMMITTED on an idle connection, with statements that may commit it and begin another.
-         * Auto-commit is on meanwhile, so that the driver adds neither its own BEGIN nor the savepoint of autosave.
+         * Begins a READ COMMITTED transaction on an idle connection and runs the given SQL, which may commit it and begin another. Auto-commit is on
+         * meanwhile, so that the driver adds neither its own BEGIN nor the savepoint of autosave.
          */
         Row beginReadCommitted(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
             db.setAutoCommit(true);
@@ -1825,7 +1873,10 @@ public class IdempotencyGuard implements Filter {
             return e instanceof SQLWarning || Contract.TRANSIENT.matcher(e.getSQLState()).find();
         }
 
-        /** Distinguishes a lock timeout on a row, whose context has a tuple ID, from one on the table. */
+        /**
+         * Returns whether the error is a lock timeout on the key's row, and not on the whole table. Only the error for a row has a tuple ID in its
+         * context.
+         */
         private static boolean isKeyLocked(SQLException e) {
             return "55P03".equals(e.getSQLState()) && PgDriver.readServerField(e, "Where").matches("(?s).*\\(\\d+, ?\\d+\\).*");
         }
@@ -1866,7 +1917,9 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** Installs the SQL and commits, unless it is new enough. An older instance can therefore still start after an upgrade. */
+        /**
+         * Installs the SQL and commits, unless the installed version is already new enough. An older instance can therefore still start after an upgrade.
+         */
         public static void installIfOutdated(DataSource database, String schema) throws SQLException {
             try {
                 checkVersion(database, schema);
@@ -1914,8 +1967,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Logs what {@link #checkVersion} throws, because an application may start before its database or its migration.
-         * Returns the error if the database is not PostgreSQL, which no migration cures.
+         * Runs {@link #checkVersion} but only logs its error, because an application may start before its database is up or migrated. Returns the error
+         * if the database is not PostgreSQL, which no migration can fix.
          */
         public static Optional<SQLException> checkAtStartup(DataSource database, String schema) {
             try {
@@ -1974,7 +2027,7 @@ public class IdempotencyGuard implements Filter {
             return !ACTIVE.isEmpty();
         }
 
-        /** For adapters, under the stand-in: logs the error of a scope that would fail in production, and returns "". */
+        /** For adapters, under the stand-in: evaluates the scope, logs the error if it would fail in production, and returns "". */
         public static String checkScope(Supplier<String> scope) {
             try {
                 scope.get();
@@ -1989,14 +2042,14 @@ public class IdempotencyGuard implements Filter {
             return newClaim(key, false, null);
         }
 
-        /** Returns such a claim with values for its field recovered and its method tx. */
+        /** Returns a claim for a handler that a test calls directly, with the given values for {@code recovered} and {@code tx()}. */
         public static Claim newClaim(String key, boolean recovered, Connection tx) {
             StandInAttempt attempt = new StandInAttempt(null, null, key);
             attempt.connection = tx;
             return attempt.newClaim(recovered);
         }
 
-        /** Returns NO_EFFECT after the claim's release, UNKNOWN after its abandon, and otherwise null. */
+        /** Returns NO_EFFECT if the handler called release on the claim, UNKNOWN if it called abandon, and otherwise null. */
         public static Result readDeclaredResult(Claim claim) {
             return claim.declared;
         }
@@ -2008,7 +2061,7 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** One use of the stand-in. */
+        /** An active stand-in. Close it to turn the stand-in off. */
         public static final class StandIn implements AutoCloseable {
             private StandIn() {
             }
@@ -2021,18 +2074,19 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * The connection that a handler gets, which it cannot commit. The seal refuses the statement COMMIT, but it also begins the
-     * transaction and takes its snapshot. Where that matters, the seal waits for the first statement that would take the snapshot.
+     * Wraps the connection that a handler gets, so that the handler cannot commit. The guard "seals" the transaction with a statement that makes a later
+     * COMMIT fail. Sealing also begins the transaction and takes its snapshot, so where that matters, it is postponed until the handler's first statement
+     * that would take the snapshot anyway.
      */
     private static final class HandlerConnection {
-        /** These statements take no snapshot. */
+        /** Reads the transaction's settings with SHOW, which does not take a snapshot. */
         static final String READ_SETTINGS = "SHOW transaction_isolation; SHOW idle_in_transaction_session_timeout";
         private static final Pattern PRELUDE = Pattern.compile(
             "(?is)(?:\\s|/\\*.*?\\*/|--[^\\n]*)*+(?:lock|set|show)\\b(?!.*\\b(?:commit|end|rollback|abort|savepoint)\\b)");
         private static final Pattern SET_ISOLATION = Pattern.compile("(?is)\\s*set\\s+transaction\\s.*\\bisolation\\b");
-        /** After these calls, the seal could be bypassed or rolled back. */
+        /** The transaction must be sealed before these methods run, because afterwards the handler could bypass the seal or roll it back. */
         private static final Set<String> NEED_SEAL = Set.of("unwrap", "getConnection", "setAutoCommit", "setSavepoint");
-        /** A handler may cast a connection or a statement to an interface of its driver. */
+        /** The interfaces that a proxy must implement, because a handler may cast a connection or a statement to an interface of its driver. */
         private static final ClassValue<Class<?>[]> INTERFACES = new ClassValue<>() {
             @Override
             protected Class<?>[] computeValue(Class<?> type) {
@@ -2045,7 +2099,7 @@ public class IdempotencyGuard implements Filter {
         private final Connection target;
         private final DatabaseAttempt attempt;
         private boolean awaitsSeal;
-        /** The transaction holds only the seal, so it can begin again. */
+        /** True if nothing but the seal has run in the transaction, so that it can safely be restarted. */
         private boolean isFresh;
         private boolean rolledBack;
 
@@ -2059,7 +2113,7 @@ public class IdempotencyGuard implements Filter {
             return settings.text("transaction_isolation").startsWith("read ");
         }
 
-        /** Seals now or leaves that for later, and returns true if later. wasIdle means that only the guard has used the transaction. */
+        /** Seals the transaction now, or postpones that and returns true. wasIdle means that only the guard has used the transaction so far. */
         boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {
             boolean isWatched = attempt.transaction.lend(proxy);
             awaitsSeal = isWatched && !(isReadCommitted(settings) && settings.text("idle_in_transaction_session_timeout").equals("0"));
@@ -2072,7 +2126,7 @@ public class IdempotencyGuard implements Filter {
             return awaitsSeal;
         }
 
-        /** Sets the isolation level, and returns true, unless the handler may have taken its snapshot. */
+        /** Sets the isolation level and returns true. Returns false instead if the handler may already have taken the snapshot. */
         boolean trySetIsolation(String level) throws SQLException {
             if (!awaitsSeal && !isFresh) {
                 return false;
@@ -2090,7 +2144,7 @@ public class IdempotencyGuard implements Filter {
             return sql;
         }
 
-        /** prepared is the text of a prepared statement, or null. */
+        /** Wraps a JDBC object in a proxy. For a prepared statement, prepared is its SQL; otherwise it is null. */
         private Object wrap(Object inner, String prepared) {
             InvocationHandler handler = (self, method, arguments) -> {
                 if (method.getName().equals("equals")) {
@@ -2150,7 +2204,7 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** An attempt did not finish or called Claim.abandon, so the work may have been done. Park the message, and alert someone. */
+    /** An attempt did not finish or called Claim.abandon, so the work may have been done. Stop retrying the message, and alert an operator. */
     public static final class InDoubtException extends RunException {
         private static final long serialVersionUID = 1;
 
@@ -2176,7 +2230,7 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** An ObjectMapper of Jackson 2 or 3. They share no type, and reflection keeps both off the compile class path. */
+    /** Wraps an ObjectMapper of Jackson 2 or 3. The two versions have no common type, and reflection avoids a compile-time dependency on either. */
     private static record Jackson(Object mapper, Method write, Method read) implements Json {
         /** A mapper with the default settings and the modules of the class path, or null without Jackson. */
         static final Json DEFAULT = findDefault();
@@ -2231,7 +2285,7 @@ public class IdempotencyGuard implements Filter {
         private Claim owner;
         private boolean hadAutoCommit;
 
-        /** warned belongs to the route, or to all jobs. */
+        /** The flag warned is shared by all requests of a route, or by all jobs, so that the warning is logged only once. */
         JdbcTransaction(DataSource pool, AtomicBoolean warned) {
             this.warned = warned;
             this.pool = pool;
@@ -2269,10 +2323,13 @@ public class IdempotencyGuard implements Filter {
 
         @Override
         public boolean lend(Connection view) {
-            return true; // The claim gives the handler that view.
+            return true; // The handler gets the view from Claim.tx(), so there is nothing to replace.
         }
 
-        /** A connection without auto-commit may belong to a test, whose DataSource intercepts the method commit. */
+        /**
+         * Returns false for a connection that came without auto-commit: it may belong to a test whose DataSource intercepts commit(), and a COMMIT
+         * statement would bypass that.
+         */
         @Override
         public boolean allowsCommitStatement() {
             return hadAutoCommit;
@@ -2352,7 +2409,7 @@ public class IdempotencyGuard implements Filter {
             return attempt.claim.declared == null ? store(attempt, value) : discard(attempt, value);
         }
 
-        /** The result is decoded before it is stored, so that the first caller gets what every later one will. */
+        /** Stores the job's result. It returns the value decoded from the JSON, so that the first caller gets the same value as every replay. */
         private RunResult<T> store(Attempt attempt, T value) {
             byte[] body = null;
             T decoded = null;
@@ -2362,7 +2419,8 @@ public class IdempotencyGuard implements Filter {
                 Values.require(encoded.length <= route.limit(), "the result has " + encoded.length + " bytes, which is over the limit");
                 decoded = decode(encoded);
                 body = encoded;
-            } catch (Throwable e) { // Also a stack overflow on a cycle. The work is done, so the key must be completed.
+            // This includes a StackOverflowError from a cyclic value. The work is done, so the key must still be completed.
+            } catch (Throwable e) {
                 failure = e;
             }
             Row closed = attempt.close(new Attempt.Ending(200, HEADERS, body, null));
@@ -2404,7 +2462,7 @@ public class IdempotencyGuard implements Filter {
             };
         }
 
-        /** PostgreSQL stores the problem answer_not_stored in place of a result that it did not get. */
+        /** Returns the stored result. If the result could not be stored, the row holds the problem answer_not_stored instead. */
         private RunResult<T> replay(Row row) {
             int status = (Integer) row.columns().get("status");
             byte[] body = row.columns().get("body") instanceof byte[] stored && stored.length > 0 ? stored : NULL;
@@ -2463,11 +2521,11 @@ public class IdempotencyGuard implements Filter {
         public DataSource transactionPool;
         /** Where the guard's SQL is installed. */
         public String schema = "guard";
-        /** The limit for connecting and claiming a key. Raise it for a database that sleeps. */
+        /** The timeout for connecting and claiming a key. Raise it for a database that is suspended when idle. */
         public Duration claimTimeout = Guard.CLAIM_TIMEOUT;
         /** Encodes and decodes results. By default, Jackson does that if the application has it. */
         public Json json;
-        /** The most calls that wait at one time. Any further duplicate throws {@link InProgressException} at once. */
+        /** The maximum number of calls that wait at once. Any further duplicate throws {@link InProgressException} at once. */
         public int maxWaiters = Waiting.MAX_FREE_WAITERS;
 
         private final DataSource pool;
@@ -2510,7 +2568,10 @@ public class IdempotencyGuard implements Filter {
             return new Setup(new Guard(pool, schema, claimTimeout), transaction, false, new Waiting(options.waitTime(), waiters, maxWaiters));
         }
 
-        /** What one call uses, for adapters. The transaction may be null, and durableClaim turns that option on. */
+        /**
+         * For adapters: the guard, transaction and options that one call uses. The transaction may be null. If durableClaim is true, it turns on the
+         * option of that name.
+         */
         public record Setup(Guard guard, Transaction transaction, boolean durableClaim, Waiting waiting) { }
     }
 
@@ -2529,8 +2590,8 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * A claim that is a lock on one of the guard's connections. It serves a transaction above READ COMMITTED that is already open
-     * and cannot begin again, because that transaction would never see a row that is committed now.
+     * Claims a key by holding a lock on one of the guard's connections, instead of committing a row. This is used when the handler's transaction is above
+     * READ COMMITTED, is already open and cannot be restarted, because it would never see a row that is committed now.
      */
     private static record KeyLock(Attempt attempt, Connection holder, Row row) {
         /** Claims the key. The connection stays open only if the row's outcome is claimed. */
@@ -2543,7 +2604,8 @@ public class IdempotencyGuard implements Filter {
                 Row row = guard.beginReadCommitted(holder, guard.claimTimeoutMs, Contract.ENTER_IN_SCHEMA, id.scope(), id.key(), id.target(), id.hash(),
                     id.previousHash(), Guard.toSeconds(attempt.route.lease()), Guard.toSeconds(attempt.route.ttl()), schema);
                 if (!row.outcome().equals("claimed")) {
-                    guard.queryWithTimeout(holder, guard.claimTimeoutMs, "COMMIT"); // A standby must confirm a replay.
+                    // The commit waits until the standby has the response that will be replayed.
+                    guard.queryWithTimeout(holder, guard.claimTimeoutMs, "COMMIT");
                     holder.close();
                 }
                 return new KeyLock(attempt, holder, row);
@@ -2605,8 +2667,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend.
-         * mayQuery allows a query to find that out, which would take a transaction's snapshot.
+         * Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend. Detecting a pooler needs a query,
+         * which takes the transaction's snapshot, so it is done only if mayQuery is true.
          */
         static void prepareIfDirect(Connection db, Statement statement, boolean mayQuery) throws SQLException {
             requireDriver();
@@ -2620,7 +2682,7 @@ public class IdempotencyGuard implements Filter {
             return invoke(GET_STATE, db.unwrap(GET_STATE.getDeclaringClass())).toString();
         }
 
-        /** Returns the process ID that the server announced, without a round trip. A pooler's matches no backend. */
+        /** Returns the process ID that the server announced, without a round trip. A pooler announces a fake ID, which matches no backend. */
         static Object readBackend(Connection db) throws SQLException {
             requireDriver();
             return invoke(GET_PID, db.unwrap(GET_PID.getDeclaringClass()));
@@ -2642,7 +2704,7 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** A pooler makes up the process ID that it announces. */
+        /** Returns whether the connection goes straight to PostgreSQL. A pooler is detected by the fake process ID that it announces. */
         private static boolean isDirect(Connection db, boolean mayQuery) throws SQLException {
             Object physical = db.unwrap(GET_PID.getDeclaringClass());
             Boolean direct = DIRECT.get(physical);
@@ -2713,7 +2775,7 @@ public class IdempotencyGuard implements Filter {
                 if (e instanceof InterruptedException) {
                     Thread.currentThread().interrupt();
                 }
-                // If the connection arrived just now, it must be returned, or nobody would close it.
+                // If the connection arrived right at the deadline, hand it to the caller, because nobody else would close it.
                 if (result.cancel(false) || result.isCompletedExceptionally()) {
                     worker.cancel(true);
                     throw new SQLException("got no database connection in time", e);
@@ -2722,7 +2784,7 @@ public class IdempotencyGuard implements Filter {
             return result.join();
         }
 
-        /** Returns whether a pool failed by itself. An error of the driver or the server has an SQLSTATE. */
+        /** Returns whether the error comes from the pool itself, which means that it is full. Errors of the driver or the server have an SQLSTATE. */
         static boolean isExhausted(Throwable error) {
             for (Throwable cause = error; cause != null; cause = cause.getCause()) {
                 if (cause instanceof SQLException sql && sql.getSQLState() != null) {
@@ -2738,7 +2800,10 @@ public class IdempotencyGuard implements Filter {
             return thread;
         }
 
-        /** HikariCP enforces its own timeout, even while it connects. That saves a switch to another thread. */
+        /**
+         * Returns whether the pool is a HikariCP pool whose own timeout is at most timeoutMs. HikariCP enforces that timeout even while it connects, so
+         * the guard needs no second thread to enforce it.
+         */
         private static boolean endsWithin(DataSource pool, long timeoutMs) {
             Method getTimeout = GET_TIMEOUT.get(pool.getClass());
             try {
@@ -2791,7 +2856,7 @@ public class IdempotencyGuard implements Filter {
                     }
                 }
                 if (request.getAttribute("org.apache.catalina.parameter_parse_failed") != null) {
-                    throw new IOException("the form is incomplete or malformed"); // Tomcat 10 only drops its fields.
+                    throw new IOException("the form is incomplete or malformed"); // Tomcat 10 does not throw here; it only drops the fields.
                 }
             }
             return size <= limit;
@@ -2805,7 +2870,7 @@ public class IdempotencyGuard implements Filter {
          * has returned, so a replay calls sendError again.
          */
         static final String ERROR_PAGE = "Payonce-Error-Page";
-        /** Stored cookies are joined with commas. The comma of an Expires date is not followed by a name and an equals sign. */
+        /** Matches the comma between two stored cookies. It skips the comma in an Expires date, which is not followed by a name and an equals sign. */
         private static final Pattern NEXT_COOKIE = Pattern.compile(", (?=[^ ;,=]++=)");
         private static final Pattern JSON_VALUE = Pattern.compile("\"((?:[^\"\\\\]++|\\\\.)*+)\"(\\s*:)?|[\\w.+-]+");
         private static final Pattern JSON_ESCAPE = Pattern.compile("\\\\(?:u(\\p{XDigit}{4})|(.))");
@@ -2867,7 +2932,7 @@ public class IdempotencyGuard implements Filter {
             return json.toString();
         }
 
-        /** Reads an object that PostgreSQL printed, and so is valid. The values of an array are joined. */
+        /** Parses the stored headers. PostgreSQL printed the JSON, so it needs no validation. The values in an array are joined into one. */
         private static Map<String, String> decodeHeaders(String json) {
             Map<String, String> headers = new LinkedHashMap<>();
             String name = null;
@@ -2931,7 +2996,7 @@ public class IdempotencyGuard implements Filter {
             return new Route(recovers, optional, lease, ttl, limit, store, classify, store408);
         }
 
-        /** Returns whether the claim commits on the guard's pool before the transaction begins, so that a lock never replaces it. */
+        /** Returns whether the claim must be committed as a row on the guard's pool before the transaction begins, and never held as a mere lock. */
         public boolean needsDurableClaim() {
             return recovers || durableClaim;
         }
@@ -2947,7 +3012,7 @@ public class IdempotencyGuard implements Filter {
             return new Row(Map.of("outcome", outcome, "error", error));
         }
 
-        /** Returns the cause of an outcome that the database did not decide, or null. */
+        /** Returns the exception behind this outcome if the call to the database failed, or null. */
         SQLException error() {
             return (SQLException) columns.get("error");
         }
@@ -2965,7 +3030,10 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** {@link Jobs#run} has no result. A subclass tells a worker what to do, and this class itself reports a lasting fault, such as missing SQL. */
+    /**
+     * Thrown when {@link Jobs#run} cannot return a result. Each subclass tells a worker what to do next. An instance of this class itself reports a
+     * permanent fault, such as missing SQL.
+     */
     public static class RunException extends RuntimeException {
         private static final long serialVersionUID = 1;
 
@@ -2992,7 +3060,7 @@ public class IdempotencyGuard implements Filter {
             return new RunOptions();
         }
 
-        /** The job checks Claim.recovered, so it may run again for a key in doubt. */
+        /** Declares that the job checks Claim.recovered, so it may run again for a key in doubt. */
         public RunOptions recovers(boolean value) {
             return change(copy -> copy.recovers = value);
         }
@@ -3002,7 +3070,7 @@ public class IdempotencyGuard implements Filter {
             return change(copy -> copy.transaction = value);
         }
 
-        /** With transaction, the claim commits on the guard's pool before the transaction begins, so it is never only a lock. */
+        /** For a job with a transaction: commits the claim on the guard's pool before the transaction begins, and never holds it as a mere lock. */
         public RunOptions durableClaim(boolean value) {
             return change(copy -> copy.durableClaim = value);
         }
@@ -3013,13 +3081,13 @@ public class IdempotencyGuard implements Filter {
             return change(copy -> copy.lease = value);
         }
 
-        /** How long a result is replayed. It must be longer than the queue may deliver a message again. */
+        /** How long a result is replayed. It must exceed the time during which the queue may redeliver a message. */
         public RunOptions ttl(Duration value) {
             Values.require(isPositiveUpTo(value, Duration.ofDays(3650)), "the ttl must be between 1 millisecond and 3650 days");
             return change(copy -> copy.ttl = value);
         }
 
-        /** Bytes of the largest stored result. */
+        /** The maximum size of a stored result, in bytes. */
         public RunOptions limit(int value) {
             Values.require(value > 0, "the limit must be positive");
             return change(copy -> copy.limit = value);
@@ -3031,12 +3099,12 @@ public class IdempotencyGuard implements Filter {
             return change(copy -> copy.waitFor = value);
         }
 
-        /** For adapters. */
+        /** For adapters: returns whether the job runs in a transaction. */
         public boolean hasTransaction() {
             return transaction;
         }
 
-        /** For adapters. */
+        /** For adapters: returns how long a duplicate waits. */
         public Duration waitTime() {
             return waitFor;
         }
@@ -3115,8 +3183,8 @@ public class IdempotencyGuard implements Filter {
     /** The application's transaction, in which the guard stores the response. Adapters implement it for one request. */
     public interface Transaction {
         /**
-         * Begins the transaction and returns its connection. If it throws, nothing is left to roll back. It may be called again
-         * after {@link #close}. The claim is null if it has not been made yet, and then arrives through {@link #attach}.
+         * Begins the transaction and returns its connection. If it throws, nothing is left to roll back. It may be called again after {@link #close}. If
+         * the key has not been claimed yet, claim is null, and {@link #attach} supplies it later.
          */
         Connection begin(Claim claim) throws SQLException;
 
@@ -3146,12 +3214,18 @@ public class IdempotencyGuard implements Filter {
             return true;
         }
 
-        /** Sends the handler's statements through a view of the connection, so that the handler takes the snapshot. Returns false if it cannot. */
+        /**
+         * Routes the handler's statements through the given wrapper of the connection, so that the guard can leave taking the snapshot to the handler's
+         * first statement. Returns false if that is not possible.
+         */
         default boolean lend(Connection view) {
             return false;
         }
 
-        /** Returns whether the guard may send COMMIT with its last statement, because {@link #commit} has nothing to do first. */
+        /**
+         * Returns whether the guard may send COMMIT together with its last statement. That is safe only if {@link #commit} has nothing to do before
+         * committing.
+         */
         default boolean allowsCommitStatement() {
             return false;
         }
@@ -3201,7 +3275,10 @@ public class IdempotencyGuard implements Filter {
         private Values() {
         }
 
-        /** Returns null for null. The text of any other object may differ between retries, or be the same for all callers. */
+        /**
+         * Returns a string, a number or a UUID as text, and null for null. Other types are rejected, because their text may differ between retries, or be
+         * the same for all callers.
+         */
         public static String formatText(Object value) {
             if (value == null || value instanceof CharSequence || value instanceof Number || value instanceof UUID) {
                 return value == null ? null : value.toString();
@@ -3242,7 +3319,8 @@ public class IdempotencyGuard implements Filter {
 
         static byte[] sha256(byte[] bytes) {
             try {
-                return ((MessageDigest) SHA_256.clone()).digest(bytes); // A look-up among the providers takes longer than the hash.
+                // Cloning avoids MessageDigest.getInstance, which takes longer than the hash itself.
+                return ((MessageDigest) SHA_256.clone()).digest(bytes);
             } catch (CloneNotSupportedException e) {
                 return findSha256().digest(bytes);
             }
@@ -3275,15 +3353,17 @@ public class IdempotencyGuard implements Filter {
      * @param maxWaiters the count at which this duplicate does not wait
      */
     public record Waiting(Duration time, AtomicInteger waiters, int maxWaiters) {
-        /** The default limit for waiters that hold nothing but their caller's own thread. */
+        /** The default limit for waiting duplicates that block only their caller's own thread. */
         public static final int MAX_FREE_WAITERS = 256;
-        /** The default limit for waiters that hold a part of a pool whose size is unknown. */
+        /** The default limit for waiting duplicates that each hold a thread or a connection from a pool of unknown size. */
         public static final int MAX_HOLDING_WAITERS = 2;
         static final Waiting NEVER = new Waiting(Duration.ZERO, null, 0);
         private static final long FIRST_PAUSE_MS = 20;
         private static final long LONGEST_PAUSE_MS = 500;
 
-        /** Opens new attempts while another one has the key, and returns the last. Between two of them, nothing of the guard is held. */
+        /**
+         * Retries the claim while another attempt has the key, and returns the last attempt. Between tries, it holds no connection or lock of the guard.
+         */
         Attempt open(Supplier<Attempt> attempts) {
             Attempt attempt = attempts.get();
             if (!isConflict(attempt) || time.isZero() || waiters.getAndUpdate(count -> count < maxWaiters ? count + 1 : count) >= maxWaiters) {
