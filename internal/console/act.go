@@ -64,7 +64,8 @@ type keyBody struct {
 	operator.KeyTimeline
 
 	Scope, Name string
-	// Open means that the key can be resolved manually, and Held that its lease is active.
+	// Open means that the key can be resolved manually. Held means that its lease is still
+	// active.
 	Open, Held bool
 	End        resolveForm
 	Problems   []fieldProblem

@@ -101,7 +101,8 @@ func normalizeNumber(text string, decimals int) (string, bool) {
 		number, ok := bare(whole)
 		return number + "." + fraction, ok && !strings.Contains(whole, text[last:last+1])
 	}
-	// The separator can only group thousands here, but a single point is more likely a typo.
+	// The separator can only be a thousands separator here. A single point is rejected, because it is more likely a
+	// mistyped decimal point.
 	if alone && text[last] == '.' {
 		return "", false
 	}

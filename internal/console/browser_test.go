@@ -44,7 +44,7 @@ func newBrowser(t *testing.T) *browser {
 	t.Helper()
 	ctx := browsertest.New(t, chromedp.WindowSize(1200, 800), chromedp.Flag("lang", "en-US"), chromedp.Flag("hide-scrollbars", true))
 	b := &browser{t: t, ctx: ctx}
-	// This starts the browser, which lives as long as this context.
+	// Listen starts the browser, which lives as long as this context.
 	require.NoError(t, chromedp.Listen(ctx, func(event any) {
 		switch event := event.(type) {
 		case *log.EventEntryAdded:

@@ -16,12 +16,14 @@ type caseCard struct {
 	casetext.Advice
 
 	Urgent bool
-	// Back is the list to return to after closing it. Selectable means that it can be closed together with others.
+	// Back is the list to return to after the case is closed. Selectable means that the case can be closed together
+	// with others.
 	Back       string
 	Selectable bool
 	// Link shows a link to the order. It is false on the order's own page.
 	Link bool
-	// Refunds means that a refund from the console can resolve the case, and Acts that the user may close it.
+	// Refunds means that a refund from the console can resolve the case. Acts means that the user may close the
+	// case.
 	Refunds, Acts bool
 	// RefundsExtra means that the case has a button that refunds its extra payment.
 	RefundsExtra bool

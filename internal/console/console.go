@@ -60,7 +60,7 @@ type Console struct {
 	Options
 
 	desk *operator.Desk
-	// logins has the sessions of each password.
+	// logins has one session store for each password.
 	logins   []*sessions
 	throttle *throttle
 	pages    [i18n.Languages]pages
@@ -136,7 +136,7 @@ func (c *Console) routes() http.Handler {
 	router.HandleFunc(statementsPath+"/empty", c.requireWrite(c.declareEmpty)).Methods(http.MethodPost)
 	router.HandleFunc(statementsPath+"/sign-off", c.requireWrite(c.signOffMonth)).Methods(http.MethodPost)
 	router.HandleFunc(statementsPath+"/reopen", c.requireWrite(c.reopenMonth)).Methods(http.MethodPost)
-	router.HandleFunc(statementsPath+"/{form:empty|sign-off|reopen}", c.requireLogin(c.statements)).Methods(get...) // after a refusal
+	router.HandleFunc(statementsPath+"/{form:empty|sign-off|reopen}", c.requireLogin(c.statements)).Methods(get...) // the page's URL after a rejected form
 	router.HandleFunc(statementsPath+"/undo", c.requireWrite(c.confirmUndo)).Methods(get...)
 	router.HandleFunc(statementsPath+"/undo", c.requireWrite(c.undoStatement)).Methods(http.MethodPost)
 	router.HandleFunc(statementsPath, c.requireLogin(c.statements)).Methods(get...)
@@ -159,7 +159,8 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		"form-action 'self'", "base-uri 'none'", "frame-ancestors 'none'",
 	}, "; "))
 	header.Set("X-Content-Type-Options", "nosniff")
-	// With no-referrer, a browser would send "Origin: null" with our own forms.
+	// The policy is same-origin, because with no-referrer a browser would send "Origin: null" when it submits our own
+	// forms.
 	header.Set("Referrer-Policy", "same-origin")
 	header.Set("Cross-Origin-Opener-Policy", "same-origin")
 	header.Set("Cross-Origin-Resource-Policy", "same-origin")

@@ -37,7 +37,7 @@ func (v *visit) otherLanguageURL() string {
 	there := *v.r.URL
 	query := there.Query()
 	if !v.reads() {
-		// After a POST, the form's fields identify the page.
+		// After a POST, the URL does not identify the page, so copy the identifying fields from the form.
 		for _, name := range []string{"scope", "key"} {
 			if value := v.form.Get(name); value != "" {
 				query.Set(name, value)

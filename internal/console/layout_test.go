@@ -21,7 +21,7 @@ import (
 
 var screenshots = flag.String("screenshots", "", "write a screenshot of each page of the layout test into this folder")
 
-// height is that of a phone's screen.
+// height is the height of a phone's screen, in CSS pixels.
 const height = 844
 
 // fillShop makes a day with five currencies, a refund, a dispute and 15 cases.

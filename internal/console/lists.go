@@ -22,7 +22,7 @@ const pageRows = 50
 type listRow struct {
 	Merchant, OrderID, State, Provider, TradeNo, Currency string
 	Amount, Refunded                                      int64
-	// Why is the reason for a failure, and Reason that for a refund.
+	// Why is the reason for a failure, and Reason is the reason for a refund.
 	Why, Reason       string
 	At                time.Time
 	Submitted, Manual bool
@@ -31,7 +31,7 @@ type listRow struct {
 
 // listBody is a page of a list with its filters.
 type listBody struct {
-	// What names both the list and its page.
+	// What is the name of the list, which is also the name of its page.
 	What                      string
 	Merchant, State, Provider string
 	// Kind and Kinds apply only to cases.

@@ -24,9 +24,10 @@ type orderBody struct {
 	Refunded *timeline.Line
 	Cases    []caseCard
 	Open     []openWork
-	// Refund is nil if nothing is refundable or the user may not refund.
+	// Refund is the refund form. It is nil if nothing is refundable or the user may not refund.
 	Refund *refundForm
-	// Repayment is nil if the order is unpaid or fully refunded, or the user may not write.
+	// Repayment is the form that records a repayment. It is nil if the order is unpaid or fully refunded,
+	// or if the user is read-only.
 	Repayment *repaymentForm
 	Days      []day
 	Events    []outbox.Delivery
@@ -63,7 +64,7 @@ func (v *visit) merchant() string {
 		name = v.r.URL.Query().Get("merchant")
 	}
 	if !storable(name) {
-		return "\uFFFD" // matches nothing
+		return "\uFFFD" // an ID that matches no merchant
 	}
 	return name
 }

@@ -50,7 +50,8 @@ type span struct {
 type figures struct {
 	Provider, Currency string
 	Paid, Refunded     operator.Sum
-	// Failed leaves out charges that the buyer replaced with another payment method.
+	// Failed counts the failed charges, except those that the buyer replaced with another payment
+	// method.
 	Failed int64
 }
 
@@ -70,7 +71,7 @@ func isDecline(row operator.Summary) bool {
 
 func (s *span) add(row operator.Summary) {
 	if row.Status != "succeeded" && !isDecline(row) {
-		return // it would add a row of zeros
+		return // skip it, because it would only add a row of zeros
 	}
 	s.ByCurrency = addFigures(s.ByCurrency, "", row)
 	s.ByProvider = addFigures(s.ByProvider, row.Provider, row)
@@ -90,7 +91,8 @@ func (s *span) keep(currency string) {
 	s.ByCurrency, s.ByProvider = slices.DeleteFunc(s.ByCurrency, isOther), slices.DeleteFunc(s.ByProvider, isOther)
 }
 
-// chooseCurrency keeps the figures of the wanted currency, or else of the one with the most payments.
+// chooseCurrency keeps only the figures of the wanted currency. If there are none, it uses the currency
+// with the most payments.
 func (b *startBody) chooseCurrency(wanted string) {
 	slices.SortStableFunc(b.Month.ByCurrency, func(a, b figures) int { return cmp.Compare(b.Paid.Count, a.Paid.Count) })
 	for i, total := range b.Month.ByCurrency {

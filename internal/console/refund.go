@@ -22,7 +22,7 @@ import (
 	"github.com/payonce/payonce/internal/payments"
 )
 
-// Refunder makes a refund: payments.Service.RefundOrder, as for POST /v1/refunds.
+// Refunder makes a refund. It is payments.Service.RefundOrder, which also serves POST /v1/refunds.
 type Refunder func(context.Context, payments.RefundRequest, payments.Respond) (payments.Result, error)
 
 // refundPath is the request path that is stored with the idempotency key of a console refund.
@@ -42,7 +42,7 @@ type refundForm struct {
 	Problem        string
 	// Left is what can still be refunded.
 	Left money.Money
-	// seenLeft is what could be refunded when the form was shown.
+	// seenLeft is the amount that was refundable when the form was shown.
 	seenLeft int64
 	// Warnings name the open cases that the refund could contradict.
 	Warnings []string

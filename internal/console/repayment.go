@@ -15,7 +15,7 @@ import (
 // repaymentForm records money that went back to the buyer outside the provider.
 type repaymentForm struct{ Amount, Reference, Reason, Problem string }
 
-// repaymentBody is the page that asks before a repayment is recorded or reversed.
+// repaymentBody is the confirmation page for recording or reversing a repayment.
 type repaymentBody struct {
 	Order  operator.Order
 	Form   repaymentForm

@@ -38,7 +38,7 @@ type sessions struct {
 	key      func() ([]byte, error)
 
 	mu sync.Mutex
-	// ended has the expiry of each session that was logged out on this server.
+	// ended has the expiry time of each session that was logged out on this server.
 	ended map[string]time.Time
 }
 
@@ -119,7 +119,8 @@ func (s *sessions) end(ending session, now time.Time) {
 const sessionCookie = "payonce_console"
 
 // cookieFor builds a console cookie. A life of zero makes a session cookie, and a negative one deletes the cookie. The
-// __Host- prefix keeps other hosts of the domain from setting it. It requires TLS, so it is omitted on loopback.
+// __Host- prefix keeps other hosts of the domain from setting it. That prefix requires TLS, so it is omitted on
+// loopback.
 func cookieFor(r *http.Request, name, value string, life time.Duration) *http.Cookie {
 	cookie := &http.Cookie{ //nolint:gosec // Secure is off only on a loopback address
 		Name: cookieName(r, name), Value: value, Path: "/", MaxAge: int(life.Seconds()), HttpOnly: true,

@@ -18,7 +18,7 @@ const (
 type chart struct {
 	Width int
 	Axis  float64
-	// Highest is the longest bar in either direction, in minor units.
+	// Highest is the amount of the longest bar in either direction, in minor units.
 	Highest int64
 	Bars    []chartBar
 }

@@ -26,7 +26,7 @@ const (
 	formField      = "form_token"
 	noticeCookie   = "payonce_notice"
 	languageCookie = "payonce_language"
-	// zoneCookie is set by the script, which knows the browser's time zone.
+	// zoneCookie holds the browser's time zone. The page's script sets it.
 	zoneCookie = "payonce_zone"
 )
 
@@ -48,7 +48,8 @@ type visit struct {
 	// person is the user's name, which is empty before login. canWrite means that the user may refund and resolve.
 	person   string
 	canWrite bool
-	// login belongs to the password that the user logged in with. It is nil if a reverse proxy named the user.
+	// login is the session store of the password that the user logged in with. It is nil if a reverse proxy named the
+	// user.
 	login   *sessions
 	session session
 	// formToken is the value of formCookie, which every form must repeat.
@@ -220,7 +221,7 @@ func (v *visit) render(status int, name, title string, body any) error {
 		Notice: v.takeNotice(), Other: v.otherLanguageURL(), Query: v.r.URL.Query().Get("q"), First: name == "start", Body: body,
 	}
 	if v.person != "" && status < http.StatusInternalServerError {
-		p.Recovering, _ = v.desk.IsRecovering(v.r.Context()) // the page is worth showing without its banner
+		p.Recovering, _ = v.desk.IsRecovering(v.r.Context()) // on an error, show the page without the banner
 		p.Outstanding, _ = v.desk.ListOutstanding(v.r.Context())
 		p.Outstanding = slices.DeleteFunc(p.Outstanding, func(o operator.Outstanding) bool { return o.Error == "" })
 		p.Outstanding = p.Outstanding[:min(len(p.Outstanding), 5)]

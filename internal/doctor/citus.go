@@ -51,7 +51,8 @@ func CheckLayout(ctx context.Context, db citus.DB) ([]Finding, error) {
 	return []Finding{CitusLayout.newFinding("not distributed by merchant together with the keys: %s", faults)}, nil
 }
 
-// HasNodeDown reports whether a Citus node is faulty, so that queries across merchants may fail.
+// HasNodeDown reports whether the report found a faulty Citus node, in which case queries across
+// merchants may fail.
 func (r Report) HasNodeDown() bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Code == CitusNode })
 }

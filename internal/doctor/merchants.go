@@ -12,7 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Accounts has the providers of each listed merchant, and under "" those from the environment.
+// Accounts maps each merchant in the merchants file to its providers. The key "" has the
+// providers from the environment.
 type Accounts map[string][]psp.Provider
 
 const accountsAtOnce = 8

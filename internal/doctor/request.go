@@ -25,7 +25,7 @@ func checkRequest(ctx context.Context, p *target) ([]Finding, error) {
 	case !errors.As(err, &refused):
 		return nil, err
 	case refused.Code == "42501" || refused.Code == "25006":
-		return nil, nil // a role without rights and a read-only session have findings of their own
+		return nil, nil // other checks report missing privileges and a read-only session
 	default:
 		return []Finding{RequestsFail.newFinding("%v", err)}, nil
 	}

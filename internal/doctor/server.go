@@ -12,7 +12,7 @@ import (
 const (
 	// oldestServer is the minimum server_version_num that the SQL functions need.
 	oldestServer = 150000
-	// clockTolerance is well below the five minutes that providers allow a
+	// clockTolerance is the allowed clock difference. It is well below the five minutes by which providers allow a
 	// signature's time to be off.
 	clockTolerance = 5 * time.Second
 )

@@ -22,7 +22,7 @@ SELECT coalesce(r.application_name, ''), coalesce(r.state, ''), coalesce(r.sync_
 
 type standby struct{ Name, State, Sync string }
 
-// anyOf matches synchronous_standby_names with ANY; FIRST is the other kind.
+// anyOf matches a synchronous_standby_names value that uses ANY rather than FIRST.
 // https://www.postgresql.org/docs/current/runtime-config-replication.html#GUC-SYNCHRONOUS-STANDBY-NAMES
 var anyOf = regexp.MustCompile(`(?i)^\s*ANY\s+(\d+)`)
 

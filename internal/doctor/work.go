@@ -16,7 +16,8 @@ const (
 	dueWait = 15 * time.Minute
 )
 
-// checkKeys covers both expired keys and keys in doubt, because guard.stats scans the whole table.
+// checkKeys checks both expired keys and keys in doubt. They share one check, because guard.stats scans the whole
+// table.
 func checkKeys(ctx context.Context, p *target) ([]Finding, error) {
 	var expired, inDoubt int64
 	var oldestExpired, doubtSince *time.Time

@@ -48,7 +48,7 @@ type authority struct {
 	text        string
 }
 
-// NewAlipayCertificates makes the certificates.
+// NewAlipayCertificates generates the certificates for the given keys.
 func NewAlipayCertificates(keys *Keys) (*AlipayCertificates, error) {
 	c := &AlipayCertificates{all: map[string]string{}, keys: map[string]*rsa.PrivateKey{}, seller: keys.AlipaySellerID}
 	var err error

@@ -260,7 +260,7 @@ func (g *alipayGateway) offer(c alipayContent, form url.Values) (*trade, alipayN
 		}, nil
 	case alipayStatus(t) == alipayClosed:
 		return nil, alipayRefusal("ACQ.TRADE_HAS_CLOSE", "交易已经关闭")
-	case t.amount != total.Amount, t.terms != "" && t.terms != terms: // Simulator.Pay records no terms
+	case t.amount != total.Amount, t.terms != "" && t.terms != terms: // a payment from Simulator.Pay has no terms to compare
 		return nil, alipayRefusal("ACQ.CONTEXT_INCONSISTENT", "交易信息被篡改")
 	case t.status == paid:
 		return nil, alipayRefusal("ACQ.TRADE_HAS_SUCCESS", "交易已被支付")

@@ -6,12 +6,12 @@ import (
 	"slices"
 )
 
-// undeliveredCode is a code or link that no response has carried to the shop yet, so no buyer can have it.
+// undeliveredCode is a QR code or link that has not yet reached the shop in any response, so no buyer can have it.
 type undeliveredCode struct {
 	trade *trade
 	buyer Buyer
-	// code is a part of every response that contains the code. Besides the first response, that may be a replay
-	// or a status query.
+	// code is a byte sequence that identifies every response that contains the code: the first response, a replay or a
+	// status query.
 	code []byte
 }
 
@@ -38,7 +38,8 @@ func (s *Simulator) isUnseen(t *trade) bool {
 	return slices.ContainsFunc(s.unseen, func(u undeliveredCode) bool { return u.trade == t })
 }
 
-// isReplaced reports whether the buyer has another usable or paid code of this provider for the order. The caller holds mu.
+// isReplaced reports whether the buyer has received another code from this provider for the same order, which is still
+// payable or was paid. The caller holds mu.
 func (s *Simulator) isReplaced(t *trade) bool {
 	return slices.ContainsFunc(s.trades, func(other *trade) bool {
 		return other.provider == t.provider && other.outTradeNo == t.outTradeNo && !s.isUnseen(other) && (other.payable() || other.status == paid)

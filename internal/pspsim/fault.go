@@ -259,7 +259,7 @@ func (s *Simulator) perform(c call) (a answer, cut bool) {
 	return a, false
 }
 
-// recordDecline lets a checker see which payment's refund was declined.
+// recordDecline records on the trade that its refund was declined, so that a checker can see it.
 func (s *Simulator) recordDecline(c call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -268,8 +268,8 @@ func (s *Simulator) recordDecline(c call) {
 	}
 }
 
-// readStale runs a query as a lagging replica would: without the trades, payments
-// and refunds of the last moments. The caller holds mu.
+// readStale runs a query as a lagging replica would, hiding the trades, payments and refunds that are younger
+// than lag. The caller holds mu.
 func (s *Simulator) readStale(c call, lag time.Duration) answer {
 	since := clock.Now().Add(-lag)
 	index, saved := maps.Clone(s.byNumber), map[*trade]trade{}

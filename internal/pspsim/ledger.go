@@ -60,7 +60,7 @@ type trade struct {
 	returnURL  string    // where the payment page sends the buyer back to
 	quitURL    string    // where the page sends a buyer who declines
 	beginsPaid bool      // the trade is created only when it is paid
-	page       string    // names the payment page, once there is one
+	page       string    // the ID of its payment page, once it has one
 	declined   bool      // the buyer has seen it and did not want to pay
 	refunds    []refund  // in the order in which they were made
 	entries    []Entry   // the trade's ledger entries

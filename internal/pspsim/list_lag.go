@@ -15,7 +15,8 @@ func (s *Simulator) SetListLag(provider string, lag time.Duration) {
 	s.listLags[provider] = lag
 }
 
-// isListed reports whether an entry of the given time has reached the provider's list. The caller holds mu.
+// isListed reports whether an entry of the given time is old enough to appear in the provider's list. The
+// caller holds mu.
 func (s *Simulator) isListed(provider string, at time.Time) bool {
 	lag := s.listLags[provider]
 	return lag == 0 || !at.Add(lag).After(clock.Now())

@@ -189,7 +189,7 @@ func (s *Simulator) deliverTimes(ctx context.Context, m message, request notifyR
 	return answers
 }
 
-// refundEvent is the event of a refund that was made.
+// refundEvent returns the event that reports a refund.
 func refundEvent(t *trade, r refund) event {
 	if r.total < t.amount {
 		return event{kind: eventRefundPartial, refund: r}

@@ -49,7 +49,7 @@ type payment struct {
 	Actions     []button
 }
 
-// button is what the buyer can do next.
+// button is an action that the payment page offers to the buyer.
 type button struct {
 	Do, Label string
 	Main      bool
@@ -61,8 +61,8 @@ func (s *Simulator) payPages(mux *http.ServeMux) {
 	mux.HandleFunc("POST "+pagePath+"{page}", s.postPage)
 }
 
-// payPage is the address of a trade's payment page, which codes and links lead
-// to. The caller holds mu.
+// payPage returns the URL of a trade's payment page, to which its code or link leads.
+// The caller holds mu.
 func (s *Simulator) payPage(t *trade) string {
 	if t.page == "" {
 		t.page = randomHex(8)
@@ -155,7 +155,7 @@ type posts interface {
 	posted(t *trade) map[string]string
 }
 
-// described returns a trade as its payment page shows it. The caller holds mu.
+// described returns a trade's data as its payment page shows it. The caller holds mu.
 func (s *Simulator) described(t *trade, back string) payment {
 	amount, _ := money.Money{Amount: t.amount, Currency: t.currency}.Decimal()
 	told := payment{

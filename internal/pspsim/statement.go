@@ -23,7 +23,7 @@ type booking struct {
 	balance int64
 }
 
-// settled is the booking's effect on the balance, before its fee.
+// settled returns the booking's effect on the balance, before its fee.
 func (b booking) settled() (amount int64, currency string) {
 	if b.differs == differsConverted {
 		return b.amount * 9 / 10, "EUR"

@@ -16,7 +16,7 @@ func (a *stripeAPI) books(t *trade, booked []booking) []booking {
 		if r.trade != t {
 			continue
 		}
-		// A refund is booked when it starts, also if it never reaches the buyer.
+		// A refund is booked when it starts, even if it never reaches the buyer.
 		if !slices.ContainsFunc(t.refunds, func(made refund) bool { return made.ownNumber == r.ownNumber }) {
 			booked = append(booked, booking{trade: t, kind: bookedRefund, refund: r.refund, at: r.at, amount: -r.amount})
 		}

@@ -286,7 +286,7 @@ func (a *stripeAPI) checkKey(r *http.Request) *stripeError {
 	return nil
 }
 
-// check refuses parameters before anything is executed.
+// check rejects invalid parameters before the request is executed.
 func (e stripeEndpoint) check(r stripeRequest) *stripeError {
 	for _, name := range slices.Sorted(maps.Keys(r.Values)) {
 		base, _, _ := strings.Cut(name, "[")

@@ -117,7 +117,7 @@ func (a *stripeAPI) endDelayed(i *stripeIntent, succeeds bool) bool {
 	return true
 }
 
-// sendReceipt mails the receipt of a payment, whose charge has a receipt_number from then on
+// sendReceipt simulates mailing a payment's receipt, which gives its charge a receipt_number
 // (docs.stripe.com/api/charges/object).
 func (a *stripeAPI) sendReceipt(i *stripeIntent) bool {
 	if i.status != paid {
@@ -151,7 +151,7 @@ func (a *stripeAPI) refundInDashboard(t *trade, amount int64, pending bool) bool
 		return true
 	}
 	made := a.makeRefund(i, stripeParams{}, amount, stripeRefundEnd{})
-	// Stripe updates a refund when the bank's reference arrives.
+	// Stripe sends update events for a refund when the bank's reference number arrives.
 	a.announce(t, event{kind: eventRefundUpdated, refund: made.refund})
 	a.announce(t, event{kind: eventChargeRefundUpdated, refund: made.refund})
 	return true

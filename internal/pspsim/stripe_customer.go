@@ -25,7 +25,8 @@ func (a *stripeAPI) addCustomer(r stripeParams) string {
 // stripeToken is a ConfirmationToken.
 type stripeToken struct {
 	method string
-	// types is the intent's parameter that matches the options of the token's Elements. It is empty if they named no types.
+	// types names the intent parameter that matches the options of the Elements that created the token. It is empty if
+	// those options named no payment method types.
 	types string
 	// usage is the option setupFutureUsage of those Elements.
 	usage string

@@ -38,9 +38,9 @@ type stripeDispute struct {
 // stripeRespondTime is how long the merchant can object (docs.stripe.com/disputes/responding).
 const stripeRespondTime = 7 * 24 * time.Hour
 
-// stripeDisputeSteps are the actions of the buyer's bank. An empty status means no
-// dispute. Stripe prevents a chargeback by resolving it, which repays the buyer, or by
-// blocking it.
+// stripeDisputeSteps are the actions that move a dispute from one status to another. An empty
+// status means that there is no dispute yet. Stripe prevents a chargeback by resolving it,
+// which repays the buyer, or by blocking it.
 var stripeDisputeSteps = map[string]struct {
 	from      []string
 	to        string

@@ -71,8 +71,8 @@ func (k *stripeKeys) finish(key string, a answer) {
 	k.records[key].answer = &a
 }
 
-// finishOpen stores a result unless the key has one: a stored 500 stays, even when
-// the request completes later.
+// finishOpen stores a response unless the key already has one. A stored 500 therefore
+// stays, even if the request completes later.
 func (k *stripeKeys) finishOpen(key string, a answer) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -26,9 +26,11 @@ type stripeIntent struct {
 	dispute       *stripeDispute
 	declinedAt    time.Time
 	submittedAt   time.Time // when a bank debit or transfer began; zero: none is in progress
-	// hasVoucher tells a submitted voucher from a bank transfer.
+	// hasVoucher is true if the submitted payment is a voucher, and false if it is a bank
+	// transfer.
 	hasVoucher bool
-	// offersBank means that the buyer could have chosen a bank account too.
+	// offersBank means that the intent also offered the buyer a bank account as a payment
+	// method.
 	offersBank bool
 }
 
@@ -66,8 +68,8 @@ func (i *stripeIntent) chargeID(attempt int) string {
 
 func (i *stripeIntent) units(minor int64) int64 { return stripeUnits(minor, i.currency) }
 
-// create opens an intent and, with confirm, charges it. With neither confirm
-// nor a payment method, the buyer pays it by its client_secret.
+// create creates an intent, and charges it if confirm is set. An intent with neither confirm
+// nor a payment method is paid by the buyer with its client_secret.
 func (a *stripeAPI) create(r stripeRequest, declined bool) answer {
 	byBuyer := r.forBuyer() && !r.confirms()
 	if byBuyer && declined {
@@ -221,7 +223,7 @@ func (a *stripeAPI) charge(i *stripeIntent, p stripeParams, declined bool) answe
 		i.phase, i.submittedAt = stripeProcessing, clock.Now()
 		a.announce(i.trade, event{kind: eventWaiting})
 		return a.answerIntent(i, p)
-	case p.isOffSession(): // there is no buyer to wait for
+	case p.isOffSession(): // the buyer is absent, so nothing waits for authentication
 	case card.authenticates || (a.buyerOf(i.trade) == BuyerWaits && !p.Has("client_secret")): // a client_secret means that the buyer is confirming
 		if p.Get("error_on_requires_action") == "true" {
 			return a.decline(i, "authentication_required", "")

@@ -98,7 +98,7 @@ func (a *stripeAPI) answerMethod(id string) answer {
 
 // checkSavedMethod refuses a confirmation that breaks Stripe's rules for saved methods.
 func (a *stripeAPI) checkSavedMethod(i *stripeIntent, p stripeParams) *stripeError {
-	// Integrations report these first two refusals without a code or a parameter.
+	// According to reports from integrations, Stripe sends the first two rejections without a code or a parameter.
 	saved, isSaved := a.methods[i.paymentMethod]
 	switch types := i.types(); {
 	case !isSaved:

@@ -100,7 +100,8 @@ func (a *twoctwopAPI) payment(t *trade, reference string, told twoctwopRefusal) 
 		"respCode": told.code, "respDesc": told.description,
 	}
 	if a.invoices[t].converted {
-		// The order's amount moves to the fx fields; amount is in the merchant's currency.
+		// After a conversion, the fx fields have the order's amount, and amount is in the
+		// merchant's currency.
 		const rate = 24
 		own := "THB"
 		if t.currency == own {

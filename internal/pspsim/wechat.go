@@ -98,7 +98,8 @@ func (a *wechatAPI) authentic(op string, calls func(wechatRequest) call) http.Ha
 		if refund := (wechatRefundRequest{}); op == opRefund && json.Unmarshal(body, &refund) == nil {
 			c.payment = cmp.Or(refund.TransactionID, refund.OutTradeNo)
 		}
-		// The API rules allow UTF-8 characters of up to three bytes. They name no error code.
+		// WeChat Pay's API rules allow only UTF-8 characters of up to three bytes, but name
+		// no error code for a violation.
 		if bytes.ContainsFunc(body, func(r rune) bool { return utf8.RuneLen(r) == utf8.UTFMax }) {
 			c.do = func() answer { return a.parameterError("", "a character has four bytes in UTF-8") }
 		}

@@ -81,7 +81,8 @@ func (a *wechatAPI) message(t *trade, e event) (message, error) {
 	}, nil
 }
 
-// eventID is the same in each delivery of an event; it has 36 characters.
+// eventID returns an event's ID of 36 characters, which is the same in each
+// delivery.
 func (a *wechatAPI) eventID(t *trade, e event) string {
 	digits := fingerprint(t.tradeNo, e.kind, e.refund.number, a.refundStatus(e.refund))
 	return strings.Join([]string{digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:32]}, "-")

@@ -40,8 +40,8 @@ type signedFigures struct {
 	}
 }
 
-// restore computes the signed report for a period within the month. A part of the month has no balances,
-// because what is in transit depends on where the period ends.
+// restore computes the signed report for a period within the month. The report for a part of the month
+// has no balances, because the amounts in transit depend on where the period ends.
 func (f *signedFigures) restore(provider, account string, period statements.Period) (*AccountReport, error) {
 	a := &AccountReport{Provider: provider, Account: account}
 	var days []Day

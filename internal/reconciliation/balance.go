@@ -13,9 +13,10 @@ import (
 type Balance struct {
 	Currency                    string
 	Opening, Movements, Closing statements.Amount
-	// InTransit corrects Movements for money that is booked in another period than its transaction.
+	// InTransit is a correction to Movements, for money that is booked in a different period than its
+	// transaction.
 	InTransit statements.Amount
-	// Differences is the part of the change that the listed differences account for.
+	// Differences is the part of the balance's change that the listed discrepancies explain.
 	Differences statements.Amount
 	// Previous is the last closing balance before the period, and PreviousDay is its date. PreviousDay
 	// is zero if there is no such balance.
@@ -36,7 +37,8 @@ func (b Balance) Unexplained() statements.Amount {
 type Transit struct {
 	Day                                       time.Time
 	Kind, Number, TradeNo, RefundNo, Currency string
-	// Arrived means that the period has the money, but not the transaction.
+	// Arrived means that the money was booked in this period, but the transaction belongs to another
+	// one.
 	Arrived bool
 	// Amount is its effect on the balance, in minor units.
 	Amount int64
@@ -108,7 +110,8 @@ func (a *AccountReport) addTransit(row fundsRow, limit int) {
 	a.transitSums[at].Amount += t.Amount
 }
 
-// addBalance takes the balances in order: by day, and the opening before the closing.
+// addBalance adds a balance row. The rows must come in order of their day, with a day's opening before
+// its closing.
 func (a *AccountReport) addBalance(row statusRow) error {
 	amount, err := statements.FromMinor(money.Money{Amount: row.Amount, Currency: row.Currency})
 	a.balanceDays = append(a.balanceDays, row.Day)

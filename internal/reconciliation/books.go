@@ -61,7 +61,8 @@ SELECT pg_catalog.set_config(s.name, '0', true)
 // readSnapshot calls read with Books whose queries all see the same database snapshot.
 func (b *Books) readSnapshot(ctx context.Context, read func(*Books) error) error {
 	return pgx.BeginFunc(ctx, b.DB, func(tx pgx.Tx) error {
-		// A slow reader of an export may keep the transaction idle.
+		// Turn off the idle timeout, because a client that downloads an export slowly keeps the transaction
+		// idle.
 		_, err := tx.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY; SET LOCAL idle_in_transaction_session_timeout = 0")
 		if err != nil {
 			return fmt.Errorf("read the statements: %w", err)

@@ -27,7 +27,7 @@ type Fetched struct {
 	Entries                   int
 	// Format is the name of the report in imports. Report is its name in the provider's API.
 	Format string
-	// Err is psp.ErrStatementLater if the provider has not published it yet.
+	// Err is psp.ErrStatementLater if the provider has not published the statement yet.
 	Err error
 }
 
@@ -82,7 +82,7 @@ func FetchAll(ctx context.Context, accounts []*Books, day time.Time) ([]Fetched,
 			entries, err := s.fetch(ctx, day)
 			done = append(done, Fetched{Provider: s.provider, Account: s.books.Account, Report: s.report, Format: s.findFormat(), Day: day, Entries: entries, Err: err})
 			if errors.Is(err, psp.ErrStatementBusy) || err != nil && !errors.Is(err, psp.ErrStatementLater) && !errors.As(err, &RefusedError{}) {
-				break // the other days would fail too
+				break // downloads for the other days would fail too
 			}
 		}
 	}

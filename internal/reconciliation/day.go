@@ -23,11 +23,11 @@ type Day struct {
 	// Other sums the remaining changes of the balance, such as transfers. Others sums the payments and refunds of other
 	// programs on the account.
 	Other, Others Sum
-	// Coupons is the part of our payments, less refunds, that the merchant funded.
+	// Coupons is the part of our payments, net of refunds, that the merchant funded through coupons.
 	Coupons int64
 	// Converted is the amount that currency conversion moved into or out of this currency.
 	Converted int64
-	// Fees include Tax and are reduced by Withheld. They omit those of other programs.
+	// Fees is the total of the fees, including Tax and minus Withheld. It omits the fees of other programs' lines.
 	Fees, Tax, Withheld statements.Amount
 	// OthersNet is the net change of the balance from other programs' lines, and Net is the change from all lines.
 	OthersNet, Net statements.Amount

@@ -65,7 +65,8 @@ func (b *Books) Undo(ctx context.Context, importID int64, actor string) error {
 	})
 }
 
-// Review matches the recent differences of all accounts again.
+// Review matches the recent discrepancies of all accounts against the database
+// again.
 func (b *Books) Review(ctx context.Context) error {
 	return b.write(ctx, func(ctx context.Context, tx pgx.Tx) error { return review(ctx, tx, nil) })
 }

@@ -207,7 +207,7 @@ func (b *Books) newRecord(file File, format *statements.Format) (*importRecord, 
 	return record, nil
 }
 
-// endedDays omits the days that can still get lines. The result is never nil.
+// endedDays returns the days that have ended, leaving out those that can still get lines. The result is never nil.
 func endedDays(provider string, days []time.Time) []time.Time {
 	current := today(provider)
 	return slices.DeleteFunc(append([]time.Time{}, days...), func(day time.Time) bool { return !day.Before(current) })

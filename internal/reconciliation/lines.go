@@ -22,7 +22,8 @@ import (
 )
 
 const (
-	// One call stores batchLines lines, or fewer if their IDs have more than batchText bytes.
+	// One database call stores batchLines lines, or fewer if their IDs total more than
+	// batchText bytes.
 	batchLines = 5000
 	batchText  = 1 << 20
 	// maxDays limits the days with lines in one file.
@@ -73,9 +74,10 @@ type lineWriter struct {
 	batch    lineBatch
 	// text counts the bytes of the IDs in batch.
 	text int
-	// ownAccount, if set, tells our lines from those of other merchant accounts.
+	// ownAccount, if set, is our merchant account in a file that also has the lines of other
+	// accounts.
 	ownAccount string
-	// storing delivers the result of the batch in progress, if there is one.
+	// storing receives the result of the batch that is being stored, if there is one.
 	storing chan error
 	days    map[time.Time]bool
 	// seen counts the lines that share the first 12 bytes of a key.
@@ -185,7 +187,7 @@ func (w *lineWriter) identify(e statements.Entry) (key [16]byte, repeated bool) 
 	return [16]byte(binary.BigEndian.AppendUint32(start[:], earlier)), hasID && earlier > 0
 }
 
-// errStore tells a database error apart from a fault of the file.
+// errStore marks a database error, to distinguish it from an error in the file.
 var errStore = errors.New("store the lines")
 
 // flush starts to store the current batch.

@@ -20,7 +20,7 @@ import (
 // are in the currency of the balance.
 type logAmounts struct {
 	Lines, Amount, Coupon, Settled int64
-	// Unconfirmed is the part of Amount that no statement has.
+	// Unconfirmed is the part of Amount that no statement has confirmed.
 	Unconfirmed        int64
 	Fee, Tax, Withheld statements.Amount
 }
@@ -36,7 +36,7 @@ const (
 	rowRepaymentTotal = "repayment_total"
 )
 
-// logRow is a movement or a sum of movements. Among the sums, only an adjustment has a day.
+// logRow is a movement or a sum of movements. A sum has a Day only if it is an adjustment.
 type logRow struct {
 	Type                                                   string
 	Day, At                                                time.Time

@@ -12,7 +12,8 @@ import (
 // logTotals sums log rows by account, provider, day, currency and kind.
 type logTotals map[[5]string]*logRow
 
-// add adds sign times the amounts of m to rows of the given type. With a zero day, they cover the whole period.
+// add adds the amounts of m, multiplied by sign, to the totals of the given row type. A zero day means the totals
+// of the whole period.
 func (t logTotals) add(rowType string, day time.Time, m logRow, sign int64) {
 	find := func(currency string) *logRow {
 		key := [5]string{m.Account, m.Provider, day.Format(time.DateOnly), currency, m.Kind}
@@ -53,8 +54,8 @@ type signedLog struct {
 	Signed, Present   []logSum
 }
 
-// listLogAdjustments returns, for each account whose log has changed in a signed month, the totals that were signed
-// for the days of the period, and then what has changed on each day.
+// listLogAdjustments covers each account whose log has changed in a month that was signed off. For each, it returns
+// the signed totals for the period's days, followed by the change on each day.
 func (b *Books) listLogAdjustments(ctx context.Context, period statements.Period) ([]logRow, error) {
 	signed, changes := logTotals{}, logTotals{}
 	err := forEach(ctx, b, func(month signedLog) error {

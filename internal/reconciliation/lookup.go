@@ -29,10 +29,10 @@ type identity struct {
 	hasMark                                                              bool
 }
 
-// identities has the lines of a file by their own IDs. A nil value is a line that the provider has not listed.
+// identities maps the line IDs of a file to their identities. A nil value is a line that the provider has not listed.
 type identities map[string]*identity
 
-// complete replaces the IDs and the kind of an entry with those that the provider lists for it.
+// complete replaces the IDs and the kind of an entry with those that the provider's own report has for it.
 func (all identities) complete(e statements.Entry) (statements.Entry, error) {
 	switch found, wanted := all[e.ID]; {
 	case found != nil:
@@ -48,7 +48,8 @@ func (all identities) complete(e statements.Entry) (statements.Entry, error) {
 	return e, nil
 }
 
-// findDownloader returns nil unless the provider is configured and its own report has the same line IDs as this format.
+// findDownloader returns the adapter through which a format's lines can be looked up. It returns nil unless the
+// provider is configured and its own report has the same line IDs as the format.
 func (b *Books) findDownloader(format *statements.Format) psp.Statements {
 	for _, provider := range b.Providers {
 		if adapter, ok := provider.(psp.Statements); ok && provider.Name() == format.Provider && format.UniqueIDs {

@@ -38,7 +38,7 @@ type AccountReport struct {
 	// Adjustments are the figures that have changed since the sign-off, and AdjustedDays the days whose sums did.
 	Adjustments  []Adjustment
 	AdjustedDays []time.Time
-	// Unfinished means that the period has days that have not ended. They are not missing.
+	// Unfinished means that the period has days that have not ended yet. Those days do not count as missing.
 	Unfinished bool
 	// Open and Resolved count the differences.
 	Open, Resolved int
@@ -53,8 +53,8 @@ type AccountReport struct {
 
 // Awaited sums the items of one kind that are not matched yet, but do not count as discrepancies yet either.
 type Awaited struct {
-	// Kind is payment or refund for movements that are in no statement yet, and awaited
-	// for lines whose attempt has no final result.
+	// Kind is "payment" or "refund" for movements that are in no statement yet, and "awaited" for statement lines
+	// whose attempt has no final result.
 	Kind, Currency string
 	Sum
 }
@@ -159,7 +159,7 @@ func (a *AccountReport) addFact(row statusRow) error {
 		a.complete = append(a.complete, row.Day)
 	case "funds_complete":
 		a.fundsComplete = append(a.fundsComplete, row.Day)
-		if len(a.Balances) > 0 { // a day without lines carries the balance forward
+		if len(a.Balances) > 0 { // a day without lines keeps the previous balance
 			a.balanceDays = append(a.balanceDays, row.Day)
 		}
 	case "opening", "closing":

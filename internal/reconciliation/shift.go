@@ -19,12 +19,12 @@ const (
 	zoneSamples = 200
 )
 
-// coverage is what the lines of a file show about the time that it covers.
+// coverage is what the lines of a file reveal about the time range that the file covers.
 type coverage struct {
 	first, last time.Time
 	// offset is how far the zone of the export is ahead of the provider's.
 	offset time.Duration
-	// tradeNos and times are samples from a file that does not name its zone.
+	// tradeNos and times are sample payments from a file that does not name its time zone.
 	tradeNos []string
 	times    []time.Time
 }

@@ -77,7 +77,7 @@ func (a *AccountReport) hasOnlyForeignLines() bool {
 	return ours == 0 && others > 0
 }
 
-// Caveats says what was not proven, even if the account is reconciled.
+// Caveats lists what could not be verified, even if the account is reconciled.
 func (a *AccountReport) Caveats(language i18n.Language) []string {
 	var caveats []string
 	if a.hasOnlyForeignLines() {

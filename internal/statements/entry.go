@@ -53,7 +53,7 @@ type Entry struct {
 	// MissingColumns, if set, names the columns that the file would need for this entry to be matched, and says
 	// how to get them.
 	MissingColumns error
-	// Detail ranks the reports that list the same line: the highest is the most exact.
+	// Detail ranks the reports that list the same line. The report with the highest value is the most exact.
 	Detail int16
 
 	// Amount is the gross amount in the buyer's Currency. Coupon is the part of it that
@@ -95,7 +95,7 @@ func (r Row) readEntry(tally *Tally) (Entry, error) {
 		CardCountry: strings.ToUpper(r.Text(CardCountryField)),
 	}
 	if r.Has(LocalTimeField) && r.at[LocalTimeField] != r.at[TimeField] {
-		if local, err := r.time(LocalTimeField); err == nil { // it is only a hint
+		if local, err := r.time(LocalTimeField); err == nil { // the local time is only a hint
 			e.ExportOffset = local.Sub(at)
 		}
 	}

@@ -99,7 +99,8 @@ func (l *layout) learnNotation() error {
 
 const progressLines = 10_000
 
-// forEachRow delivers each record that is not empty. pass is 0 or 1, for the progress.
+// forEachRow calls each for every non-empty record. pass is 0 for the first reading of
+// the file and 1 for the second, which the progress report needs.
 func (l *layout) forEachRow(pass int, each func(Row) error) error {
 	text, err := l.part.open()
 	if err != nil {
@@ -125,7 +126,8 @@ func (l *layout) forEachRow(pass int, each func(Row) error) error {
 		_, more := lines.peek(0)
 		row := Row{layout: l, line: line, cells: cells, last: !more, unterminated: lines.unterminated}
 		if len(cells) > 3 && !strings.ContainsAny(row.Text(TimeField), digits) {
-			// It may be the header of another statement that was appended.
+			// This row may be the header of another statement that was appended to the
+			// file.
 			if next, err := matchHeader(l.formats, cells); err == nil {
 				if next.format != l.format {
 					return lineError(line, mixedFormats(l.format, next.format))

@@ -126,8 +126,8 @@ func (r *records) cut(text string) []string {
 	return cells
 }
 
-// quoted parses a CSV record and returns the number of lines consumed, which is zero if the quotes are part
-// of a name.
+// quoted parses a CSV record and returns the number of lines consumed, which is zero if the quotes are
+// literal text inside a name rather than CSV quoting.
 func (r *records) quoted(text string) ([]string, int) {
 	for lines := 1; lines <= maxJoined; lines++ {
 		reader := csv.NewReader(strings.NewReader(text))

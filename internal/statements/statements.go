@@ -63,7 +63,7 @@ func (r Reader) Open(content io.ReaderAt, size int64) (*File, error) {
 	file := &File{reader: r}
 	for _, part := range parts {
 		switch found, err := findHeader(r.Formats, part); {
-		case errors.Is(err, errUnknown): // such as the summary beside a bill
+		case errors.Is(err, errUnknown): // for example the summary file beside a bill
 		case err != nil:
 			return nil, err
 		case file.Format != nil && file.Format != found.format:
@@ -127,7 +127,7 @@ func (r Reader) readPart(l *layout, statement *Statement, each func(Entry) error
 		}
 		if l.format.Totals != nil {
 			if isTotal, err := l.format.Totals(row, tally); isTotal || err != nil {
-				if l.format.SharedFiles { // the totals name the account for which the file was made
+				if l.format.SharedFiles { // the totals name the account that the file was made for
 					statement.Account = cmp.Or(statement.Account, row.Text(AccountField))
 				}
 				return err

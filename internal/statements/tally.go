@@ -80,7 +80,8 @@ func (t *Tally) check(totals ...Total) error {
 	return nil
 }
 
-// Expect records totals that precede their entries, after checking the previous ones.
+// Expect records totals that precede their entries. It first checks the totals that it
+// recorded before.
 func (t *Tally) Expect(r Row, totals ...Total) error {
 	err := t.checkExpected()
 	t.expected, t.expectedLine = totals, r.line

@@ -58,7 +58,7 @@ func readWorkbook(archive *zip.Reader, limits *budget) ([]part, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Some writers give the workbook's main part only the default content type.
+	// Look the main part up by its path, because some writers give it only the default content type.
 	if main := members["xl/workbook.xml"]; main != nil {
 		if err := checkDateSystem(main); err != nil {
 			return nil, err
@@ -131,7 +131,8 @@ func (s *sharedStrings) get(position string) (string, error) {
 	return s.text.String()[s.ends[i]:s.ends[i+1]], nil
 }
 
-// sheet converts a worksheet to CSV while it is read. A row keeps its number as its line.
+// sheet converts a worksheet to CSV while it is read. Each row's line number in the CSV equals its row
+// number.
 type sheet struct {
 	*document
 	shared  *sharedStrings

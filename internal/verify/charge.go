@@ -49,8 +49,8 @@ func (r *run) openCharge(ctx context.Context, how psp.ChargeRequest, subject str
 	return charge, got, nil
 }
 
-// compareListing fails if the server would charge through another account than the one that was checked. That
-// account may be live although this one is a sandbox.
+// compareListing fails if the server would charge through another account than the one that was checked. The
+// server's account could be live even if the checked one is a sandbox.
 func (r *run) compareListing(ctx context.Context, orderID string) *Step {
 	switch h, err := r.records.readHistory(ctx, orderID); {
 	case err != nil:
@@ -112,8 +112,9 @@ func (r *run) repeatCharge(ctx context.Context) Step {
 	return passed("the same key got the stored response")
 }
 
-// awaitPayment leaves an unpaid order to expire. A cancellation would turn a late payment into a case, whereas
-// the next run refunds a paid order.
+// awaitPayment waits for the buyer to pay. If the buyer does not, it lets the order expire instead of
+// cancelling it: a cancellation would turn a late payment into a case, whereas the next run simply refunds a
+// paid order.
 func (r *run) awaitPayment(ctx context.Context) Step {
 	if r.charge.Status == "pending" && r.plan.PaymentCode == nil {
 		code, link := r.charge.NextAction["code_url"], r.charge.NextAction["payment_url"]
@@ -133,7 +134,8 @@ func (r *run) awaitPayment(ctx context.Context) Step {
 	return step
 }
 
-// awaitPaidOrder also queries the provider, because without webhooks the server's own queries become rare.
+// awaitPaidOrder waits until the order is paid. It also queries the provider, because without webhooks the
+// server's own queries become rare.
 func (r *run) awaitPaidOrder(ctx context.Context, charge movement, timeout time.Duration) Step {
 	var current order
 	var paidAtProvider bool
@@ -196,7 +198,7 @@ func (r *run) queryPayment(ctx context.Context) Step {
 	return passed("the provider reports the payment with our metadata")
 }
 
-// closeUnpaidCharge cancels a second order, whose charge nobody sees.
+// closeUnpaidCharge tests the close call by cancelling a second order, whose charge is never shown to a buyer.
 func (r *run) closeUnpaidCharge(ctx context.Context) Step {
 	if r.plan.NoClose != "" {
 		return notApplicable(r.plan.NoClose)

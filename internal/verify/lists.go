@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// listInterval is long, because reading a list makes a call for each of its entries.
+	// listInterval is the pause between two reads of a provider's list. It is long, because each read makes a call for
+	// every entry.
 	listInterval = 5 * time.Second
 	// statementDays is how many days are tried until one has a statement.
 	statementDays = 7
@@ -42,8 +43,8 @@ func (r *run) checkDebitList(ctx context.Context) *Step {
 	return nil
 }
 
-// listEvents reads the list that a recovery from lost commits would read, and waits no longer for it than a recovery would.
-// It applies nothing.
+// listEvents reads the list that a recovery from lost commits would read, and waits no longer for the payment to appear
+// than a recovery would. It does not apply the events.
 func (r *run) listEvents(ctx context.Context) Step {
 	if r.debitListFailure != nil {
 		return *r.debitListFailure
@@ -124,7 +125,8 @@ func isMissing(err error) bool {
 	return errors.Is(err, psp.ErrStatementLater) && !errors.Is(err, psp.ErrStatementBusy) || errors.Is(err, psp.ErrStatementEmpty)
 }
 
-// readStatement uses a file without a name, so that buyers' data does not outlive the process.
+// readStatement downloads a statement into an unlinked temporary file, so that buyers' data does not outlive the
+// process.
 func readStatement(ctx context.Context, source psp.Statements, reader statements.Reader, report string, day time.Time) error {
 	file, err := os.CreateTemp("", "payonce-verify-")
 	if err != nil {

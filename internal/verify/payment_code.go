@@ -32,7 +32,7 @@ func (r *run) reversePayment(ctx context.Context) Step {
 	}
 	how.Number, how.Subject = psp.NewProbeReference(), "payonce verify"
 	trade := psp.Trade{Number: how.Number, Money: how.Money, Method: how.Method, Direct: true, StartedAt: time.Now()}
-	// No later run knows this reference, so the step runs to its end even after an interruption.
+	// A later run could not find this payment to refund it, so the step finishes even after an interruption.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 4*stepTimeout)
 	defer cancel()
 

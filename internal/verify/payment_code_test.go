@@ -19,7 +19,7 @@ import (
 type reversingAtOnce struct {
 	psp.Verifiable
 
-	// refuses makes it an account that may not reverse a payment.
+	// refuses simulates an account that may not reverse a payment.
 	refuses bool
 }
 

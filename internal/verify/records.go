@@ -32,7 +32,7 @@ func openRecords(ctx context.Context, db guard.DB, apiKey string) (records, erro
 	case !caller.May.Includes(apikeys.MayRefund):
 		return records{}, errors.New("--api-key may not refund, so the test payment could not be returned")
 	}
-	// A role that may not read the journal has to fail before money moves.
+	// Read the journal once now, so that a role that may not read it fails before any money moves.
 	r := records{db, caller.Merchant}
 	_, err := r.readHistory(ctx, OrderPrefix)
 	return r, err

@@ -31,7 +31,7 @@ type Report struct {
 	Provider string       `json:"provider"`
 	Method   string       `json:"method,omitempty"`
 	Live     bool         `json:"live"`
-	// Interrupted means that steps are missing.
+	// Interrupted means that the run was interrupted, so some steps are missing.
 	Interrupted bool   `json:"interrupted,omitempty"`
 	Steps       []Step `json:"steps"`
 }
@@ -104,7 +104,7 @@ func failed(summary string, problems ...Problem) Step {
 	return Step{Status: Failed, Summary: summary, Problems: problems}
 }
 
-// failedWith is for an error of the server or the database.
+// failedWith builds a failed step from an error of the server or the database.
 func failedWith(summary string, err error) Step {
 	problem := Problem{Detail: err.Error()}
 	if refusal, ok := errors.AsType[*apiError](err); ok {

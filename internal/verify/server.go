@@ -22,7 +22,7 @@ import (
 // maxResponse limits a response body, in bytes. It is large enough for a server's metrics.
 const maxResponse = 8 << 20
 
-// client follows no redirects, because providers do not either.
+// client follows no redirects, because the providers' webhook senders do not follow them either.
 var client = &http.Client{
 	Timeout: stepTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }

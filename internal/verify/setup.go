@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// fatalTroubles make every call fail, or its response unverifiable.
+// fatalTroubles are the problems that make every call fail or its response unverifiable.
 var fatalTroubles = []psp.TroubleKind{
 	psp.TroubleUnreachable, psp.TroubleClock, psp.TroubleKey, psp.TroubleProviderKey, psp.TroubleCertificate, psp.TroubleAccount,
 }

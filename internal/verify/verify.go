@@ -31,7 +31,7 @@ const (
 )
 
 const (
-	// stepTimeout bounds each wait that has no flag.
+	// stepTimeout limits each wait that has no timeout flag of its own.
 	stepTimeout = time.Minute
 	// serverInterval and providerInterval are the pauses between two polls.
 	serverInterval, providerInterval = 250 * time.Millisecond, 2 * time.Second
@@ -62,7 +62,8 @@ type Options struct {
 	Confirm func(context.Context, money.Money) bool
 	// ShowPayment presents a link that the buyer opens, or the content of a QR code.
 	ShowPayment func(link string, isQRCode bool)
-	// ReadPaymentCode asks for the buyer's payment code, and says what it is for. It returns "" if none is given.
+	// ReadPaymentCode asks the user for a payment code, showing purpose as the reason. It returns "" if none is
+	// given.
 	ReadPaymentCode func(ctx context.Context, purpose string) string
 	// OnStep gets each step when it has ended.
 	OnStep func(Step)
@@ -101,7 +102,7 @@ type run struct {
 	// listed means that the account is the merchant's own, from the merchants file.
 	listed bool
 
-	// These say which steps can follow.
+	// These flags record what has succeeded so far, which decides which later steps can run.
 	accountWorks, serverWorks, clocksAgree, charged, paid, notified, refunded bool
 
 	startedAt, paidBy time.Time
@@ -274,7 +275,8 @@ func poll(ctx context.Context, interval, timeout time.Duration, check func() (do
 	}
 }
 
-// throttle returns a function that is true at most once per interval, the first time after one interval.
+// throttle returns a function that returns true at most once per interval, and not before the first interval has
+// passed.
 func throttle(interval time.Duration) (isDue func() bool) {
 	last := time.Now()
 	return func() bool {

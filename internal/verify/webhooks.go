@@ -39,7 +39,7 @@ func (r *run) awaitRefundWebhook(ctx context.Context) Step {
 	case r.plan.NoRefundWebhook != "":
 		return notApplicable(r.plan.NoRefundWebhook)
 	case r.plan.PaymentCode != nil:
-		return r.explainMissingWebhook(ctx) // It is the first webhook of this run.
+		return r.explainMissingWebhook(ctx) // This is the run's first webhook, so diagnose the path.
 	case !r.notified:
 		return dependsOnEarlier
 	}
@@ -48,7 +48,7 @@ func (r *run) awaitRefundWebhook(ctx context.Context) Step {
 	})
 }
 
-// awaitWebhook returns NotChecked if none has arrived in time.
+// awaitWebhook waits for a provider webhook, and returns NotChecked if none arrives in time.
 func (r *run) awaitWebhook(ctx context.Context, timeout time.Duration, events ...psp.Event) Step {
 	arrived, err := poll(ctx, serverInterval, timeout, func() (bool, error) {
 		h, err := r.records.readHistory(ctx, r.charge.OrderID)

@@ -4,7 +4,7 @@
   const refreshEvery = 5000; // milliseconds
   const loaded = new WeakMap();
 
-  // The server uses this time zone from the next page on.
+  // Store the browser's time zone in a cookie. The server uses it from the next page on.
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
   if (zone) document.cookie = `payonce_zone=${zone}; path=/console; max-age=31536000; samesite=strict`;
 

@@ -32,7 +32,7 @@ VALUES ($1::text, $2::text, $3::bigint) ON CONFLICT DO NOTHING`
 SELECT reference FROM paid`
 	closeOrderSQL = `UPDATE unguarded.orders SET status = 'closed', updated_at = clock_timestamp() WHERE order_id = $1::text`
 
-	// maxNotification bounds the body of a notification, in bytes.
+	// maxNotification limits the body of a provider webhook, in bytes.
 	maxNotification = 256 << 10
 	mailTimeout     = 5 * time.Second
 )

@@ -71,7 +71,7 @@ type handler struct {
 }
 
 // New makes the handler. It takes the body of POST /v1/charges on any path and
-// answers with the same fields.
+// responds with the same fields.
 func New(pool *pgxpool.Pool, providers ...psp.Provider) http.Handler {
 	byName := make(map[string]psp.Provider, len(providers))
 	for _, provider := range providers {

@@ -170,7 +170,8 @@ func signer(among []*x509.Certificate, signed *x509.Certificate) *x509.Certifica
 	return nil
 }
 
-// ensureLoadedForWebhook limits downloads, because the webhook has not been verified yet.
+// ensureLoadedForWebhook is ensureLoaded with a rate limit on downloads, because the webhook has not been
+// verified yet.
 func (c *certificates) ensureLoadedForWebhook(ctx context.Context, notificationsNumber string) error {
 	c.mu.Lock()
 	wait := !c.known[notificationsNumber] && time.Since(c.asked) < downloadInterval
@@ -184,8 +185,8 @@ func (c *certificates) ensureLoadedForWebhook(ctx context.Context, notifications
 	return c.ensureLoaded(ctx, notificationsNumber)
 }
 
-// certificateError reports that a response's certificate is unavailable. It wraps no error, so that an unsent
-// download is never mistaken for an unsent charge.
+// certificateError reports that a response's certificate is unavailable. It does not wrap the download's
+// error, because an ErrUnsent from the download would make the charge look unsent.
 type certificateError string
 
 func (e certificateError) Error() string { return string(e) }
@@ -193,8 +194,8 @@ func (e certificateError) Error() string { return string(e) }
 // downloading is the context key that marks a certificate download, whose response needs no certificate.
 type downloading struct{}
 
-// prepared loads the certificate that a response names before the SDK verifies it, because the SDK's own
-// download trusts any certificate.
+// prepared is a transport that loads the certificate that a response names before the SDK verifies the
+// response. The SDK's own download must not run, because it trusts any certificate.
 type prepared struct {
 	certificates *certificates
 	next         http.RoundTripper

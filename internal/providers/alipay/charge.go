@@ -97,7 +97,8 @@ type createParams struct {
 
 func (p *Provider) create(ctx context.Context, trade sdk.Trade, request psp.ChargeRequest) psp.Result {
 	if request.Fields[fieldApp] != "" {
-		// Alipay's default product does not cover mini programs (opendocs.alipay.com/open/00f7nr).
+		// A mini program needs JSAPI_PAY, because Alipay's default product does not cover it
+		// (opendocs.alipay.com/open/00f7nr).
 		trade.ProductCode = cmp.Or(trade.ProductCode, "JSAPI_PAY")
 	}
 	response, err := send[sdk.TradeCreateRsp](ctx, p, createParams{OpBuyerOpenID: request.Fields[fieldAppBuyer], TradeCreate: sdk.TradeCreate{
@@ -126,7 +127,7 @@ func (p *Provider) pay(ctx context.Context, trade sdk.Trade, request psp.ChargeR
 	// A successful response is confirmed by a query, because the debit can still be rolled back. Only a
 	// trade_status says that the trade is paid (opendocs.alipay.com/open/00f7ns).
 	if reported := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money}); reported.Verdict != psp.InDoubt && reported.Verdict != psp.NotFound {
-		reported.Mark = cmp.Or(reported.Mark, request.Mark) // this very request made the debit
+		reported.Mark = cmp.Or(reported.Mark, request.Mark) // this request made the debit, so the payment is ours
 		return reported
 	}
 	return result

@@ -23,8 +23,8 @@ func toUTF8(text []byte) []byte {
 	return decoded
 }
 
-// transcoded decodes a signed response. The signature covers the original bytes, so this has to follow the
-// SDK's verification.
+// transcoded converts a signed response to UTF-8 while it is parsed. The conversion must come after the
+// SDK's verification, because the signature covers the original bytes.
 type transcoded[A any] struct{ node *A }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -32,8 +32,8 @@ func (t *transcoded[A]) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(toUTF8(text), &t.node)
 }
 
-// charsetFixer names the charset in the URL, where Alipay's own SDKs put it, and decodes unsigned responses,
-// which the SDK parses itself.
+// charsetFixer is a transport that adds the charset to the URL, where Alipay's own SDKs put it. It also
+// converts unsigned responses to UTF-8, because the SDK parses those itself.
 type charsetFixer struct{ next http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.

@@ -59,7 +59,8 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	return append(troubles, psp.CheckNotifyURL(Name, p.config.NotifyURL)...)
 }
 
-// tryCall counts a call as permitted if it succeeds, or fails only because its trade or bill does not exist.
+// tryCall makes a call and reports whether the account may make it. A call counts as permitted if it succeeds, or
+// fails only because its trade or bill does not exist.
 func (p *Provider) tryCall(ctx context.Context, request sdk.Param) (result psp.Result, permitted bool) {
 	ctx, call := watchCall(ctx)
 	defer call.annotate(&result)

@@ -227,7 +227,7 @@ func classifyRejection(op operation, problem sdk.Error) psp.Result {
 	case refunding:
 		result.Verdict, result.Again = meaning.refund, meaning.again
 	case asking:
-		// The refund query is also documented with this code without its prefix.
+		// The documentation of the refund query also lists this code without the ACQ. prefix.
 		if result.Code == codeTradeNotExist || "ACQ."+result.Code == codeTradeNotExist {
 			result.Verdict = psp.NotFound
 		}

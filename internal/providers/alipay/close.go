@@ -106,8 +106,8 @@ func reverse(paid psp.Result) psp.Result {
 	}
 }
 
-// parseMark reads passback_params. payonce sends only its own metadata there, so any other text identifies
-// another system's trade.
+// parseMark reads passback_params. payonce sends only its own metadata there, so any other text means that
+// the trade belongs to another system.
 func parseMark(passback string) psp.Mark {
 	mark := psp.ParseMark(passback)
 	if passback != "" && mark.ChargeID == "" {

@@ -131,8 +131,8 @@ func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]lo
 // reference matches what can be an out_trade_no. Alipay rejects a query for anything else.
 var reference = regexp.MustCompile(`^[\w-]{1,64}$`)
 
-// confirmEntry builds the event for an entry from queries. A fully refunded payment is
-// reported as a refund, so that it confirms no order.
+// confirmEntry queries the trade of an account log entry and builds its event. A fully refunded payment is reported
+// as a refund, so that it does not confirm an order.
 func (p *Provider) confirmEntry(ctx context.Context, entry logEntry) (psp.Notification, error) {
 	ctx, cancel := context.WithTimeout(ctx, logCallTime)
 	defer cancel()

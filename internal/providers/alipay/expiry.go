@@ -14,7 +14,7 @@ import (
 
 const (
 	// qrCodeTTL is how long the buyer can scan a precreate code, regardless of the requested expiry
-	// (opendocs.alipay.com/open/02ekfg). It also limits a link whose order has no expiry.
+	// (opendocs.alipay.com/open/02ekfg). It is also the lifetime of a link whose order has no expiry.
 	qrCodeTTL = 2 * time.Hour
 	// A time_expire must be between one minute and 15 days in the future.
 	soonest, latest = time.Minute, 15 * 24 * time.Hour

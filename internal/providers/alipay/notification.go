@@ -100,7 +100,7 @@ func read(body []byte) (form url.Values, ambiguous bool, err error) {
 }
 
 // confirmByQuery treats an ambiguous webhook, such as one with a voucher named "tea & cake", as a hint and
-// trusts only the result of a query. It yields the same event as an unambiguous webhook would.
+// trusts only the result of a query. It returns the same event that an unambiguous webhook would produce.
 func (p *Provider) confirmByQuery(ctx context.Context, reported *sdk.Notification) (psp.Notification, error) {
 	n, err := p.confirmEntry(ctx, logEntry{reported.OutTradeNo, refundOf(reported)})
 	if err != nil {
@@ -113,7 +113,7 @@ func (p *Provider) confirmByQuery(ctx context.Context, reported *sdk.Notificatio
 // keyOf is the key of a payment's event.
 func keyOf(number string) string { return "webhook:alipay:" + number }
 
-// refundOf is the out_request_no that a notification names.
+// refundOf returns the out_request_no that a webhook names.
 func refundOf(reported *sdk.Notification) string {
 	return cmp.Or(reported.OutBizNo, reported.OutRequestNo)
 }

@@ -66,8 +66,8 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) (
 	return result
 }
 
-// findRefund reports a refund with its amount in Paid. It accepts an amount without a status, which is enough
-// if a webhook or the account log has shown that the refund was made.
+// findRefund queries a refund and returns its amount in Paid. It accepts a response with an amount but no
+// status, which is enough if a webhook or the account log has already shown that the refund was made.
 func (p *Provider) findRefund(ctx context.Context, number, refundID string) psp.Result {
 	response, err := send[sdk.TradeFastPayRefundQueryRsp](ctx, p, sdk.TradeFastPayRefundQuery{OutTradeNo: number, OutRequestNo: refundID})
 	if result, failed := failure(asking, err, response, func() sdk.Error { return response.Error }); failed {

@@ -52,7 +52,8 @@ var billCodes = map[string]error{
 // through it.
 const codeNoSuchBills = "TYPE_NOT_SUPPORTED"
 
-// normalizeBillCode is needed because Alipay sends isp.bill_not_exist where it documents BILL_NOT_EXIST.
+// normalizeBillCode converts a sub_code to its documented spelling. Alipay sends isp.bill_not_exist, for
+// example, but documents BILL_NOT_EXIST.
 func normalizeBillCode(code string) string {
 	for _, prefix := range []string{"isp.", "isv.", "ACQ."} {
 		code = strings.TrimPrefix(code, prefix)
@@ -60,7 +61,7 @@ func normalizeBillCode(code string) string {
 	return strings.ToUpper(code)
 }
 
-// explainMissingBill returns nil for a code that is not in billCodes.
+// explainMissingBill returns the statement error for a sub_code, or nil if the code is not in billCodes.
 func explainMissingBill(code string) error { return billCodes[normalizeBillCode(code)] }
 
 // Statement implements psp.Statements. The download URL is valid for 30 seconds and needs no signature.

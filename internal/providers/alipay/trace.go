@@ -18,7 +18,8 @@ func watchCall(ctx context.Context) (context.Context, *watchedCall) {
 	return context.WithValue(ctx, watchedCallKey{}, call), call
 }
 
-// annotate adds the request id, from the header that Alipay's Node.js SDK reports.
+// annotate adds Alipay's request ID to the result. It reads the same header as
+// Alipay's Node.js SDK.
 func (c *watchedCall) annotate(result *psp.Result) {
 	result.RequestID = cmp.Or(c.header.Get("trace_id"), result.RequestID)
 	result.RetryAfter = psp.RetryAfter(c.header)
@@ -26,7 +27,8 @@ func (c *watchedCall) annotate(result *psp.Result) {
 
 type headerRecorder struct{ next http.RoundTripper }
 
-// RoundTrip records the first response: a certificate download may follow it.
+// RoundTrip records the headers of the first response only, because a certificate
+// download may follow it.
 func (r headerRecorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := r.next.RoundTrip(request)
 	if call, watched := request.Context().Value(watchedCallKey{}).(*watchedCall); watched && err == nil && call.header == nil {

@@ -21,8 +21,8 @@ var ErrUnsent = errors.New("no connection to the provider could be made")
 // ErrAnswerTooLarge means that a response exceeded the size limit.
 var ErrAnswerTooLarge = errors.New("the response is too large")
 
-// maxResponseSize is in bytes. The largest expected response, an expanded Stripe object, has about ten
-// thousand.
+// maxResponseSize limits a response, in bytes. The largest expected response, an expanded Stripe object, has
+// about 10 KB.
 const maxResponseSize = 1 << 20
 
 type responseLimitKey struct{}

@@ -16,7 +16,8 @@ type Descriptor struct {
 	Name string
 	// DisplayName is its name for people, and Portal the name of its merchant portal.
 	DisplayName, Portal i18n.Text
-	// PortalURL is empty if merchants have no common address.
+	// PortalURL is the merchant portal's address. It is empty if merchants do not all use the same
+	// one.
 	PortalURL string
 	// Zone is the time zone of its statement days. PostgreSQL must know its name.
 	Zone *time.Location

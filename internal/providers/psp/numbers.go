@@ -20,7 +20,7 @@ type Numbers struct {
 	DerivedDebits bool
 }
 
-// suffixLength is how many characters the SQL function payments.derive_reference adds to a stem.
+// suffixLength is how many characters the SQL function payments.derive_reference appends to a reference's stem.
 const suffixLength = 6
 
 // For returns two values. first is the preferred reference for an order's first charge, and is empty if the provider
@@ -61,7 +61,8 @@ func (n Numbers) cleaned(number string) string {
 // that another system made under the same merchant reference.
 type Mark struct{ ChargeID, OrderID string }
 
-// maxMark is the smallest limit of any provider, that of WeChat Pay's attach field.
+// maxMark limits the encoded passback metadata. It is the smallest limit of any provider, that of WeChat Pay's
+// attach field.
 const maxMark = 128
 
 var marks = regexp.MustCompile(`^(ch_[0-9a-f]{32})(?:\.([A-Za-z0-9_-]+))?$`)

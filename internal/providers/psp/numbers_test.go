@@ -13,7 +13,8 @@ import (
 
 const charge = "ch_0123456789abcdef0123456789abcdef"
 
-// TestNumbers: whatever the order is called, the provider accepts its references.
+// Whatever the order ID is, the provider accepts the references that are derived
+// from it.
 func TestNumbers(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))

@@ -32,8 +32,9 @@ type Policy struct {
 	// BankDebits says that a buyer can start a debit on a payment page that stays unpaid for days. No direct debit is
 	// sent for an order with such a page until the provider has confirmed that the page is closed.
 	BankDebits bool
-	// CancelRefunds says that a cancel returns whatever is paid under its reference when it arrives, and ReportsCancelRefunds
-	// that a webhook reports this as a full refund. `make generate` copies both into the SQL function list_providers.
+	// CancelRefunds means that a cancel refunds any payment that exists under its reference when the cancel arrives.
+	// ReportsCancelRefunds means that a webhook reports this as a full refund. `make generate` copies both into the SQL
+	// function list_providers.
 	CancelRefunds, ReportsCancelRefunds bool
 	// RefundGap is the least time between two refunds of one payment.
 	RefundGap time.Duration
@@ -48,8 +49,8 @@ type Policy struct {
 	ReferenceMethods []string
 }
 
-// ErrLookupFailed marks an error of ParseNotification for a webhook that may well be
-// authentic: a call to the provider that it needs failed, so it should be delivered again.
+// ErrLookupFailed marks an error of ParseNotification for a webhook that may well be authentic. Parsing it needed a
+// call to the provider, which failed, so the webhook should be delivered again.
 var ErrLookupFailed = errors.New("a look-up at the provider failed")
 
 // RetryAfter reads a response's Retry-After header, in seconds or as a date. Zero: none.

@@ -72,7 +72,8 @@ type ChargeRequest struct {
 	// ExpiresAt is the deadline for paying, if the provider can enforce one. Zero means that the order does
 	// not expire.
 	ExpiresAt time.Time
-	// Fallback repeats the Result.Fallback of the charge that this one replaces within the same client request.
+	// Fallback is set if this charge replaces an earlier one within the same client request. It is the Result.Fallback
+	// of that earlier charge.
 	Fallback string
 }
 
@@ -119,14 +120,14 @@ type Result struct {
 	Ended bool
 	// Invalid qualifies Terminal from Charge: the provider blames this field of the request, and not the buyer.
 	Invalid *FieldError
-	// Spent says that the reference, or the idempotency key derived from it, cannot be used
-	// for another try. Once the failure is proven, a retry is a new attempt.
+	// Spent says that the reference, or the idempotency key derived from it, cannot be used for another try. Once the
+	// failure is proven, a retry needs a new attempt with a new reference.
 	Spent bool
 	// InUse qualifies Transient from Charge: an unpaid or closed payment with different parameters has this
 	// reference, so the charge needs the next one.
 	InUse bool
-	// Repeated qualifies Spent from Charge: the provider has served this reference before, perhaps for an attempt
-	// whose row was lost, so the next reference is worth trying at once.
+	// Repeated qualifies Spent from Charge: the provider has seen this reference before, perhaps for an attempt whose
+	// database row was lost. The next reference can be tried at once.
 	Repeated bool
 	// Prompting qualifies Pending for a trade that was not known to be a direct debit. It means that the buyer is being
 	// asked to approve a debit.
@@ -155,8 +156,8 @@ type Result struct {
 	// RefundedTotal is how much, or zero if the provider does not say.
 	Refunded      bool
 	RefundedTotal money.Money
-	// Rejected goes with a charge's InDoubt: the provider has answered with a client error whose code is unknown. The request is
-	// no longer in flight, so "not found" after Policy.QueryLag proves a decline.
+	// Rejected goes with a charge's InDoubt: the provider has responded with a client error whose code is unknown. The
+	// request is no longer in flight, so "not found" after Policy.QueryLag proves a decline.
 	Rejected bool
 	// SavedMethod goes with a charge's Succeeded: the provider's ID of the payment method that was saved for later charges.
 	SavedMethod string
@@ -181,8 +182,8 @@ type Result struct {
 	Code string
 	// Message is the provider's explanation; never a secret.
 	Message string
-	// PaidAt is the payment time, if the provider reports it. Without passback metadata, only this time
-	// reveals another system's payment under our reference.
+	// PaidAt is the payment time, if the provider reports it. If the provider returns no passback metadata, this time
+	// is the only way to recognize a payment that another system made under our reference.
 	PaidAt time.Time
 	// PayableUntil is when Next expires, or zero if that is unknown.
 	PayableUntil time.Time
@@ -219,22 +220,23 @@ const (
 	// EventRefundPending is a refund without a result yet. It can reveal a refund that was made in the provider's
 	// dashboard, or whose request payonce has lost.
 	EventRefundPending Event = "refund_pending"
-	// EventRefundUndelivered: see Result.Undelivered.
+	// EventRefundUndelivered is a refund that cannot reach the buyer; see Result.Undelivered.
 	EventRefundUndelivered Event = "refund_undelivered"
 	// EventDisputeOpened means that the buyer's bank took the money back, which the merchant may contest. It
 	// can be reported more than once; DisputeID identifies the dispute.
 	EventDisputeOpened Event = "dispute_opened"
-	// EventDisputeWon: the merchant has the money again. EventDisputeLost: it is gone.
+	// EventDisputeWon means that the merchant has the money again, and EventDisputeLost that the buyer keeps it.
 	EventDisputeWon  Event = "dispute_won"
 	EventDisputeLost Event = "dispute_lost"
-	// EventFraudWarning: a dispute is likely, and no money has moved. A refund now can
-	// spare the merchant the dispute and its fee.
+	// EventFraudWarning means that a dispute is likely, and no money has moved. A refund now can spare the merchant the
+	// dispute and its fee.
 	EventFraudWarning Event = "fraud_warning"
-	// EventBankInquiry: the buyer's bank asks about the payment, and expects a response by RespondBy. No money has moved.
+	// EventBankInquiry means that the buyer's bank asks about the payment, and expects a response by RespondBy. No
+	// money has moved.
 	EventBankInquiry Event = "bank_inquiry"
-	// EventWarningClosed: the inquiry ended without a dispute.
+	// EventWarningClosed means that the inquiry ended without a dispute.
 	EventWarningClosed Event = "warning_closed"
-	// EventIdentified reports only OtherIDs of a payment.
+	// EventIdentified reports nothing about a payment except its OtherIDs.
 	EventIdentified Event = "identified"
 	// EventOther is an authentic but irrelevant webhook. It is acknowledged and changes nothing, so no other
 	// field of the Notification is needed.

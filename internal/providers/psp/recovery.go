@@ -19,8 +19,8 @@ type EventLister interface {
 // DebitLister is a Provider that creates an object for each direct debit before it can move money. Closing
 // that object stops a debit whose request is still in flight.
 type DebitLister interface {
-	// ListDebits returns the direct debits with a mark that were created since a time, and that are
-	// paid or can still be paid, oldest first. Unlike the event list, this list must not lag.
+	// ListDebits returns the direct debits with passback metadata that were created since a time, and that
+	// are paid or can still be paid, oldest first. Unlike the event list, this list must not lag.
 	ListDebits(ctx context.Context, since time.Time) ([]Trade, error)
 }
 

@@ -15,7 +15,7 @@ type Verifiable interface {
 
 // RoundTrip is what differs between the providers in a test payment.
 type RoundTrip struct {
-	// Live is false only if the settings are certainly those of a sandbox.
+	// Live means that real money may move. It is false only if the settings are certainly those of a sandbox.
 	Live bool
 	// Paid has the amount, method and fields of the payment. Its currency is empty if no default suits all
 	// accounts. Unpaid has the method and fields of a charge that waits for its buyer.
@@ -33,7 +33,8 @@ type RoundTrip struct {
 	// NoClose and NoRefundWebhook explain why the close step or the refund webhook step does not apply to the provider.
 	// NoStatement explains why this account cannot download a statement.
 	NoClose, NoRefundWebhook, NoStatement string
-	// DoubtfulList explains why this account's event list may fail or lack a payment, although nothing is wrong.
+	// DoubtfulList explains why this account's event list may fail or lack a payment even though the account is set up
+	// correctly.
 	DoubtfulList string
 	// StatementAge is the age in days of the newest statement that can be requested.
 	StatementAge int
@@ -70,9 +71,10 @@ type Assumption struct {
 	Inconclusive map[string]string
 }
 
-// The assumptions that several adapters make.
+// These assumptions are shared by several adapters.
 var (
-	// AssumePaymentTime matters because the time decides whether a payment came before a cancellation.
+	// AssumePaymentTime checks that the payment time is correct. That time decides whether a payment came before a
+	// cancellation.
 	AssumePaymentTime = Assumption{
 		Name: "payment time", Claim: "the payment's time is read in the right time zone",
 		Test: func(_ context.Context, _ Provider, p RefundedPayment) (Result, bool) {
@@ -88,7 +90,8 @@ var (
 			return seen, seen.Verdict == NotFound
 		},
 	}
-	// AssumeRefundLookup matters after the response to a refund was lost.
+	// AssumeRefundLookup checks that a refund can be found by our reference, which is all we have if the refund's
+	// response was lost.
 	AssumeRefundLookup = Assumption{
 		Name: "refund query", Claim: "the refund is found by our reference alone",
 		Test: func(ctx context.Context, provider Provider, p RefundedPayment) (Result, bool) {

@@ -28,11 +28,12 @@ var neededEvents = []sdk.EventType{
 const (
 	keysPage     = "Stripe's dashboard, Developers, API keys"
 	webhooksPage = "Stripe's dashboard, Developers, Webhooks"
-	// dashboardURL is where the person who pays a test charge goes afterwards.
+	// dashboardURL is the return URL of a test charge, to which the tester is sent after paying.
 	dashboardURL = "https://dashboard.stripe.com/payments"
 )
 
-// probeAmount is far above the minimum in every settlement currency. Nobody pays it.
+// probeAmount is the amount of the probe objects, which nobody pays. It is far above the minimum in
+// every settlement currency.
 var probeAmount = money.Money{Amount: 1000, Currency: "USD"}
 
 // Check implements psp.Checker. It uses each permission that a restricted key needs.
@@ -66,7 +67,7 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 		if err := probe.call(ctx); err != nil {
 			trouble := diagnose(err, probe.permission)
 			if trouble.Kind == psp.TroubleKey || trouble.Kind == psp.TroubleUnreachable {
-				return append(troubles, trouble) // the other calls would fail alike
+				return append(troubles, trouble) // the other calls would fail the same way
 			}
 			if trouble.Kind == psp.TroublePermission && p.unclaimed {
 				trouble.Do = "claim the sandbox with `stripe sandbox claim`, and use the secret key from its dashboard"
@@ -81,7 +82,8 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	return append(troubles, p.checkEndpoints(ctx)...)
 }
 
-// ignoreMissing accepts the rejection of an unknown ID, which comes after the check of the key's permissions.
+// ignoreMissing treats the rejection of an unknown ID as a success, because Stripe checks the key's
+// permissions before it looks the ID up.
 func ignoreMissing[T any](_ T, err error) error {
 	if hasStatus(err, http.StatusBadRequest, http.StatusNotFound) {
 		return nil

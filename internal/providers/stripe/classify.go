@@ -27,8 +27,8 @@ var (
 	notProcessed = verdicts{charge: psp.Transient, refund: psp.Transient}
 )
 
-// statuses classify an error by its HTTP status (docs.stripe.com/error-low-level), so
-// that a code which Stripe adds later needs no entry. Any other status is in doubt.
+// statuses classify an error by its HTTP status (docs.stripe.com/error-low-level), so that an error code that
+// Stripe adds later needs no entry in codes. Any other status is in doubt.
 var statuses = map[int]verdicts{
 	http.StatusBadRequest:      rejected,
 	http.StatusPaymentRequired: rejected,
@@ -77,7 +77,7 @@ const (
 	querying
 )
 
-// classifyError returns the outcome of a failed call. A failed query proves nothing.
+// classifyError returns the outcome of a failed call. A failed query says nothing about the payment.
 func classifyError(op operation, err error) psp.Result {
 	var problem *sdk.Error
 	switch {
@@ -90,7 +90,8 @@ func classifyError(op operation, err error) psp.Result {
 	}
 }
 
-// classifyResponse does not keep the error itself, which may contain a client_secret.
+// classifyResponse returns the outcome of an error response. It does not keep the error itself, which may contain a
+// client_secret.
 func classifyResponse(op operation, problem *sdk.Error) psp.Result {
 	result := psp.Result{Code: codeOf(problem), Message: problem.Msg, RequestID: problem.RequestID}
 	if problem.LastResponse != nil {
@@ -99,7 +100,8 @@ func classifyResponse(op operation, problem *sdk.Error) psp.Result {
 	if problem.HTTPStatusCode >= http.StatusInternalServerError {
 		result.Err = fmt.Errorf("stripe: status %d for request %s", problem.HTTPStatusCode, problem.RequestID)
 		result.Replayed = op != querying && replayed(problem.LastResponse)
-		// Only a replay shows that Stripe has stored the error. Until then, a resend under the same key may succeed.
+		// Only a replayed response proves that Stripe has stored the error. Until one arrives, a retry under the
+		// same idempotency key may succeed.
 		result.Spent = result.Replayed
 		return result
 	}

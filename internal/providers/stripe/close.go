@@ -10,8 +10,9 @@ import (
 
 const cancelled = "the payment intent was cancelled unpaid"
 
-// Close implements psp.Provider. It reads first, because Stripe would also cancel a bank
-// debit that the buyer submitted in time (docs.stripe.com/payments/paymentintents/lifecycle).
+// Close implements psp.Provider. It reads the payment's state first, because a cancel would
+// also stop a bank debit that the buyer submitted in time
+// (docs.stripe.com/payments/paymentintents/lifecycle).
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	current := p.Query(ctx, trade)
 	switch {
@@ -56,7 +57,8 @@ func (p *Provider) cancelIntent(ctx context.Context, before psp.Result) psp.Resu
 	return after
 }
 
-// expirePage works only on an open session (docs.stripe.com/api/checkout/sessions/expire).
+// expirePage expires a Checkout Session, which Stripe allows only while it is open
+// (docs.stripe.com/api/checkout/sessions/expire).
 func (p *Provider) expirePage(ctx context.Context, before psp.Result) psp.Result {
 	if before.Code != string(sdk.CheckoutSessionStatusOpen) {
 		return before

@@ -20,7 +20,8 @@ var (
 	zeroDecimal = []string{
 		"BIF", "CLP", "DJF", "GNF", "JPY", "KMF", "KRW", "MGA", "PYG", "RWF", "VND", "VUV", "XAF", "XOF", "XPF",
 	}
-	// threeDecimal amounts need a 0 as their last digit.
+	// threeDecimal lists the currencies with three decimals. Stripe requires the last digit of their amounts
+	// to be 0.
 	threeDecimal = []string{"BHD", "JOD", "KWD", "OMR", "TND"}
 	// nonISODecimals lists the currencies for which Stripe deviates from ISO 4217. ISK and UGX have two
 	// decimals, which must be 00. MGA has none.

@@ -13,7 +13,8 @@ import (
 
 var _ psp.DebitLister = (*Provider)(nil)
 
-// ListDebits implements psp.DebitLister. The intent of a card charge exists before its confirm is sent.
+// ListDebits implements psp.DebitLister. This works because a card charge's intent is created before the
+// confirm call that moves the money.
 func (p *Provider) ListDebits(ctx context.Context, since time.Time) ([]psp.Trade, error) {
 	ctx = startReading(ctx)
 	created := &sdk.RangeQueryParams{GreaterThanOrEqual: max(1, since.Unix())}
@@ -32,7 +33,7 @@ func (p *Provider) ListDebits(ctx context.Context, since time.Time) ([]psp.Trade
 	return debits, nil
 }
 
-// readDebit returns the zero Trade for an intent that ListDebits leaves out.
+// readDebit returns the Trade of an intent, or the zero Trade if ListDebits must leave the intent out.
 func (p *Provider) readDebit(ctx context.Context, intent *sdk.PaymentIntent) (psp.Trade, error) {
 	number, mark, ours := readOwner(intent.Metadata)
 	if !ours || mark.ChargeID == "" || isClientConfirmed(intent) ||

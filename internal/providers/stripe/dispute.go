@@ -15,8 +15,9 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// disputeEvents map the statuses of docs.stripe.com/api/disputes/object. An inquiry
-// withdraws no money.
+// disputeEvents maps each dispute status to an event
+// (docs.stripe.com/api/disputes/object). The statuses of an inquiry mean that no
+// money was withdrawn.
 var disputeEvents = map[sdk.DisputeStatus]psp.Event{
 	sdk.DisputeStatusWarningNeedsResponse: psp.EventBankInquiry,
 	sdk.DisputeStatusWarningUnderReview:   psp.EventBankInquiry,
@@ -91,7 +92,7 @@ func (p *Provider) warningEvent(ctx context.Context, n psp.Notification, object 
 	if err := json.Unmarshal(object, &warning); err != nil {
 		return n, fmt.Errorf("read the early fraud warning: %w", err)
 	}
-	if !warning.Actionable { // refunded or disputed by now
+	if !warning.Actionable { // the payment has since been refunded or disputed
 		return n, nil
 	}
 	reported := n

@@ -31,7 +31,8 @@ func pageIDs(page *sdk.CheckoutSession) []string {
 	return append(chargeIDs(page.PaymentIntent.LatestCharge), page.ID, page.PaymentIntent.ID)
 }
 
-// eventIDs are the IDs in an event's object, except tradeNo. A refund and a dispute keep their own ID in their own row.
+// eventIDs returns the searchable IDs in an event's object, except tradeNo. The ID of a refund or dispute is left out,
+// because it is stored in that movement's own row.
 func eventIDs(event sdk.Event, tradeNo string) (ids []string) {
 	names := []string{"payment_intent", "latest_charge", "charge", "receipt_number", "balance_transaction"}
 	if kind, _ := event.Data.Object["object"].(string); !slices.Contains([]string{"refund", "dispute"}, kind) {

@@ -14,14 +14,14 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// The metadata that joins Stripe's objects with ours.
+// These metadata keys link Stripe's objects to our orders and charges.
 const (
 	metaOrder   = "order_id"
 	metaCharge  = "charge_id"
 	metaAttempt = "attempt" // schema version 3 sent this instead of a charge ID
 	metaRefund  = "refund_id"
 	metaReason  = "reason"
-	// These record how payonce confirms an intent.
+	// These metadata keys record how payonce confirms an intent.
 	metaMethod     = "payonce_method"
 	metaOffSession = "payonce_off_session"
 )
@@ -56,7 +56,7 @@ func key(number string, generation int, step string) *string {
 // ORDER/ATTEMPT instead.
 func isLegacyReference(number string) bool { return strings.Contains(number, "/") }
 
-// metadata joins an intent with its charge.
+// metadata returns the metadata that links an intent to its charge.
 func metadata(trade psp.Trade) map[string]string {
 	if isLegacyReference(trade.Number) {
 		i := strings.LastIndex(trade.Number, "/")
@@ -74,10 +74,10 @@ func readOwner(metadata map[string]string) (number string, mark psp.Mark, ours b
 	return mark.OrderID + "/" + metadata[metaAttempt], mark, mark.OrderID != "" && metadata[metaAttempt] != ""
 }
 
-// found is an intent of a charge.
+// found is a PaymentIntent that belongs to a charge.
 type found struct {
 	*sdk.PaymentIntent
-	// generation is which of the charge's intents it is, from 1.
+	// generation is the intent's position among the charge's intents, counted from 1.
 	generation int
 }
 
@@ -132,7 +132,7 @@ func (p *Provider) retrieve(ctx context.Context, id string) (*sdk.PaymentIntent,
 	return intent, err
 }
 
-// attempted tells whether a charge was ever tried on the intent.
+// attempted reports whether a payment was ever attempted on the intent.
 func attempted(intent *sdk.PaymentIntent) bool {
 	return intent.LatestCharge != nil || intent.LastPaymentError != nil
 }
@@ -170,8 +170,8 @@ func awaitsFunds(intent *sdk.PaymentIntent) bool {
 	}, intent.NextAction.Type)
 }
 
-// addChargeDetails adds when the buyer submitted the payment and how much was refunded
-// since. Only an expanded charge has them.
+// addChargeDetails adds the time at which the buyer submitted the payment, and the total refunded since. Only an
+// expanded charge object has these details.
 func addChargeDetails(result psp.Result, charge *sdk.Charge) psp.Result {
 	if charge == nil || charge.Created == 0 {
 		return result

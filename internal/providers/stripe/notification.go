@@ -67,7 +67,7 @@ func (p *Provider) parseEvent(ctx context.Context, event sdk.Event) (psp.Notific
 		if event.APIVersion != "" && event.APIVersion < eachRefundSince {
 			n, err = p.parseRefundedCharge(ctx, n, event.Data.Raw)
 		}
-	default: // has no effect
+	default: // other events have no effect
 	}
 	if err != nil {
 		return psp.Notification{}, fmt.Errorf("stripe: event %s: %w", event.ID, err)
@@ -203,7 +203,8 @@ func (p *Provider) ownerOf(ctx context.Context, of *sdk.PaymentIntent, reported 
 	if err != nil {
 		return false, lookupError("payment intent "+of.ID, err)
 	}
-	// This event may be the first report of the payment, and the payment's time decides whether it pays a cancelled order.
+	// Include the payment's details, because this event may be the first report of the payment, and the payment time
+	// decides whether it pays a cancelled order.
 	reported.TradeNo, reported.PaidAt, reported.SavedMethod = intent.id, intent.paidAt, intent.savedMethod
 	reported.Number, reported.Mark, ours = readOwner(intent.metadata)
 	return ours, nil
@@ -228,7 +229,7 @@ func (p *Provider) identifyIntent(ctx context.Context, id string) (intentIdentit
 	})
 }
 
-// lookupError asks Stripe to deliver the event again.
+// lookupError wraps a failed look-up in the error that makes Stripe deliver the event again.
 func lookupError(what string, err error) error {
 	failure := classifyError(querying, err)
 	return fmt.Errorf("read %s: %w: %w", what, psp.ErrLookupFailed, cmp.Or(failure.Err, errors.New(failure.Code)))

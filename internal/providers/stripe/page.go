@@ -53,8 +53,8 @@ func productNames(request psp.ChargeRequest) []string {
 	return slices.Compact([]string{cut(name, maxProductName), cut(name, maxDescription)})
 }
 
-// pageParams sets the charge's metadata twice, because Stripe does not copy it from the session to the
-// payment (docs.stripe.com/api/metadata).
+// pageParams builds a session's parameters. It sets the metadata on both the session and its intent, because Stripe
+// does not copy it from the session to the payment (docs.stripe.com/api/metadata).
 func pageParams(request psp.ChargeRequest, now time.Time) (*sdk.CheckoutSessionCreateParams, error) {
 	amount, err := units(request.Money)
 	if err != nil {

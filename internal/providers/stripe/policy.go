@@ -17,7 +17,7 @@ func (p *Provider) Policy() psp.Policy {
 		ChargeWindow: chargeWindow, RefundWindow: 24 * time.Hour, ResendCharge: true, ResendRefund: true,
 		LostRefundWait: 10 * time.Minute,
 		CancelAfter:    time.Minute, BankDebits: true,
-		QueriesPerSecond: 10, // of the 25 that one endpoint allows (docs.stripe.com/rate-limits)
+		QueriesPerSecond: 10, // one endpoint allows 25 (docs.stripe.com/rate-limits)
 	}
 }
 

@@ -69,7 +69,7 @@ func (p *Provider) findListedIntent(ctx context.Context, trade psp.Trade) (*sdk.
 		}
 	}
 	if best != nil && best.LatestCharge != nil && (best.Status == sdk.PaymentIntentStatusSucceeded || wasOffSession(best)) {
-		return p.retrieve(ctx, best.ID) // for the details of its charge
+		return p.retrieve(ctx, best.ID) // the list lacks the details of its charge
 	}
 	return best, nil
 }
@@ -87,15 +87,16 @@ func creationRange(trade psp.Trade) *sdk.RangeQueryParams {
 // belongsTo compares an intent's metadata with the charge. In schema version 3, an attempt
 // could continue with the intent of an earlier one, so only the order is compared there.
 func belongsTo(trade psp.Trade, intent *sdk.PaymentIntent) bool {
-	if trade.Mark.OrderID == "" && !isLegacyReference(trade.Number) { // a look-up by Stripe's id: the caller checks the mark
+	if trade.Mark.OrderID == "" && !isLegacyReference(trade.Number) { // a look-up by Stripe's ID; the caller checks the metadata
 		return true
 	}
 	ours := metadata(trade)
 	return intent.Metadata[metaOrder] == ours[metaOrder] && (intent.Metadata[metaCharge] == "" || intent.Metadata[metaCharge] == ours[metaCharge])
 }
 
-// resolveIntent reports a declined card as final only once its intent is cancelled: after
-// 3-D Secure the buyer's browser holds the client_secret and could confirm it again.
+// resolveIntent returns an intent's outcome. A decline is final only once the intent is
+// cancelled, because after 3-D Secure the buyer's browser holds the client_secret and
+// could confirm the intent again.
 func (p *Provider) resolveIntent(ctx context.Context, intent *sdk.PaymentIntent) psp.Result {
 	result := classifyIntent(intent)
 	if result.Verdict == psp.Terminal && intent.Status != sdk.PaymentIntentStatusCanceled {

@@ -7,7 +7,8 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// reading is one pass through a list. Its calls share a rate limit, and each object is read once.
+// reading is the state of one pass through a Stripe list. Its calls share a rate limit, and each object is
+// fetched only once.
 type reading struct {
 	limiter *rate.Limiter
 	objects sync.Map // the results of readOnce, by key
@@ -27,8 +28,8 @@ func waitForRateLimit(ctx context.Context) error {
 	return nil
 }
 
-// readOnce shares the result of read among the entries of a reading that use the same key. It does not keep
-// a failure. Outside a reading, it only calls read.
+// readOnce calls read once for each key while a list is being read, and caches the result for later
+// entries. It does not cache an error. If no list is being read, it simply calls read.
 func readOnce[T any](ctx context.Context, key string, read func() (T, error)) (T, error) {
 	r, ok := ctx.Value(readingKey{}).(*reading)
 	if !ok {

@@ -128,7 +128,7 @@ func applyOldestFirst[T any](
 func readPages[T any](ctx context.Context, list func(context.Context, sdk.ListParams) *sdk.V1List[T], read func([]T) (string, error)) error {
 	for next, more := (sdk.ListParams{Limit: sdk.Int64(pageSize)}), true; more; {
 		var page *sdk.V1List[T]
-		_ = psp.RetryListCall(ctx, func() error { // the page keeps its error
+		_ = psp.RetryListCall(ctx, func() error { // the error is returned through the page
 			ctx, cancel := context.WithTimeout(ctx, listCallTime)
 			defer cancel()
 			if page = list(ctx, next); isLasting(page.Err()) {

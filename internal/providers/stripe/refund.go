@@ -41,7 +41,8 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	return classifyRefund(refund, request)
 }
 
-// resolveRefundError looks the refund up if an earlier request for it may have caused the error.
+// resolveRefundError handles a failed refund call. It queries the refund if an earlier request for the
+// same refund may have caused the error.
 func (p *Provider) resolveRefundError(ctx context.Context, request psp.RefundRequest, failure psp.Result) psp.Result {
 	if failure.Code != codeAlreadyRefunded && failure.Code != codeIdempotency {
 		return failure
@@ -55,9 +56,9 @@ func (p *Provider) resolveRefundError(ctx context.Context, request psp.RefundReq
 	return failure
 }
 
-// refundParams builds an idempotency key that marks where the order ID ends, because both IDs may contain
-// slashes and two refunds must not share a key. Released versions sent the same key and parameters, so
-// neither may change.
+// refundParams builds a refund's parameters. Its idempotency key marks where the order ID ends, because
+// both IDs may contain slashes and two refunds must not share a key. Released versions sent the same key
+// and parameters, so neither may change.
 func refundParams(request psp.RefundRequest, amount int64) *sdk.RefundCreateParams {
 	step := fmt.Sprintf("payonce-refund/1/%d/%s/%s", len(request.Trade.Mark.OrderID), request.Trade.Mark.OrderID, request.RefundID)
 	metadata := map[string]string{metaOrder: request.Trade.Mark.OrderID, metaRefund: request.RefundID}
@@ -70,7 +71,7 @@ func refundParams(request psp.RefundRequest, amount int64) *sdk.RefundCreatePara
 	}
 }
 
-// cut truncates text to most characters.
+// cut truncates text to the given maximum number of characters.
 func cut(text string, most int) string {
 	if utf8.RuneCountInString(text) <= most {
 		return text

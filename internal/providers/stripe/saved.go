@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// validateSavedCard checks the fields that save a payment method or charge a saved one. Stripe attaches a method to a
-// customer, and refuses to save one while the buyer is absent.
+// validateSavedCard checks the fields that save a payment method or charge a saved one. Stripe needs a customer to
+// attach a saved method to, and does not save a method while the buyer is absent.
 func validateSavedCard(fields map[string]string) error {
 	saves, offSession := fields[fieldSave] != "", isOffSession(fields)
 	switch {
@@ -29,7 +29,8 @@ func validateSavedCard(fields map[string]string) error {
 
 func isOffSession(fields map[string]string) bool { return fields[fieldOffSession] == "true" }
 
-// wasOffSession reads the metadata that describe sets, because Stripe does not return the parameter off_session.
+// wasOffSession reports whether an intent was confirmed off session. It reads the metadata that the describe method
+// sets, because Stripe does not return the parameter off_session.
 func wasOffSession(intent *sdk.PaymentIntent) bool { return intent.Metadata[metaOffSession] == "true" }
 
 // hasSaved reports whether a successful intent has attached its payment method to its customer.
@@ -53,8 +54,9 @@ func savedMethod(intent *sdk.PaymentIntent) string {
 	return intent.PaymentMethod.ID
 }
 
-// passingDeclines are the error and decline codes after which the same card may work later (docs.stripe.com/declines/codes).
-// Any other code needs the buyer: a needless email costs less than debiting a card whose holder has revoked consent.
+// passingDeclines are the error and decline codes after which the same card may work later
+// (docs.stripe.com/declines/codes). After any other code, the buyer must act first, because a needless email costs less
+// than debiting a card whose holder has revoked consent.
 var passingDeclines = []string{
 	"approve_with_id", "call_issuer", "card_decline_rate_limit_exceeded", "card_declined", "card_velocity_exceeded", "do_not_honor",
 	"duplicate_transaction", "generic_decline", "insufficient_funds", "issuer_not_available", "no_action_taken", "processing_error",

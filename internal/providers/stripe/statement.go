@@ -144,7 +144,8 @@ func originOf(source *sdk.BalanceTransactionSource) origin {
 	return of
 }
 
-// majorText writes an amount of Stripe's units in the currency's major unit.
+// majorText formats an amount given in Stripe's units as a decimal in the currency's major
+// unit.
 func majorText(amount int64, currency sdk.Currency) string {
 	decimals := stripeDecimals(strings.ToUpper(string(currency)))
 	sign := ""

@@ -109,7 +109,8 @@ func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally)
 		e.RefundNo, e.RefundTradeNo = cmp.Or(e.RefundNo, source), source
 		fallthrough
 	case statements.Payment, statements.Dispute, statements.DisputeWon:
-		// payonce stores the IDs of payment intents, not those of their charges. An import looks them up.
+		// payonce stores the IDs of payment intents, not those of their charges. If the file lacks the
+		// IDs that payonce stores, the import has to look them up.
 		if !r.Has(statements.TradeField) && !e.HasMark || e.Kind == statements.Refund && e.RefundNo == "" {
 			e.MissingColumns = errNoIntentID
 		}
@@ -121,7 +122,7 @@ func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally)
 			e.Amount = -e.Amount
 		}
 	}
-	e.ZoneUnknown = !r.HasColumn("created_utc") // the file does not name the zone of the column "created"
+	e.ZoneUnknown = !r.HasColumn("created_utc") // the file does not say which time zone the column "created" is in
 	// Detail gets one bit for each kind of information that the file has. The most important kind is the
 	// highest bit.
 	e.Detail = 1
@@ -134,7 +135,8 @@ func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally)
 	return nil
 }
 
-// readPayout takes the direction from the category, because the report's payouts are positive.
+// readPayout completes a payout entry. It takes the direction from the category, because the report
+// lists all payouts as positive.
 func readPayout(r statements.Row, e *statements.Entry, _ *statements.Tally) error {
 	category := strings.ToLower(r.Text(statements.KindField))
 	if e.Kind = transactionKinds[category]; e.Kind == statements.Payout {

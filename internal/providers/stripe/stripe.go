@@ -63,9 +63,11 @@ type Provider struct {
 	client         *sdk.Client
 	live           bool
 	webhookSecrets []string
-	// unclaimed means a sandbox that Stripe's CLI created. Until somebody claims it, it has no dashboard in which to edit its key.
+	// unclaimed means that the key belongs to a sandbox that Stripe's CLI created. Until somebody claims that sandbox,
+	// it has no dashboard in which the key can be edited.
 	unclaimed bool
-	// prefersAllowedTypes is what chooseLimit has learned from the last confirmation token that Stripe refused.
+	// prefersAllowedTypes tells chooseLimit which cardLimit to use. It is learned from the last confirmation token that
+	// Stripe rejected.
 	prefersAllowedTypes atomic.Bool
 }
 

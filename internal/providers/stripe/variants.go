@@ -25,8 +25,9 @@ func createWithVariants[Variant, Object any](create func(Variant) (Object, error
 	return object, err
 }
 
-// cardLimit is the parameter that limits an intent to cards. Stripe confirms a confirmation token only on an intent whose
-// parameter matches the option of the token's Elements, and the token does not show which option that was.
+// cardLimit is the parameter that limits an intent to cards. There are two such parameters. Stripe accepts a
+// confirmation token only if the intent uses the one that matches the option of the token's Elements, and the token
+// does not show which option that was.
 type cardLimit string
 
 const (

@@ -81,8 +81,8 @@ func isAbsoluteURL(text string) bool {
 	return err == nil && address.Scheme != "" && address.Host != ""
 }
 
-// description falls back to the merchant reference, because 2C2P requires a description. It is escaped as
-// 2C2P documents, and cut between characters.
+// description returns the payment's description, or the merchant reference if there is none, because 2C2P
+// requires one. The text is escaped as 2C2P documents, and truncated at a character boundary.
 func description(request psp.ChargeRequest) string {
 	if request.Subject == "" {
 		return request.Number
@@ -112,7 +112,8 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 	asked := p.tokenRequest(request, amount)
 	reported, err := p.requestToken(ctx, asked)
 	if err == nil && reported.RespCode == codeWrongExpiry {
-		// The rejected request created nothing. Without an expiry, 2C2P applies its default.
+		// 2C2P rejected the expiry and created nothing. Retry without an expiry, so that 2C2P applies its
+		// default.
 		delete(asked, claimExpiry)
 		reported, err = p.requestToken(ctx, asked)
 	}
@@ -156,7 +157,8 @@ func payableUntil(end time.Time, expirySent bool) time.Time {
 // (api-payment-token-request-parameter).
 const claimExpiry = "paymentExpiry"
 
-// tokenRequest has an idempotencyID, by which 2C2P recognises a retry.
+// tokenRequest builds the claims of a payment token request. They include an idempotencyID, by which 2C2P
+// recognises a retry.
 func (p *Provider) tokenRequest(request psp.ChargeRequest, amount string) jwt.MapClaims {
 	claims := jwt.MapClaims{
 		"merchantID": p.merchantID, "invoiceNo": request.Number, "description": description(request),

@@ -28,7 +28,7 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 			Do: "remove " + psp.NameSetting(Name, "maintenance_url") + ", which then follows the base URL",
 		}}
 	}
-	if p.notifyURL != "" { // otherwise the one in the portal applies
+	if p.notifyURL != "" { // otherwise the URL in the portal applies
 		troubles = psp.CheckNotifyURL(Name, p.notifyURL)
 	}
 	reported, err := p.inquire(ctx, unusedReference)

@@ -11,11 +11,10 @@ import (
 const (
 	codeSuccess = "0000"
 	codePending = "0001"
-	// codeExistingInvoice and codeDuplicatedInvoice say that the invoiceNo is
-	// there already.
+	// codeExistingInvoice and codeDuplicatedInvoice mean that the invoiceNo is already in use.
 	codeExistingInvoice   = "9015"
 	codeDuplicatedInvoice = "5005"
-	// codeCancelled and codeExpired close a payment that nobody made.
+	// codeCancelled and codeExpired mean that the payment ended unpaid.
 	codeCancelled = "0003"
 	codeExpired   = "5009"
 	codeNotFound  = "2002"
@@ -45,7 +44,7 @@ const (
 // conditional approval. The paid amount is undocumented, so these need review (response-code-payment).
 var mismatchCodes = []string{"4008", "4010", "4011", "4016", "5015", "5016"}
 
-// pageEnded are the failures after which the page takes no other payment.
+// pageEnded are the failure codes after which the buyer cannot try again on the page.
 var pageEnded = []string{codeCancelled, codeExpired, "9020"}
 
 // blamedFields maps rejections of a payment token request to the request field that they are about.

@@ -106,7 +106,7 @@ func eventOf(code string) psp.Event {
 const refundNotification = "notifyResponse="
 
 // refundEvent reports the final state of an asynchronous refund. The refund is identified by its reference,
-// or else from the invoice's list of refunds.
+// or else by a look-up in the invoice's list of refunds.
 func (p *Provider) refundEvent(ctx context.Context, sealed string) (psp.Notification, error) {
 	token, err := url.QueryUnescape(sealed)
 	if err != nil {
@@ -136,7 +136,7 @@ func (p *Provider) refundEvent(ctx context.Context, sealed string) (psp.Notifica
 		return psp.Notification{}, lookupError(err, payment.RespCode)
 	}
 	n.Mark = psp.ParseMark(payment.UserDefined2)
-	// The sealed message has no currency.
+	// The refund webhook has no currency, so the payment's currency is used.
 	if n.Refunded, err = reported.Amount.money(payment.CurrencyCode); err != nil {
 		return psp.Notification{}, err
 	}

@@ -37,8 +37,8 @@ func (p *Provider) inquire(ctx context.Context, invoiceNo string) (message, erro
 	return message{}, errors.New("2c2p: the response is about another invoice")
 }
 
-// Query implements psp.Provider. A decline is final only once the page has expired:
-// until then the buyer can try another card on it.
+// Query implements psp.Provider. A decline is final only once the page has expired, because until then the buyer
+// can try another card on it.
 func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	payment, err := p.inquire(ctx, trade.Number)
 	if err != nil {
@@ -89,8 +89,8 @@ func pageExpired(trade psp.Trade) bool {
 	return passed(cmp.Or(trade.SentAt, trade.StartedAt).Add(tokenTTL))
 }
 
-// paymentTime reads the time of a payment, which names no zone. A time in the future
-// shows that the configured zone is wrong, and counts as unknown.
+// paymentTime parses the time of a payment, which 2C2P sends without a time zone. A time in the future shows
+// that the configured zone is wrong, and counts as unknown.
 func (p *Provider) paymentTime(payment message) time.Time {
 	at, err := time.ParseInLocation(timeLayout, string(payment.TransactionDateTime), p.zone)
 	if err != nil || at.After(clock.Now().Add(psp.CloseGrace)) {
@@ -108,8 +108,8 @@ func reportMismatch(result psp.Result, payment message, trade psp.Trade) psp.Res
 	return result
 }
 
-// addPaidAmount prefers the amount that equals the order's. An unreadable amount leaves
-// the charge in doubt.
+// addPaidAmount sets the paid amount. If 2C2P reports two amounts, it prefers the one that equals the order's.
+// An unreadable amount leaves the charge in doubt.
 func addPaidAmount(result psp.Result, payment message, trade psp.Trade) psp.Result {
 	amount, err := payment.money()
 	if trade.Money.Amount > 0 && payment.fxMoney() == trade.Money {

@@ -17,7 +17,7 @@ func refundKey(invoiceNo, referenceNo, status string) string {
 // ListRefunds implements psp.RefundLister. It leaves out the refunds of a converted payment,
 // whose currency is unknown.
 func (p *Provider) ListRefunds(ctx context.Context, trade psp.Trade) ([]psp.Notification, error) {
-	if trade.Money.Amount == 0 { // a payment of an unknown amount has its own case
+	if trade.Money.Amount == 0 { // a payment of an unknown amount already has a case
 		return nil, nil
 	}
 	request := psp.RefundRequest{Trade: trade, Money: trade.Money}

@@ -74,8 +74,8 @@ func (p *Provider) checkRefundCurrency(ctx context.Context, request psp.RefundRe
 	return nil
 }
 
-// actionOf builds a maintenance request. Its amount is the refund's for a refund, and the payment's otherwise
-// (payment-maintenance-refund-status-inquiry).
+// actionOf builds a maintenance request. A refund request has the refund's amount, and every other request
+// has the payment's amount (payment-maintenance-refund-status-inquiry).
 func actionOf(kind string, request psp.RefundRequest, over money.Money) (action, error) {
 	amount, err := actionAmount(over)
 	return action{InvoiceNo: request.Trade.Number, ActionAmount: amount, ProcessType: kind}, err
@@ -107,8 +107,8 @@ func classifyRefundStatus(result psp.Result, status, reference string, request p
 }
 
 // QueryRefund implements psp.Provider. 2C2P lists an invoice's refunds with the reference that each carried
-// in userDefined1. NotFound means that none of them can be this refund. One with the same amount and no
-// reference could be, and leaves the result in doubt.
+// in userDefined1. NotFound means that none of them can be this refund. A listed refund with the same amount
+// and no reference could be ours, and leaves the result in doubt.
 func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	asked, err := actionOf(processRefundStatus, request, request.Trade.Money)
 	if err != nil {

@@ -45,7 +45,8 @@ type message struct {
 	WebPaymentURL       string    `json:"webPaymentUrl"`
 }
 
-// looseText is a field that no payment depends on. A value other than a string counts as empty.
+// looseText is a text field that is only informational, so it is parsed leniently: a value other than a
+// string counts as empty.
 type looseText string
 
 // UnmarshalJSON implements json.Unmarshaler.

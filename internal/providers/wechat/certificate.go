@@ -92,7 +92,8 @@ func (c *certificates) GetNewestSerial(ctx context.Context) string {
 	return c.known.GetNewestSerial(ctx)
 }
 
-// renew downloads the list, unless a download was just tried or another goroutine has completed one.
+// renew downloads the certificate list, unless a download was just tried or another goroutine has completed
+// one.
 func (c *certificates) renew(ctx context.Context, serial string) {
 	c.renewing.Lock()
 	defer c.renewing.Unlock()

@@ -235,7 +235,7 @@ func blamedField(code string, err error, request psp.ChargeRequest) string {
 	detail, _ := reported.Detail.(map[string]any)
 	pointer, _ := detail["field"].(string)
 	if pointer == "/out_trade_no" && strings.Contains(request.Number, "|") {
-		return "order_id" // The page of the payment code does not list the vertical bar, which the other methods allow.
+		return "order_id" // The payment code API does not document the vertical bar, which the other methods allow.
 	}
 	field := pointerFields[pointer]
 	if _, own := knownFields[field]; own && request.Fields[field] == "" {
@@ -264,7 +264,7 @@ func (p *Provider) resolveUsedReference(ctx context.Context, request psp.ChargeR
 	if reported.Verdict == psp.InDoubt {
 		refusal.Verdict, refusal.Err = psp.InDoubt, reported.Err
 	}
-	if reported.Barred || reported.Verdict == psp.Terminal || reported.Verdict == psp.Pending { // open or closed
+	if reported.Barred || reported.Verdict == psp.Terminal || reported.Verdict == psp.Pending { // the order is open or closed, so it is unpaid
 		refusal.Verdict, refusal.InUse = psp.Transient, true
 	}
 	if reported.Verdict == psp.Succeeded && reported.Paid == request.Money {
@@ -286,7 +286,8 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	})
 	if err != nil {
 		result := p.failure(ctx, askingOrder, response, err)
-		// A payment code's request may still arrive, and a second request under its reference would prove nothing.
+		// The request for a payment code may still arrive. A second request under the same reference would prove
+		// nothing, so the reference is used up.
 		result.Spent = trade.Direct && result.Verdict == psp.NotFound
 		return result
 	}
@@ -318,7 +319,7 @@ func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIR
 		return awaitBuyer(result, trade, earliestReversal)
 	}
 	result.Prompting = state == stateUserPaying
-	// A delayed request can only create an order. No money moves without the buyer.
+	// A delayed request could only create an unpaid order, which moves no money without the buyer.
 	result.Barred = result.Verdict == psp.NotFound
 	return result
 }

@@ -22,8 +22,8 @@ const (
 	silenceLimit = 2 * time.Second
 )
 
-// backupURL is empty if there is no backup. Requests meant for a proxy or a test
-// server never go to WeChat Pay's own backup domain by default.
+// backupURL returns the backup address, or "" if there is none. It defaults to WeChat Pay's backup domain only for
+// WeChat Pay's own server, so that requests meant for a proxy or a test server never go there.
 func (c Config) backupURL() string {
 	if c.BaseURL == "" || strings.TrimSuffix(c.BaseURL, "/") == consts.WechatPayAPIServer {
 		return cmp.Or(c.BackupURL, consts.WechatPayAPIServerBackup)
@@ -84,8 +84,8 @@ func (f *failover) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, errRepeat
 }
 
-// failFast gives up on a domain that drops packets, on a new connection as well as on an open one. It still
-// waits for a server that has the request and is slow.
+// failFast makes a request fail quickly if its domain drops packets, on a new connection as well as on an open one.
+// The request still waits for a server that has received it and is merely slow.
 func failFast(request *http.Request) *http.Request {
 	return request.WithContext(httptrace.WithClientTrace(psp.WithConnectTimeout(request.Context(), silenceLimit), &httptrace.ClientTrace{
 		GotConn: func(info httptrace.GotConnInfo) { httpclient.SetAckTimeout(info.Conn, silenceLimit) },

@@ -163,8 +163,8 @@ func (p *Provider) ParseNotification(ctx context.Context, header http.Header, bo
 	return refunded(n, eventType, reported)
 }
 
-// decryptWebhook expects a verified body. The SDK's own parser panics if the resource is missing, and
-// includes the request in its errors.
+// decryptWebhook decrypts a webhook body that has been verified. It does not use the SDK's parser, which
+// panics if the resource is missing and includes the request in its errors.
 func (p *Provider) decryptWebhook(body []byte) (eventType string, reported webhookContent, err error) {
 	var outer envelope
 	if err := json.Unmarshal(body, &outer); err != nil {

@@ -79,7 +79,7 @@ type codeResponse struct {
 	Message string `json:"message"`
 }
 
-// post makes a payment or a reversal. If it is not accepted, failed is the classified result.
+// post sends a payment or a reversal. If WeChat Pay does not accept it, failed is the classified result.
 func (p *Provider) post(ctx context.Context, op operation, path string, body any) (reported codeResponse, response *core.APIResult, failed *psp.Result, err error) {
 	response, err = p.client.Post(ctx, consts.WechatPayAPIServer+path, body)
 	if err == nil && response.Response.StatusCode != http.StatusNoContent {
@@ -111,7 +111,7 @@ func (p *Provider) payByCode(ctx context.Context, request psp.ChargeRequest) psp
 	switch {
 	case failed == nil:
 		if result = p.readOrder(&reported.Transaction, response, trade); result.Verdict == psp.Succeeded {
-			result.Mark = cmp.Or(result.Mark, request.Mark) // This very request made the debit.
+			result.Mark = cmp.Or(result.Mark, request.Mark) // This request made the debit, so the payment is ours.
 		}
 	case failed.Verdict == psp.Pending:
 		result = awaitBuyer(*failed, trade, passwordTime)
@@ -125,7 +125,7 @@ func (p *Provider) payByCode(ctx context.Context, request psp.ChargeRequest) psp
 var (
 	// usedReferenceCodes say that an order with this reference exists.
 	usedReferenceCodes = []string{codeOrderPaid, codeNumberUsed, codeOrderClosed, codeOrderClosedOld, codeOrderReversed, codeBuyerMismatch}
-	// ambiguousCodes can be caused by such an order too, but usually have another cause.
+	// ambiguousCodes can also mean that an order with this reference exists, but usually have another cause.
 	ambiguousCodes = []string{codeInvalidRequest, codeAuthCodeInvalid, codeAuthCodeError, codeTradeError}
 )
 
@@ -171,8 +171,8 @@ func (p *Provider) closePaymentCode(ctx context.Context, trade psp.Trade) psp.Re
 	return status
 }
 
-// reverse closes an unpaid order and refunds a paid one. The response does not say which, so only the query after it
-// confirms the end of the charge.
+// reverse closes an unpaid order and refunds a paid one. The response does not say which happened, so a query must
+// confirm how the charge ended.
 func (p *Provider) reverse(ctx context.Context, trade psp.Trade) psp.Result {
 	path := "/v3/pay/transactions/out-trade-no/" + url.PathEscape(trade.Number) + reverseSuffix
 	_, _, failed, _ := p.post(ctx, reversing, path, map[string]string{"appid": p.appIDs[0], "mchid": p.config.MchID})
@@ -186,7 +186,8 @@ func (p *Provider) reverse(ctx context.Context, trade psp.Trade) psp.Result {
 		// WeChat Pay says that the payment has failed, and that there is nothing to reverse.
 		result = psp.Result{Verdict: psp.Terminal, Code: result.Code, Message: result.Message, RequestID: result.RequestID}
 	case isRefused && result.Code == stateNotPaid:
-		// A QR code whose row was lost may have this reference. It can only be closed, which never moves money.
+		// This reference may belong to a QR code order whose row was lost. Such an order can only be closed, and a
+		// close never moves money.
 		result = p.closeOrder(ctx, trade)
 	case failed != nil:
 		result = *failed

@@ -10,7 +10,8 @@ const (
 	// inFlightWindow and queryLag are payonce's own assumptions: WeChat Pay documents no limit for either.
 	inFlightWindow = 10 * time.Minute
 	queryLag       = 25 * time.Second
-	// passwordTime is how long a payment by payment code is polled before it is reversed (v2 page 4011937125).
+	// passwordTime is how long a payment by payment code is polled while the buyer enters a password. After that it is
+	// reversed (v2 page 4011937125).
 	passwordTime = 45 * time.Second
 	// earliestReversal is how long WeChat Pay asks merchants to wait between a payment request and its reversal (v2
 	// page 4011937361).

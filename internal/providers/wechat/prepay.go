@@ -157,7 +157,7 @@ func given(request psp.ChargeRequest, name string) *string {
 	return nil
 }
 
-// only builds a next step that consists of a single value.
+// only builds the data for the client's next step, if that is a single value.
 func only(name string, value *string, response *core.APIResult) (map[string]string, *core.APIResult, error) {
 	if text(value) == "" {
 		return nil, response, errNoNextStep

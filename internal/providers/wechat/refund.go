@@ -68,8 +68,8 @@ func (p *Provider) fundsAccount() *refunddomestic.ReqFundsAccount {
 	return refunddomestic.ReqFundsAccount(p.config.RefundFrom).Ptr()
 }
 
-// reasonOf truncates the reason at a character boundary. It is only informational, so its length must not
-// fail a refund.
+// reasonOf truncates the reason at a character boundary. The reason is only informational, so its length
+// must not fail a refund.
 func reasonOf(request psp.RefundRequest) *string {
 	if reason := fitText(request.Reason, maxReason); reason != "" {
 		return &reason

@@ -110,7 +110,7 @@ func (p *Provider) download(ctx context.Context, address string) (*http.Response
 	return result.Response, nil
 }
 
-// hashText hashes the uncompressed content. The HTTP client may already have decompressed it.
+// hashText hashes a bill's uncompressed content. The HTTP client may already have decompressed the file.
 func hashText(hash io.Writer, file *bufio.Reader) error {
 	var text io.Reader = file
 	if start, err := file.Peek(2); err == nil && string(start) == "\x1f\x8b" {

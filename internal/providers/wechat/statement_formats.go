@@ -10,7 +10,8 @@ import (
 var statementZone = time.FixedZone("Asia/Shanghai", 8*60*60)
 
 var statementFormats = []*statements.Format{
-	// In a bill of type REFUND, 交易时间 is the time of the payment.
+	// The time column differs, because in a bill of type REFUND, 交易时间
+	// (transaction time) is the time of the original payment.
 	newTradeFormat(i18n.Text{"refund bill", "退款账单"}, statements.Subset, "退款申请时间", statements.RefundField, statements.RefundedField),
 	newTradeFormat(i18n.Text{"trade bill", "交易账单"}, statements.WholeDays, "交易时间", statements.RefundField, statements.RefundedField),
 	newTradeFormat(i18n.Text{"payment bill", "支付成功账单"}, statements.Subset, "交易时间"),
@@ -48,7 +49,7 @@ var statementFormats = []*statements.Format{
 // StatementAccount implements psp.StatementOwner.
 func (p *Provider) StatementAccount() string { return p.config.MchID }
 
-// newTradeFormat describes one type of 交易账单.
+// newTradeFormat describes one type of trade bill (交易账单).
 func newTradeFormat(name i18n.Text, coverage statements.Coverage, timeColumn string, required ...statements.Field) *statements.Format {
 	return &statements.Format{
 		Provider: Name, Name: name[i18n.English], ChineseName: name[i18n.Chinese], Coverage: coverage, Zone: statementZone, Currency: "CNY",

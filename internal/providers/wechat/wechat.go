@@ -54,8 +54,8 @@ type Config struct {
 	// (PUB_KEY_ID_…).
 	PublicKey   string
 	PublicKeyID string
-	// CertificatesOnly is for a merchant that has no WeChat Pay public key yet. With a public key,
-	// certificates are accepted without this setting.
+	// CertificatesOnly is for a merchant that has no WeChat Pay public key yet. A merchant with a public key
+	// does not need this setting, because certificates are then accepted too.
 	CertificatesOnly bool
 	// RefundFrom is the account that refunds are paid from: empty for WeChat Pay's choice,
 	// or AVAILABLE.
@@ -201,7 +201,7 @@ func (p *Provider) checkReady(ctx context.Context) error {
 	return cmp.Or(p.certificates.problem(), errors.New("wechat: there is no platform certificate"))
 }
 
-// readPrivateKey and readPublicKey drop the SDK's errors, because one of them contains the key.
+// readPrivateKey and readPublicKey drop the SDK's errors, because one of those errors contains the key.
 func readPrivateKey(text string) (*rsa.PrivateKey, error) {
 	key, err := utils.LoadPrivateKey(text)
 	if err != nil {

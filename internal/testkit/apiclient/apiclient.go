@@ -59,7 +59,7 @@ func (r Response) String() string {
 	return fmt.Sprint(r.Status, " ", r.Body)
 }
 
-// IsBusy reports whether the server refused the request as overload.
+// IsBusy reports whether the server rejected the request because it is overloaded.
 func (r Response) IsBusy() bool { return r.Code == "server_busy" }
 
 // WantsSameKey reports whether the server advises a retry with the same key.

@@ -28,7 +28,7 @@ func New(t testing.TB, more ...chromedp.ExecAllocatorOption) context.Context {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.WSURLReadTimeout(Patience))
 	// Chromium's sandbox cannot start as root, in a container or in a chroot. The tests load only their own pages.
 	options = append(options, chromedp.NoSandbox)
-	// The test's own context ends before its cleanup, in which the browser is closed.
+	// The browser must outlive the test's context, which ends before the cleanup that closes the browser.
 	allocated, stop := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), append(options, more...)...)
 	tab, closeTab := chromedp.NewContext(allocated)
 	t.Cleanup(func() {

@@ -10,8 +10,8 @@ const (
 	LockRelease = "3eff043c"
 )
 
-// The release gets today's lists of libraries, because only those libraries are installed.
-// The link appears atomically, so concurrent callers never see a partial folder.
+// The extracted release gets the current lists of libraries, because only those libraries are installed. The link
+// appears atomically, so concurrent callers never see a partial folder.
 const extractScript = `
 lists=$(ls clients/conformance/package*.json clients/conformance/conda-packages.txt clients/python/tests/requirements*.txt scripts/node/conda-packages.txt)
 cache=${PAYONCE_CACHE_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/payonce}

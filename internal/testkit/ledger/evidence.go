@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
-// Evidence is everything that is known about a finished run of one merchant, without disputes.
+// Evidence is everything that is known about a finished run. The run has one merchant and no disputes.
 type Evidence struct {
 	// Accounts has the providers' side of each order. OrderOf finds the order of a merchant reference.
 	Accounts map[string]Account
@@ -41,9 +41,9 @@ type Database struct {
 	// Refunds is indexed by the name of the refund's refund_failed webhook.
 	Refunds map[string]struct {
 		OrderID, ID string
-		// Cases counts its refund_failed cases, resolved ones too.
+		// Cases counts the refund's refund_failed cases, including resolved ones.
 		Attempts, Cases int
-		Failed          bool // at least one attempt
+		Failed          bool // at least one attempt has failed
 	}
 	Items []struct {
 		OrderID, SKU string
@@ -117,7 +117,7 @@ func (d *Database) Read(ctx context.Context, conn *pgx.Conn) (err error) {
 // Unfinished counts the work that has no final state. Windows are recovery windows that are still provisional.
 type Unfinished struct{ Charges, Refunds, Webhooks, Keys, Windows int }
 
-// Read counts that work.
+// Read counts the unfinished work in the database.
 func (u *Unfinished) Read(ctx context.Context, conn *pgx.Conn) error {
 	return conn.QueryRow(ctx, `SELECT (SELECT count(*) FROM payments.movements WHERE kind = 'charge' AND due_at IS NOT NULL)
        + (SELECT count(*) FROM payments.orders WHERE due_at = reserved_until),

@@ -73,7 +73,7 @@ func (e *Evidence) FindExposed(losses []Period, calls []*apiclient.Call, lease t
 		for id, account := range existing {
 			for _, p := range account.Payments {
 				for _, entry := range p.Entries {
-					expose(id, entry.At.Add(-lease), entry.At) // The commit precedes the provider's work.
+					expose(id, entry.At.Add(-lease), entry.At) // The commit came before the provider's ledger entry.
 				}
 			}
 		}
@@ -117,7 +117,7 @@ func (e *Evidence) findPayment(orderID, tradeNo string) *Payment {
 	return nil
 }
 
-// excuseExcess reports whether an open case leaves this very payment to an operator.
+// excuseExcess reports whether an open case hands this particular excess payment over to an operator.
 func (e *Evidence) excuseExcess(orderID string, p *Payment) bool {
 	return p != nil && p.Kept() > 0 && p.TradeNo != e.Orders[orderID].TradeNo && slices.ContainsFunc(e.Cases, func(c Case) bool {
 		return Rules{}.ReportsExcess(c, p) && p.TradeNo != e.Orders[c.OrderID].TradeNo &&
@@ -135,7 +135,7 @@ func (e *Evidence) sumHeld(orderID string) (held int64) {
 	return held
 }
 
-// excuseCase reports whether a fault of the run explains a case that must not open otherwise.
+// excuseCase reports whether a fault injected in the run explains a case that would otherwise be a violation.
 func (e *Evidence) excuseCase(c Case) bool {
 	switch p := e.findPayment(c.OrderID, cmp.Or(c.Charge.TradeNo, c.Detail.TradeNo)); {
 	case p == nil:
@@ -155,7 +155,7 @@ func (e *Evidence) wasRefundDeclined(orderID string) bool {
 	return slices.ContainsFunc(e.Accounts[orderID].Payments, func(p *Payment) bool { return p.RefundDeclined })
 }
 
-// excuseRefundFailed reports whether a refund may have caused so many refund_failed webhooks.
+// excuseRefundFailed reports whether a refund can legitimately have caused this number of refund_failed webhooks.
 func (e *Evidence) excuseRefundFailed(webhook string, sent int) bool {
 	refund := e.Refunds[webhook]
 	failed := sent <= refund.Attempts && (refund.Failed || e.wasRefundDeclined(refund.OrderID))
@@ -178,7 +178,8 @@ func (e *Evidence) countInterruptions(orderID, refundID string) (count int) {
 	return count
 }
 
-// excusePendingRefund reports whether a call's refund was only accepted, and the merchant was then told of its failure.
+// excusePendingRefund reports whether a call's refund was accepted as pending, and the merchant later got a webhook
+// about its failure.
 func (e *Evidence) excusePendingRefund(call *apiclient.Call) bool {
 	return slices.ContainsFunc(call.Outcomes(), func(got apiclient.Response) bool {
 		var refund struct {

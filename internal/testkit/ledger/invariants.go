@@ -42,10 +42,10 @@ func (e *Evidence) Check() []Verdict {
 	}
 }
 
-// CheckStock needs only the database and Stock.
+// CheckStock checks that the stock is exact. It needs only the database and Stock.
 func (e *Evidence) CheckStock() Verdict { return e.run(checkStock, "stock is exact") }
 
-// CheckFinished needs only the database.
+// CheckFinished checks that all work has finished. It needs only the database.
 func (e *Evidence) CheckFinished() Verdict {
 	return e.run(checkFinished, "every key, charge, refund and merchant webhook reaches a final state")
 }
@@ -69,7 +69,7 @@ func (c *checker) expect(holds bool, format string, args ...any) {
 	}
 }
 
-// expectUnlessLost is expect for a violation that lost commits of the order can explain.
+// expectUnlessLost is like expect, but accepts the violation if the order may have lost commits.
 func (c *checker) expectUnlessLost(orderID string, holds bool, format string, args ...any) {
 	c.expect(holds || c.Exposed[orderID] && c.exempt(ruleLostCommits, orderID, "%s: %s", c.Invariant, fmt.Sprintf(format, args...)), format, args...)
 }

@@ -54,7 +54,7 @@ func (s Scraped) Value(name string, labels ...string) float64 {
 	return sum
 }
 
-// Has tells whether there is any series of payonce_NAME.
+// Has reports whether there is any series of payonce_NAME.
 func (s Scraped) Has(name string) bool { return s.families["payonce_"+name] != nil }
 
 // Names lists the names of all scraped metrics.

@@ -21,7 +21,8 @@ import (
 // OnCitus reports whether New returns distributed databases, as under make test-citus.
 func OnCitus() bool { return os.Getenv("PAYONCE_TEST_SOURCE") == "citus" }
 
-// Backdate returns assignments that move time columns into the past, in a form that Citus accepts.
+// Backdate returns SQL assignments that move time columns into the past, in a form that Citus
+// accepts.
 func Backdate(interval string, columns ...string) string {
 	assignments := make([]string, len(columns))
 	for i, column := range columns {
@@ -98,7 +99,8 @@ func (c *Citus) stop(ctx context.Context) {
 	}
 }
 
-// startCitus uses the cluster whose coordinator is at given, or starts one.
+// startCitus uses the cluster whose coordinator has the URL given. If given is empty, it starts a
+// cluster.
 func startCitus(ctx context.Context, given string) (*server, error) {
 	if given == "" {
 		c, err := startNodes(ctx, nil)

@@ -41,7 +41,8 @@ func startLocal(ctx context.Context) (*server, error) {
 	}})
 }
 
-// chooseDataRoot prefers memory, because each test database is about 400 files. A container's /dev/shm is often too small.
+// chooseDataRoot chooses where test servers keep their data. It prefers a memory file system, because each test
+// database has about 400 files. It checks the size, because a container's /dev/shm is often too small.
 func chooseDataRoot() string {
 	const memory, needed = "/dev/shm", 4 << 30
 	var space syscall.Statfs_t

@@ -294,7 +294,8 @@ func (s *server) database(t testing.TB, migrated bool) *DB {
 			_, _ = runAt(ctx, s.admin, seal...), s.runOnWorkers(ctx, "", seal...)
 		}
 		drop := "DROP DATABASE IF EXISTS " + name + " WITH (FORCE)"
-		// FORCE waits only five seconds for sessions to end, and misses one that is just starting.
+		// Retry, because DROP DATABASE with FORCE waits only five seconds for sessions to end, and
+		// misses a session that is just starting.
 		for range 3 {
 			_, err = conn.Exec(ctx, drop)
 			if err = errors.Join(err, s.runOnWorkers(ctx, "", drop)); err == nil {

@@ -97,7 +97,7 @@ func (s *Server) Process() *os.Process {
 	return s.process
 }
 
-// PID is the ID of that process.
+// PID is the process ID of the latest Start.
 func (s *Server) PID() int { return s.Process().Pid }
 
 // Pause stops a started server in the middle of its work, with SIGSTOP.

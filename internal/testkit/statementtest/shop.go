@@ -23,7 +23,7 @@ import (
 // Noon is a moment that falls on the same date in every provider's time zone.
 var Noon = time.Date(2025, 11, 18, 6, 0, 0, 0, time.UTC)
 
-// Shop is a merchant whose payments are at the simulated providers and, as a rule, in
+// Shop is a merchant whose payments exist at the simulated providers and usually also in
 // the database.
 type Shop struct {
 	T *testing.T
@@ -69,7 +69,7 @@ func (s *Shop) Query(sql string, args ...any) []string {
 	return found
 }
 
-// Differ changes what the statements say of a payment.
+// Differ plants a discrepancy in the statement line of a payment.
 func (s *Shop) Differ(provider, number, difference string) {
 	s.T.Helper()
 	require.NoError(s.T, s.Simulator.Differ(pspsim.Difference{Provider: provider, OutTradeNo: number, Difference: difference}))

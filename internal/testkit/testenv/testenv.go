@@ -27,7 +27,7 @@ const APIKey = "sk_test_shop"
 
 // Options describe an environment.
 type Options struct {
-	// Binary is the payonce program, Args its command and flags for each server.
+	// Binary is the payonce program. Args are the command and flags of each server.
 	Binary string
 	Args   []string
 	// Servers is the number of servers, and DatabaseURL returns the database URL for each.
