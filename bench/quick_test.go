@@ -9,8 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// quickly runs one experiment as `bench quick` does, on a guard that was
-// changed by a file of testdata.
+// quickly runs one experiment as `bench quick` does, after applying a file from testdata that modifies the guard.
 func quickly(t *testing.T, experiment, change string) error {
 	t.Helper()
 	o := runOptions{only: []string{experiment}, scale: quickScale / 2, keys: 1e4, capacity: 20, quick: true, dataDir: "/var/tmp"}
@@ -20,8 +19,8 @@ func quickly(t *testing.T, experiment, change string) error {
 	return o.check(t.Context(), io.Discard)
 }
 
-// That a good guard passes is what CI sees in `make bench-quick`. The tests share
-// two cores and a disk: one after the other.
+// This test covers only broken guards; `make bench-quick` in CI shows that a correct one passes. The subtests run one
+// after another, because they share the cores and the disk.
 func TestTheQuickRunRefusesABrokenGuard(t *testing.T) {
 	t.Run("wrong bytes", func(t *testing.T) {
 		require.ErrorContains(t, quickly(t, "http", "wrong_replay.sql"), "other bytes")

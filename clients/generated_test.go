@@ -13,7 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/generated"
 )
 
-// Package managers install one folder and drop symbolic links, so each package has copies.
+// Each package has its own copies of the shared files, because package managers install one folder and drop symbolic
+// links.
 func TestGeneratedPackageFiles(t *testing.T) {
 	t.Parallel()
 	var script strings.Builder

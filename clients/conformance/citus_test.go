@@ -18,7 +18,7 @@ func TestConformanceOnCitus(t *testing.T) {
 	require.NotEmpty(t, targets)
 	runTargets(t, targets, startCluster, func(t *testing.T, s, cluster *target, build func(string) []string) {
 		s.db, s.admin, s.schema, s.pooled, s.distributed = cluster.db, cluster.admin, cluster.schema, false, true
-		s.without = []string{"confirmed commit"} // It changes synchronous_commit, which is fixed on these servers.
+		s.without = []string{"confirmed commit"} // That scenario changes synchronous_commit, which is fixed on these servers.
 		s.launch(t, build)
 		peer := s.start(t)
 		runTransactionalScenarios(t, s, peer)

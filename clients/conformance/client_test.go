@@ -27,7 +27,7 @@ var client = http.Client{
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-// request is a POST by Alice from a browser. id is its key and its order.
+// request is a POST that the user Alice sends from a browser. id is both its idempotency key and its order ID.
 type request struct {
 	id, path, body string
 	header         http.Header
@@ -64,7 +64,7 @@ func (r request) withFile(boundary, content string) request {
 		"--%s\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a.txt\"\r\n\r\n%s\r\n--%[1]s--\r\n", boundary, content))
 }
 
-// response has status 0 and the error as its body if the connection failed.
+// response is an HTTP response. If the connection failed, its status is 0 and its body is the error.
 type response struct {
 	status  int
 	header  http.Header
@@ -72,7 +72,7 @@ type response struct {
 	problem httpserver.Problem
 }
 
-// summary is the status, the problem code and whether it is a replay: "201 replay".
+// summary returns the status, the problem code and whether the response is a replay, such as "201 replay".
 func (r response) summary() string {
 	text := strings.TrimSpace(fmt.Sprint(r.status, " ", r.problem.Code))
 	if r.header.Get("Idempotency-Replayed") == "true" {
@@ -112,7 +112,7 @@ func (s *target) sendOnce(ctx context.Context, r request) response {
 	return got
 }
 
-// send retries as a client should: on a busy machine any claim may time out.
+// send retries as a client should, because on a busy machine any claim may time out.
 func (s *target) send(ctx context.Context, r request) response {
 	return s.sendWhile(ctx, r, "key_in_progress")
 }
@@ -137,7 +137,8 @@ func (s *target) expect(t *testing.T, r request, summaries ...string) (got respo
 	return got
 }
 
-// sendPaused returns when the handler waits for the provider. finish lets it continue.
+// sendPaused sends a request and returns once its handler is waiting for the provider. finish lets the handler
+// continue.
 func (s *target) sendPaused(ctx context.Context, t *testing.T, r request) (finish func() response) {
 	t.Helper()
 	resume, result := s.psp.pause(t, r.id), make(chan response, 1) //nolint:contextcheck // the pause must outlive a cancelled request

@@ -34,7 +34,8 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// runTargets runs four targets at once, because they mostly wait. Each has a server to itself, to configure and restart it.
+// runTargets runs four targets at once, because they mostly wait. Each gets its own PostgreSQL server, which it may
+// reconfigure and restart.
 func runTargets[Server any](t *testing.T, targets []*target, start func(*testing.T) *Server,
 	run func(t *testing.T, s *target, server *Server, build func(runtime string) []string),
 ) {
@@ -86,7 +87,8 @@ func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 	t.Run("two instances", func(t *testing.T) { runWithPeer(t, s) })
 }
 
-// runWithPeer shares one more instance among its scenarios, because apps start slowly. It ends by killing s.
+// runWithPeer runs the scenarios that need a second instance. They share one, because apps start slowly. The last
+// scenario kills s.
 func runWithPeer(t *testing.T, s *target) {
 	var peer *target
 	if s.hasTransactions() {

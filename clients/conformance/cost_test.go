@@ -11,17 +11,17 @@ import (
 // tripBudget is the most round trips that a request may take.
 type tripBudget struct {
 	newKey, replay int
-	// transaction is what the one-transaction form adds to the handler's own transaction.
+	// transaction is the number of round trips that guarding may add to a handler that has its own transaction.
 	transaction int
-	// transactionParses is the Parse messages that it adds on a direct connection.
+	// transactionParses is the number of Parse messages that guarding may add to such a handler on a direct connection.
 	transactionParses int
 }
 
 // promisedTrips is the budget on a direct connection.
 var promisedTrips = &tripBudget{newKey: 2, replay: 1, transaction: 2}
 
-// measure returns the traffic of a request once five in a row have caused the same, acceptable
-// traffic. New connections, health checks and the first uses of a statement add to some requests.
+// measure repeats a request until five in a row cause the same acceptable traffic, and returns that traffic. Single
+// requests can have extra traffic from new connections, health checks and the first uses of a statement.
 func (s *target) measure(t *testing.T, summary string, next func() request, accept func(traffic) bool) (last traffic) {
 	t.Helper()
 	for sent, streak := 0, 0; streak < 5; sent++ {
@@ -39,7 +39,8 @@ func (s *target) measure(t *testing.T, summary string, next func() request, acce
 
 func checkRoundTrips(t *testing.T, s *target) {
 	create := func(path string) func() request { return func() request { return newRequest(path) } }
-	// Behind a pooler, the next statement may reach a server that has not seen a named one.
+	// Behind a pooler, named statements are not allowed, because the next statement may reach a server that has not
+	// prepared them.
 	within := func(trips int) func(traffic) bool {
 		return func(seen traffic) bool {
 			return seen.trips <= trips && seen.namedParses == 0 && (seen.parses > 0) == s.pooled
@@ -50,7 +51,7 @@ func checkRoundTrips(t *testing.T, s *target) {
 	s.expect(t, r, "204")
 	replay := s.measure(t, "204 replay", func() request { return r }, within(s.trips.replay))
 
-	// The baseline is taken after a warm-up, so that it cannot make the budget larger.
+	// Warm up before measuring the baseline. Otherwise its start-up traffic would make the budget too large.
 	for range 20 {
 		s.expect(t, newRequest("/own-transaction"), "204")
 	}
@@ -70,7 +71,7 @@ func checkAddedCost(t *testing.T, s *target) {
 	create := func(path string) func() request {
 		return func() request { return s.newOrder(t, "").withPath(path) }
 	}
-	// The baseline is taken after a warm-up, so that it cannot make the budget larger.
+	// Warm up before measuring the baseline. Otherwise its start-up traffic would make the budget too large.
 	for range 10 {
 		s.expect(t, create(unguarded)(), summary)
 	}

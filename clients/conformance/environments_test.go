@@ -15,7 +15,8 @@ const (
 	readOnlySetting  = "default_transaction_read_only"
 )
 
-// runEnvironments repeats the transactional scenarios in other deployments. single has a pool of one connection.
+// runEnvironments repeats the transactional scenarios in other deployments. single is an instance whose pool has one
+// connection.
 func runEnvironments(t *testing.T, s, single *target) {
 	t.Run("pool of one", func(t *testing.T) { runTransactionalScenarios(t, single, s) })
 
@@ -56,7 +57,8 @@ func startReleased(t *testing.T, s *target, release string) *target {
 	return released.start(t)
 }
 
-// expectIsolation proves that the app has not overridden the server's level.
+// expectIsolation checks that a purchase ran at the given isolation level, so the app has not overridden the server's
+// default.
 func (s *target) expectIsolation(t *testing.T, p purchase, level string) {
 	t.Helper()
 	table := "orders"

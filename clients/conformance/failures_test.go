@@ -62,7 +62,7 @@ func checkTransactionAt(t *testing.T, s *target, path string) {
 	s.expect(t, r, "402", "402 replay")
 	require.Zero(t, s.countOrders(t, r.id))
 
-	r = newRequest(path).withBody(`{"order_id":"invalid"}`) // its commit fails
+	r = newRequest(path).withBody(`{"order_id":"invalid"}`) // the commit of this order fails
 	got := s.expect(t, r, "500 internal_error")
 	checkProblem(t, s, got)
 	require.Empty(t, got.header.Get("Location"))
@@ -74,7 +74,7 @@ func checkOnce(t *testing.T, s *target) {
 	s.psp.respondWith(r.id, 500)
 	s.expect(t, r, "500")
 	require.Zero(t, s.countOrders(t, r.id))
-	sendFifty(t, s, r) // under REPEATABLE READ the losers fail, and a queue delivers again
+	sendFifty(t, s, r) // under REPEATABLE READ the duplicates fail, and a queue would redeliver them
 	s.expect(t, r, "204", "204")
 	require.Equal(t, 1, s.countOrders(t, r.id))
 }
@@ -90,7 +90,7 @@ func disconnectAndRetry(t *testing.T, s *target, r request) response {
 
 func checkDisconnect(t *testing.T, s *target) {
 	disconnectAndRetry(t, s, newRequest("/charges"))
-	// From the middle of the body until some time after the claim.
+	// Disconnect at ten different moments, from the middle of the body until some time after the claim.
 	for step := range 10 {
 		r := newRequest("/charges")
 		conn := s.sendRaw(t, r, fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(r.body), r.body[:min(len(r.body), 9+100*step)]))
@@ -165,7 +165,8 @@ func checkPermanentError(t *testing.T, s *target) {
 	}
 }
 
-// With the SQL of 0.5.0, a handler must not run before the package finds that it cannot store the response.
+// If the database has the SQL of 0.5.0, the package cannot store a response. It must detect that before it runs the
+// handler.
 func checkOldSQL(t *testing.T, s *target) {
 	s.exec(t, "ALTER FUNCTION guard.require_version RENAME TO absent")
 	defer s.exec(t, "ALTER FUNCTION guard.absent RENAME TO require_version")
@@ -181,7 +182,7 @@ func checkStandby(t *testing.T, s *target) {
 	cancelStandbyWait(t, s, r.id, "INSERT", func() response { return s.sendOnce(t.Context(), r) }).expect(t, "503 database_unavailable")
 	require.Empty(t, s.psp.charges(r.id))
 	got := cancelStandbyWait(t, s, r.id, "UPDATE", s.sendPaused(t.Context(), t, r))
-	if s.isProxy() { // it repeats the call, which succeeds
+	if s.isProxy() { // the proxy retries the call, which then succeeds
 		got.expect(t, "201", "201 replay")
 	} else {
 		got.expect(t, "500 outcome_unknown")
@@ -253,7 +254,7 @@ func checkKilledOrders(t *testing.T, s, victim *target) {
 	}
 }
 
-// checkLostCommits leaves what a promoted replica has: neither the last keys nor the continuity row.
+// checkLostCommits simulates a promoted replica, which lacks the most recent keys and the continuity row.
 func checkLostCommits(t *testing.T, s *target) {
 	plain, recovering := newRequest("/charges"), newRequest("/recovering")
 	defer s.exec(t, "SELECT guard.mark_loss(NULL)")

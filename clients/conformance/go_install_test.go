@@ -47,7 +47,8 @@ func TestInstallGo(t *testing.T) {
 	require.Equal(t, "1", p.run(`psql -XAtc 'SELECT count(*) FROM orders' "$DATABASE_URL"`))
 }
 
-// goProvider is the provider's client of the README. It gives up on a charge when the provider has received it.
+// goProvider is the provider client that the README's examples call. Its charges time out after the provider has
+// received them.
 const goProvider = `package main
 
 import ("context"; "net/http"; "net/http/httptrace"; "os")
@@ -103,7 +104,7 @@ func checkGoExamples(t *testing.T, p *project) {
 	require.Equal(t, "2", p.run(`psql -XAtqc 'SELECT count(*) FROM orders' -c 'DROP TABLE orders' "$DATABASE_URL"`))
 }
 
-// goRecipesApp serves the documented recipes. Each key loses a race once.
+// goRecipesApp serves the documented recipes. The first attempt for each key fails as if it had lost a race.
 const goRecipesApp = `package main
 
 import ("context"; "crypto/sha256"; "encoding/json"; "errors"; "fmt"; "net/http"; "os"; "strings"; "sync"; "time")
@@ -160,7 +161,7 @@ func checkGoRouteRecipes(t *testing.T, p *project) {
 // TestGoRecipes runs the documented recipes with the real tools, as an owner who cannot create roles.
 func TestGoRecipes(t *testing.T) {
 	t.Parallel()
-	// Only a server without the role payonce_app shows that the install does not need it.
+	// Use a separate server, because the test must show that installing works without the role payonce_app.
 	db := pgtest.Server(t).Empty(t)
 	admin := db.Conn(t)
 	rows, _ := admin.Query(t.Context(), "SELECT datname FROM pg_database WHERE datname NOT IN ('postgres', 'template0', 'template1', current_database())")

@@ -60,7 +60,7 @@ func checkGoHeaderBytes(t *testing.T, s *target) {
 		}
 	}
 
-	// The released package stored UTF-8 as it was.
+	// The released package stored header values as plain UTF-8, and those must still replay.
 	for _, tag := range []string{"café", "订单", "\uFDD0订单"} {
 		r := newRequest("/echo")
 		s.exec(t, `SELECT guard.complete($1, $2, fence, 202, jsonb_build_object('ETag', $4::text), '')
@@ -90,7 +90,8 @@ func checkReleasedGo(t *testing.T, s *target) {
 	checkGoProgram(t, s, "3eff043c", "go-format5", map[string]string{"/gorm": replay, "/durable": replay, "/tenant": replay})
 }
 
-// checkGoProgram builds one program with a released package and with today's, and lets each replay the other's keys.
+// checkGoProgram builds one program with a released package and with the current one, and checks that each build
+// replays the other's keys.
 func checkGoProgram(t *testing.T, s *target, commit, program string, retries map[string]string) {
 	dir := t.TempDir()
 	_, err := clientapps.Run(t.Context(), findRoot(t), "sh", "-euc", `

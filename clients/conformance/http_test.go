@@ -68,7 +68,7 @@ func checkScopes(t *testing.T, s *target) {
 	require.Equal(t, warnings, countWarnings(), "it warns once")
 }
 
-// checkProblem compares a problem with the server's own of the same code.
+// checkProblem compares a package's problem response with the one that the payonce server sends for the same code.
 func checkProblem(t *testing.T, s *target, got response) {
 	t.Helper()
 	var known []httpserver.Problem
@@ -207,10 +207,11 @@ func checkBrokenResponse(t *testing.T, s *target) {
 	checkProblem(t, s, s.expect(t, r, "409 outcome_unknown"))
 }
 
-// The first middlewares stored method, path and query, and the SHA-256 of the raw body.
+// Keys stored by the first released middlewares must still replay. Those stored the method, path and query, and the
+// SHA-256 of the raw body.
 func checkReleasedKeys(t *testing.T, s *target) {
 	requests := []request{newRequest("/charges"), newRequest("/echo?"), newRequest("/echo?b=%2F%c3%a9+x&a=&a=1")}
-	if s.runtime != "java" { // which rejected uploads
+	if s.runtime != "java" { // the released Java filter rejected uploads
 		requests = append(requests, newRequest("/uploads").withFile("boundary", "content"))
 	}
 	for _, r := range requests {

@@ -36,7 +36,7 @@ func newProject(t *testing.T) *project {
 	origin := t.TempDir()
 	p.env = []string{
 		"env", "ROOT=" + root, "CONDA=" + conda, "MODULES=" + modules, "ORIGIN=" + origin, "PATH=" + p.dir + "/venv/bin:" + os.Getenv("PATH"),
-		// The READMEs' URL leads to a local repository, and git may reach nothing else.
+		// Redirect the READMEs' git URL to a local repository, and keep git from reaching anything else.
 		"GIT_ALLOW_PROTOCOL=file", "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://" + origin + ".insteadOf",
 		"GIT_CONFIG_VALUE_0=https://github.com/payonce/payonce", "GOPRIVATE=github.com/payonce",
 		// Python's dependencies come from conda-forge. pip reads the 0 as "no isolation".

@@ -33,7 +33,7 @@ const springProject = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   </dependencies>
 </project>`
 
-// timingOutProvider records each charge in a commit of its own, and then times out.
+// timingOutProvider commits a record of each charge in a separate transaction, and then times out.
 const timingOutProvider = `package shop;
 import java.util.Optional;
 import org.springframework.jdbc.core.JdbcTemplate;

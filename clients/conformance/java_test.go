@@ -115,7 +115,8 @@ func checkServletFullPool(t *testing.T, s *target) {
 	finish().expect(t, "201")
 	s.expect(t, r, "201")
 
-	// Each claim now keeps the guard's only connection until it times out, so most never get it.
+	// With the table locked, each claim holds the guard's only connection until it times out, so most requests never
+	// get that connection.
 	defer s.lock(t, "LOCK guard.idempotency_keys")()
 	await(t, "the guard's own pool is reported as full", func() bool {
 		results, busy := make(chan response, 30), false
@@ -129,7 +130,8 @@ func checkServletFullPool(t *testing.T, s *target) {
 	})
 }
 
-// checkReleasedJava runs one program on the released file and on today's, as during a rolling deployment.
+// checkReleasedJava runs one program on the released IdempotencyGuard.java and on the current one, as during a rolling
+// deployment.
 func checkReleasedJava(t *testing.T, s *target) {
 	root, old := findRoot(t), t.TempDir()
 	const file = "clients/java/IdempotencyGuard.java"
@@ -192,7 +194,8 @@ func checkSpringTransactions(t *testing.T, s *target) {
 	require.Contains(t, readFile(t, s.log.Name()), "never used the guard's transaction")
 }
 
-// The write that JPA defers must fail while the application's exception handler can still respond.
+// When a write that JPA has deferred fails, it must fail early enough for the application's exception handler to
+// respond.
 func checkSpringFlush(t *testing.T, s *target) {
 	p := s.newPurchase(t, "/cases/plain", "unflushed")
 	s.exec(t, "ALTER TABLE users ADD CONSTRAINT unspent CHECK (balance = 1000) NOT VALID")
@@ -225,7 +228,7 @@ func checkSpringInterceptor(t *testing.T, s *target) {
 	s.expect(t, p.request, "403")
 }
 
-// An exception handler runs outside the request's transaction, so its own write commits.
+// An exception handler runs outside the request's transaction, so the exception handler's write commits.
 func checkSpringAudit(t *testing.T, s *target) {
 	p := s.newPurchase(t, "/purchases", "decline")
 	s.expect(t, p.with("Audit", p.id), "402", "402 replay")

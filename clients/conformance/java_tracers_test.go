@@ -75,7 +75,7 @@ func TestJavaTracers(t *testing.T) {
 			t.Cleanup(collector.Close)
 			own := slices.DeleteFunc(slices.Clone(jars), func(path string) bool { return !strings.Contains(path, "/"+agent+"/") })
 			traced := slices.Insert(slices.Clone(command), 1, "-javaagent:"+own[0])
-			if agent == "sentry" { // Its starter is a library, and traces requests but not statements.
+			if agent == "sentry" { // Sentry's starter is a library, not an agent, and traces requests but not statements.
 				traced = slices.Clone(command)
 				traced[slices.Index(traced, "-cp")+1] += ":" + strings.Join(own, ":")
 			}
@@ -89,7 +89,7 @@ func TestJavaTracers(t *testing.T) {
 			require.Equal(t, agent != "sentry", spans.contains("close_request"), "an agent traces the guard's statements")
 			for _, body := range bodies {
 				forms := []string{body, hex.EncodeToString([]byte(body)), strings.ToUpper(hex.EncodeToString([]byte(body)))}
-				for offset := range 3 { // Base64 depends on the position in its input.
+				for offset := range 3 { // A text's base64 form depends on its offset in the input, so try all three.
 					forms = append(forms, base64.StdEncoding.EncodeToString([]byte(body[offset:offset+30])))
 				}
 				require.False(t, slices.ContainsFunc(forms, spans.contains), "a span holds the body %s", body)

@@ -16,9 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// job is one call of a package's run, which an app makes for a POST to path. id is its key and its order.
-// The function inserts the order if it has a transaction, and calls the provider. It throws on 500, and releases the key and throws on 503.
-// The field "then" selects another ending than returning the order and claim.recovered.
+// job is one call of a package's run function, which an app makes when it gets a POST to path. id is both the job's key and its order ID.
+// The job inserts the order if it has a transaction, and calls the provider. If the provider responds 500, the job throws; on 503, it
+// releases the key and throws. By default it returns the order and claim.recovered, and the field "then" selects a different ending.
 type job struct {
 	id, path string
 	fields   map[string]any
@@ -31,7 +31,7 @@ type jobResult struct {
 	RetryAfterMS float64         `json:"retry_after_ms"`
 }
 
-// The arguments are not in canonical form, which canonicalArguments is.
+// jobArguments is deliberately not in canonical form. canonicalArguments is the same value in canonical form.
 const (
 	jobArguments       = `{"to": "Zo\u00eb 😀", "amount": 500, "tags": [true, null, 1.5, "<a&b>"]}`
 	canonicalArguments = `{"amount":500,"tags":[true,null,1.5,"<a&b>"],"to":"Zoë 😀"}`
@@ -80,7 +80,7 @@ func (s *target) expectJob(t *testing.T, j job, outcomes ...string) (got jobResu
 	return got
 }
 
-// pauseJob returns when the function waits for the provider. finish lets it continue.
+// pauseJob starts a job and returns once it is waiting for the provider. finish lets the job continue.
 func (s *target) pauseJob(t *testing.T, j job) (finish func() jobResult) {
 	t.Helper()
 	resume, result := s.psp.pause(t, j.id), make(chan jobResult, 1)

@@ -46,7 +46,7 @@ func TestInstallNode(t *testing.T) {
 	p.write("pnpm/package.json", "{}")
 	p.run(`cd pnpm; "$MODULES/.bin/pnpm" add "git+file://$ORIGIN#path:clients/node"`)
 	p.checkScript("pnpm/node_modules/.bin/payonce-guard")
-	// Node.js finds the package from the git URL in this folder, and Express and pg in the one above.
+	// Node.js finds payonce, installed from the git URL, in this folder, and Express and pg in the parent folder.
 	p.checkReadmeApp(nodeReadme, "cp main.mjs pnpm; exec node pnpm/main.mjs")
 	require.Equal(t, "6", p.run(countCharges))
 }

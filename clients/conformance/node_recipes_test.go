@@ -26,7 +26,7 @@ func newLinkedProject(t *testing.T, folder string) *project {
 	return p
 }
 
-// checkMigration migrates twice, then with one more copy of the migration as an upgrade would, and back.
+// checkMigration runs the migration twice, then applies a second copy of it as an upgrade would, and then rolls back.
 func (p *project) checkMigration(up, upgrade, down string) {
 	p.run(`npx --no payonce-guard install`)
 	p.checkRecipe(up + "\n" + upgrade)
@@ -71,9 +71,11 @@ func TestNodeTypeORMRecipe(t *testing.T) {
 func TestNodePrismaRecipe(t *testing.T) {
 	t.Parallel()
 	p := newLinkedProject(t, "clients/conformance/migrations/prisma")
-	// Naming the native engines keeps Prisma from downloading them. The configuration selects the WebAssembly build.
+	// Pointing the native engines to a dummy keeps Prisma from downloading them. The configuration selects the
+	// WebAssembly build.
 	p.env = append(p.env, "PRISMA_SCHEMA_ENGINE_BINARY=/bin/false", "PRISMA_QUERY_ENGINE_LIBRARY=/bin/false", "CHECKPOINT_DISABLE=1")
-	// That build runs scripts through the driver adapter, which splits them at every semicolon. The native engine sends them whole.
+	// Prisma's WebAssembly build runs scripts through the driver adapter, which splits them at every semicolon. This adapter
+	// sends them whole, as the native engine does.
 	p.write("prisma.config.ts", `import { PrismaPg } from '@prisma/adapter-pg'
 		class WholeScripts extends PrismaPg {
 			async connect () {

@@ -80,7 +80,8 @@ func newNodeProject(t *testing.T) *project {
 	return p
 }
 
-// TestReleasedNode runs each release's program on its own package and on today's, both on today's SQL.
+// TestReleasedNode runs each release's test program with that release's package and with the current package, both on
+// the current SQL.
 func TestReleasedNode(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ program, commit, key, orders string }{

@@ -31,7 +31,8 @@ func listNodeDifferences(layer string) map[string]difference {
 		"late-sibling":            {logged: "transactions of a handler overlapped", guarded: refused},
 		"write-beside-rollback":   {logged: "also undid statements", guarded: refused},
 	}
-	// Only a callback shows that a later transaction is not inside the open one.
+	// Plain pg has no transaction callbacks, so the guard cannot tell that a later transaction is parallel to the open
+	// one and not nested in it.
 	if layer == "pg" {
 		differences["late-debit"] = difference{logged: "transactions of a handler overlapped", guarded: "201 2 rows= balance=-60"}
 	}

@@ -85,7 +85,8 @@ func TestPythonTenantsAndPytest(t *testing.T) {
 	runPythonTests(t, "python -m unittest project_cases.py -k django_tenants -k pytest")
 }
 
-// A program for a released package runs on that package and then on today's, with today's SQL and the same keys.
+// A program written for a released package runs with that package and then with the current one, on the current SQL and
+// with the same keys.
 func TestReleasedPython(t *testing.T) {
 	t.Parallel()
 	t.Run("first release", func(t *testing.T) {

@@ -21,7 +21,7 @@ func TestDjangoTwins(t *testing.T) {
 	})
 }
 
-// A session's own commits are real, so the guard changes little.
+// With SQLAlchemy, a handler's own commits really commit, so few patterns behave differently under the guard.
 func TestFastAPITwins(t *testing.T) {
 	t.Parallel()
 	runTwinTest(t, &target{name: "fastapi", runtime: "python/fastapi-twin", tutorial: true, short: true}, map[string]difference{

@@ -31,7 +31,8 @@ type traffic struct{ trips, commits, parses, namedParses int }
 type databaseRelay struct {
 	// beforeTrip runs before each round trip is forwarded.
 	beforeTrip atomic.Pointer[func()]
-	// losesCommit cuts the connection that next reports a COMMIT, before the app hears of it.
+	// losesCommit cuts the next connection on which the server confirms a COMMIT, before the app receives that
+	// confirmation.
 	losesCommit atomic.Bool
 	// losesCancels drops each CancelRequest, which some drivers send when a connection breaks.
 	losesCancels atomic.Bool

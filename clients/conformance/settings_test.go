@@ -21,7 +21,7 @@ func startServer(t *testing.T) *pgtest.Instance {
 // configure changes a setting of the server until the test ends. It also applies to the apps' open connections.
 func (s *target) configure(t *testing.T, name, value string) {
 	ctx := context.WithoutCancel(t.Context())
-	// The server accepts a connection with the new value only after it has signaled all its processes.
+	// Wait until a new connection shows the new value. By then, the server has signaled all its existing processes too.
 	read := func() (current string) {
 		conn, err := pgx.Connect(ctx, s.db.AppURL)
 		require.NoError(t, err)

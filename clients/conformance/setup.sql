@@ -1,13 +1,13 @@
--- No unique key: only the guard prevents duplicates.
+-- orders has no unique key, so that only the guard prevents duplicates.
 CREATE TABLE orders (order_id text, isolation text DEFAULT current_setting('transaction_isolation'));
--- A row makes the commit of a key's claim (INSERT) or response (UPDATE) wait for the absent standby.
+-- A row here makes the commit of that key's claim (INSERT) or response (UPDATE) wait for the absent standby.
 CREATE TABLE standby_waits (key text, operation text);
 
 -- The tables of the tutorial apps.
 CREATE TABLE users (id bigint PRIMARY KEY, token text UNIQUE, active boolean, balance bigint, last_seen timestamptz);
 CREATE TABLE purchases (id bigserial PRIMARY KEY, user_id bigint, order_id text, isolation text DEFAULT current_setting('transaction_isolation'));
 CREATE TABLE deliveries (id bigserial PRIMARY KEY, event_id text);
--- A row makes the commit of that order fail.
+-- A row here makes the commit of that order fail.
 CREATE TABLE failing_commits (order_id text);
 
 GRANT SELECT, INSERT, UPDATE ON orders, users, purchases, deliveries TO payonce_test_app;

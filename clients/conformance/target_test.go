@@ -34,7 +34,7 @@ routes:
   - {path: /unscoped, scope: "header:X-Account"}
 `
 
-// target is one way to run the guard, with a database that has nothing else of payonce.
+// target is one way to run the guard. Its database has only the guard's schema, without the rest of payonce.
 type target struct {
 	name, runtime string
 	env           []string
@@ -47,14 +47,14 @@ type target struct {
 	short bool
 	// environments repeats the transactional scenarios in other deployments. One target of each app has it.
 	environments bool
-	// readsBeforeGuard means that the login queries in the transaction that the route joins. Above READ COMMITTED,
-	// that gives an instance an old snapshot, which could not see a row.
+	// readsBeforeGuard means that the app's login runs a query in the transaction that the route later joins.
+	// hasOldSnapshot means that this happens above READ COMMITTED, so that the transaction could not see a claim's row.
 	readsBeforeGuard, hasOldSnapshot bool
-	// masksErrors means that the app's error handler responds 202 when the provider does.
+	// masksErrors means that the app's error handler responds 202 if the provider returned 202.
 	masksErrors bool
 	// trips switches on the scenario that counts the app's messages to the database.
 	trips *tripBudget
-	// own are further scenarios, which run first. without names shared scenarios that do not apply.
+	// own lists extra scenarios for this target, which run first. without names the shared scenarios that do not apply.
 	own     []scenario
 	without []string
 
@@ -123,7 +123,7 @@ func (s *target) install(t *testing.T, db *pgtest.DB) {
 	s.db, s.schema = db, "guard"
 	config, err := pgxpool.ParseConfig(db.URL)
 	require.NoError(t, err)
-	// The test's own statements are exempt from configure.
+	// Fix these settings for the test's own connections, so that configure does not affect them.
 	config.ConnConfig.RuntimeParams[isolationSetting] = "read committed"
 	config.ConnConfig.RuntimeParams["synchronous_commit"] = "local"
 	config.ConnConfig.RuntimeParams[readOnlySetting] = "off"

@@ -37,7 +37,8 @@ func runTransactionalScenarios(t *testing.T, s, peer *target) {
 	}
 }
 
-// newOrder makes a request for the app's transactional route. Only tutorial apps use then.
+// newOrder makes a request for the app's transactional route. The argument then selects how the handler ends, and only
+// the tutorial apps use it.
 func (s *target) newOrder(t *testing.T, then string) purchase {
 	if s.tutorial {
 		return s.newPurchase(t, "/purchases", then)
@@ -143,7 +144,8 @@ func checkFrozenHolder(t *testing.T, s, peer *target) {
 		return len(retried) > 0 || s.count(t,
 			"pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid' AND query ILIKE '%users%'") > 0
 	})
-	// A takeover fences the frozen holder. A retry that has only a lock loses if the holder commits first.
+	// Normally the retry takes the key over, and the frozen first attempt loses. A retry that claims with only a lock
+	// loses instead if the first attempt commits first.
 	winner, loser := retried, first
 	if len(retried) == 0 && peer.claimsWithLock() {
 		winner, loser = first, retried
@@ -158,7 +160,8 @@ func checkFrozenHolder(t *testing.T, s, peer *target) {
 	s.expectOrdered(t, p, s.expect(t, p.request, "201 replay"))
 }
 
-// A handler's commit is refused or nested, and rolls back with the request. Or it is real, and is never repeated.
+// A handler commits and then throws. Either its commit is refused or nested, so the write rolls back with the request,
+// or the commit is real, and a retry must not repeat the write.
 func checkEarlyCommit(t *testing.T, s, peer *target) {
 	p := s.newOrder(t, "commit_throw")
 	if !s.tutorial {
@@ -227,7 +230,8 @@ func checkLostConnection(t *testing.T, s, peer *target) {
 	})
 }
 
-// With a synchronous standby, a package takes further steps. Here its commits end without a warning.
+// With a synchronous standby, a package takes extra steps to confirm each commit. This test covers the case in which
+// the commits succeed without a warning.
 func checkConfirmedCommit(t *testing.T, s, _ *target) {
 	s.configure(t, "synchronous_commit", "local")
 	s.nameStandby(t, "absent")
@@ -235,7 +239,8 @@ func checkConfirmedCommit(t *testing.T, s, _ *target) {
 	s.expectOrdered(t, p, s.expect(t, p.request, "201", "201 replay"))
 }
 
-// While every wait for the standby is cancelled, a failover could lose the order. No response may report it.
+// While every wait for the standby is cancelled, a failover could lose the order, so no response may report it as
+// created.
 func checkUnconfirmedCommit(t *testing.T, s, peer *target) {
 	if !s.distributed { // A worker commits the claim without the coordinator's standby.
 		s.configure(t, "synchronous_commit", "local")
@@ -254,8 +259,8 @@ func checkUnconfirmedCommit(t *testing.T, s, peer *target) {
 	require.Len(t, s.psp.charges(p.id), 1)
 }
 
-// retryAfterKill sends the retries of a request whose process was killed. Its claim has outlived that process,
-// so another body cannot reach the provider under a new downstream key.
+// retryAfterKill sends the retries of a request whose process was killed. The claim must survive the kill, so that a
+// retry with a different body cannot reach the provider under a new downstream key.
 func (s *target) retryAfterKill(t *testing.T, p purchase) {
 	t.Helper()
 	other := p.withBody(`{"order_id":"other"}`)

@@ -29,13 +29,13 @@ const startingBalance, price = 1000, 10
 
 var lastUserID atomic.Int64
 
-// purchase is a request by a user who makes no other.
+// purchase is a request from a new user who makes no other purchase.
 type purchase struct {
 	request
 	user int64
 }
 
-// newPurchase creates a user and a request. then says how the handler ends; empty is a success.
+// newPurchase creates a user and a request. The argument then says how the handler ends; "" means success.
 func (s *target) newPurchase(t *testing.T, path, then string) purchase {
 	var fields []string
 	if then != "" {
@@ -46,7 +46,8 @@ func (s *target) newPurchase(t *testing.T, path, then string) purchase {
 	return purchase{r.with("Authorization", "Bearer "+r.id), user}
 }
 
-// countPurchases also checks that the user has paid for exactly those.
+// countPurchases returns the number of the user's purchases, and checks that the balance was debited for exactly that
+// many.
 func (s *target) countPurchases(t *testing.T, p purchase) (purchases int) {
 	t.Helper()
 	var balance int
@@ -80,7 +81,7 @@ func checkPurchase(t *testing.T, s *target) {
 	s.expectPurchased(t, other, s.expect(t, other.with("Idempotency-Key", p.id), "201"))
 }
 
-// A request that needs two of the application's connections deadlocks the pool in a burst.
+// A request must need only one of the application's connections. With two, a burst of requests would deadlock the pool.
 func checkOneConnection(t *testing.T, s *target) {
 	p := s.newPurchase(t, "/purchases", "")
 	finish := s.sendPaused(t.Context(), t, p.request)
@@ -187,7 +188,7 @@ func checkWebhooks(t *testing.T, s *target) {
 	s.expect(t, r.withBody(`{"event_id":"`+r.id+`","then":"throw"}`), "500")
 	require.Zero(t, s.count(t, "deliveries WHERE event_id = $1", r.id))
 	r = r.withBody(`{"event_id":"` + r.id + `"}`)
-	sendFifty(t, s, r) // under REPEATABLE READ the losers fail, and the provider delivers again
+	sendFifty(t, s, r) // under REPEATABLE READ the duplicates fail, and the provider would redeliver them
 	s.expect(t, r, "204", "204")
 	require.Equal(t, 1, s.count(t, "deliveries WHERE event_id = $1", r.id))
 }
@@ -197,7 +198,8 @@ func (s *target) freeze(t *testing.T) (thaw func()) {
 	require.NoError(t, s.Process.Signal(syscall.SIGSTOP))
 	thaw = sync.OnceFunc(func() { require.NoError(t, s.Process.Signal(syscall.SIGCONT)) })
 	t.Cleanup(thaw)
-	// The other threads keep running until one of them has handled the signal.
+	// Wait until the whole process has stopped, because its threads keep running until one of them has handled the
+	// signal.
 	await(t, "the process has stopped", func() bool {
 		pid, err := syscall.Wait4(s.Process.Pid, nil, syscall.WUNTRACED|syscall.WNOHANG, nil)
 		require.NoError(t, err)

@@ -1,4 +1,4 @@
-// What a TypeScript user writes. clients/node/lint.sh checks it, and the NestJS app for Prisma.
+// Example code of a TypeScript user, which clients/node/lint.sh type-checks. The NestJS app covers the types for Prisma.
 import { drizzle } from 'drizzle-orm/node-postgres'
 import express from 'express'
 import knex, { type Knex } from 'knex'

@@ -1,7 +1,7 @@
 //go:build slow
 
-// Package observability_test holds the dashboard and the alert rules against
-// Prometheus' own tools and against what payonce really exposes.
+// Package observability_test checks the dashboard and the alert rules with Prometheus' own tools, and against the
+// metrics that payonce really exposes.
 package observability_test
 
 import (
@@ -102,8 +102,8 @@ func TestRulesPassPromtool(t *testing.T) {
 	}
 }
 
-// Each rule has a unit test in which it fires: when none of them can, the tests
-// miss every one.
+// Each rule must have a unit test in which it fires. To check that, this test disables every rule and expects the unit
+// tests to report each one as missing.
 func TestEveryRuleIsTested(t *testing.T) {
 	t.Parallel()
 	unitTests, err := os.ReadFile(ruleTestsFile)
@@ -124,7 +124,7 @@ func TestEveryRuleIsTested(t *testing.T) {
 	}
 }
 
-// Every alert says how urgent it is, and its page what to do.
+// Every alert has a severity, and the documentation says what to do about it.
 func TestEveryAlertIsExplained(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../docs/observability.md")
@@ -169,7 +169,7 @@ func readDashboard(t *testing.T) dashboard {
 	return read
 }
 
-// queries are the dashboard's, by panel, as Grafana would send them.
+// queries returns the dashboard's queries by panel, as Grafana would send them.
 func (d dashboard) queries() map[string][]string {
 	asSent := strings.NewReplacer("$__rate_interval", "10s", "$job", ".*", "$instance", ".*")
 	queries := map[string][]string{}
@@ -216,7 +216,7 @@ func expose(t *testing.T) *exposition {
 	t.Helper()
 	config, err := pgxpool.ParseConfig(pgtest.New(t).URL)
 	require.NoError(t, err)
-	config.MaxConns = 1 // so that there are waits
+	config.MaxConns = 1 // so that the metrics for pool waits get values
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
@@ -228,7 +228,7 @@ func expose(t *testing.T) *exposition {
 	return e
 }
 
-// count counts one of everything that the code counts.
+// count increments every metric that payonce records.
 func (e *exposition) count(ctx context.Context) {
 	m := e.metrics
 	for _, route := range []string{"/v1/charges", "default", "unguarded"} {
@@ -280,8 +280,8 @@ var (
 	matcher    = regexp.MustCompile(`([a-z_]+)(?:=~|!~|!=|=)"`)
 )
 
-// Every metric and label that the rules, their tests, the dashboard and the
-// manual name is there, and the manual lists every metric of ours as what it is.
+// Every metric and label that the rules, their tests, the dashboard or the manual mention must exist. The manual must
+// list every payonce metric with its correct type.
 func TestEveryMetricExists(t *testing.T) {
 	t.Parallel()
 	families := expose(t).families()
@@ -343,8 +343,7 @@ func TestEveryMetricExists(t *testing.T) {
 	}
 }
 
-// Prometheus itself loads the rules, and has an answer to each of the dashboard's
-// queries when it scrapes payonce.
+// Prometheus must load the rules, and return data for each of the dashboard's queries when it scrapes payonce.
 func TestDashboardOnPrometheus(t *testing.T) {
 	t.Parallel()
 	e := expose(t)
@@ -390,7 +389,7 @@ func (s server) evaluated() (healthy int) {
 	return healthy
 }
 
-// server is a Prometheus of the test's own.
+// server is a Prometheus server that the test has started.
 type server struct {
 	t       *testing.T
 	address string
@@ -420,7 +419,7 @@ func start(t *testing.T, target string) server {
 	return s
 }
 
-// get reads the data of an answer; false when there is none yet.
+// get reads the data of an API response into into. It returns false if Prometheus is not ready yet.
 func (s server) get(path string, into any) bool {
 	s.t.Helper()
 	got := apiclient.Client{}.Get(s.t.Context(), "http://"+s.address+path)
@@ -434,7 +433,7 @@ func (s server) get(path string, into any) bool {
 	return true
 }
 
-// tells reports whether a query has an answer that is a number.
+// tells reports whether a query returns a numeric result.
 func (s server) tells(query string) bool {
 	s.t.Helper()
 	var answer struct {

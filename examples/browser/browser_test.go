@@ -50,7 +50,8 @@ func TestFormWithoutWaitEndsOnAnError(t *testing.T) {
 func TestFetch(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)
-	// finish checks that the order was paid once, with how many keys, and that the browser keeps none.
+	// finish checks that the order was paid once, that the given number of keys was used, and that the browser has no
+	// key left.
 	finish := func(p *purchase, quantity, keys int) {
 		p.t.Helper()
 		p.waitForText(fmt.Sprintf("Paid for %d.", quantity))
@@ -133,7 +134,7 @@ func TestFetch(t *testing.T) {
 	})
 }
 
-// The checks above can fail.
+// This shows that the checks above can fail: if the page does not store its key, the order is paid twice.
 func TestFetchWithoutTheStoredKeyPaysTwice(t *testing.T) {
 	t.Parallel()
 	p := startShop(t, "localStorage.setItem", "void ").begin(t, "fetch")

@@ -29,7 +29,7 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// disturbance replaces the network for a POST. forward passes the request on to the app.
+// disturbance simulates a network fault for one POST. It can call forward to pass the request on to the app.
 type disturbance func(w http.ResponseWriter, r *http.Request, forward http.Handler)
 
 func loseRequest(http.ResponseWriter, *http.Request, http.Handler) { panic(http.ErrAbortHandler) }
@@ -51,7 +51,7 @@ type shop struct {
 	keys []string
 }
 
-// startShop starts the app. Each pair of edits is a text in its sources and its replacement.
+// startShop starts the app. edits are pairs of a text in the app's sources and its replacement.
 func startShop(t *testing.T, edits ...string) *shop {
 	t.Helper()
 	edits = append(edits, "new Guard({", "new Guard({ claimTimeout: 60,") // for a busy machine

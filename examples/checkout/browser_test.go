@@ -22,7 +22,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/browsertest"
 )
 
-// patience is how long a browser may take; a machine under load is slow.
+// patience is the timeout for a browser action. It is long, because a machine under load is slow.
 const patience = browsertest.Patience
 
 const tick = 50 * time.Millisecond
@@ -39,7 +39,7 @@ type step = chromedp.Action[chromedp.Void]
 func (s *street) buyer(language string) *buyer {
 	s.t.Helper()
 	tab := browsertest.New(s.t, chromedp.Flag("accept-lang", language), chromedp.Flag("hide-scrollbars", true), chromedp.WindowSize(1200, 800))
-	require.NoError(s.t, chromedp.Listen(tab, func(event any) { // starts it, for as long as the tab lives
+	require.NoError(s.t, chromedp.Listen(tab, func(event any) { // this starts the tab, and listens for as long as it exists
 		if thrown, ok := event.(*runtime.EventExceptionThrown); ok {
 			s.t.Errorf("the page's script failed: %s %+v", thrown.ExceptionDetails.Text, thrown.ExceptionDetails.Exception)
 		}
@@ -77,7 +77,7 @@ func eval[T any](b *buyer, script string) T {
 	return result
 }
 
-// pays chooses a way of paying and clicks Pay as often as is said.
+// pays chooses a payment method and clicks Pay the given number of times.
 func (b *buyer) pays(way string, clicks int) {
 	b.t.Helper()
 	b.do(chromedp.Click(chromedp.CSS(`[value="` + way + `"]`)))
@@ -93,7 +93,7 @@ func (b *buyer) confirms() {
 		chromedp.Click(chromedp.CSS("#back")))
 }
 
-// takesPhone makes the browser a phone's.
+// takesPhone makes the browser emulate a phone.
 func (b *buyer) takesPhone(apps ...string) {
 	b.t.Helper()
 	b.do(chromedp.EmulateViewport(390, 844, chromedp.EmulateMobile), func(ctx context.Context, t *chromedp.Target) (chromedp.Void, error) {
@@ -109,21 +109,21 @@ func (b *buyer) sees(state string) {
 	b.do(chromedp.WaitVisible(chromedp.CSS("main[data-state=" + state + "]")))
 }
 
-// reads waits until the page's message says something.
+// reads waits until the page's message contains the given text.
 func (b *buyer) reads(part string) {
 	b.t.Helper()
 	message := func() string { return eval[string](b, `document.querySelector("[role=status]").innerText`) }
 	require.Eventually(b.t, func() bool { return strings.Contains(message(), part) }, patience, tick, "%q", part)
 }
 
-// code is where the QR code leads that the page shows.
+// code returns the URL in the QR code that the page shows.
 func (b *buyer) code() string {
 	b.t.Helper()
 	b.do(chromedp.WaitVisible(chromedp.CSS("#code")))
 	return eval[string](b, `document.querySelector("#link").href`)
 }
 
-// online connects the browser with the network or cuts it off.
+// online turns the browser's network on or off.
 func (b *buyer) online(is bool) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.tab, patience)
@@ -145,7 +145,7 @@ func (b *buyer) online(is bool) {
 
 var update = flag.Bool("update", false, "write the pictures of the READMEs anew")
 
-// picture takes the picture of a README, and writes it with -update.
+// picture takes a screenshot for a README, and writes the file if the test runs with -update.
 func (b *buyer) picture(file string) {
 	b.t.Helper()
 	b.do(chromedp.EmulateViewport(800, 608), chromedp.Evaluate[chromedp.Void](`document.activeElement.blur()`))
@@ -159,7 +159,7 @@ func (b *buyer) picture(file string) {
 	}
 }
 
-// accessible holds that axe finds no fault in the page as it is.
+// accessible checks that axe finds no accessibility violation in the current page.
 func (b *buyer) accessible() {
 	b.t.Helper()
 	path, err := exec.CommandContext(b.t.Context(), "../../scripts/npm-packages.sh", "../../internal/console/axe").Output()

@@ -13,7 +13,7 @@ import (
 
 func key(text string) http.Header { return http.Header{"Idempotency-Key": {text}} }
 
-// The browser decides neither the price nor whose order it is, whatever it sends.
+// Whatever the browser sends, it cannot choose the price or another visitor's order.
 func TestPriceAndOrderAreTheShops(t *testing.T) {
 	t.Parallel()
 	s := open(t)
@@ -61,7 +61,7 @@ func TestBadRequests(t *testing.T) {
 	require.Empty(t, s.simulator.Requests())
 }
 
-// When payonce does not answer, or something else answers for it, the page asks again.
+// If payonce does not respond, or a load balancer responds in its place, the page retries.
 func TestPayonceAway(t *testing.T) {
 	t.Parallel()
 	balancer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -76,6 +76,6 @@ func TestPayonceAway(t *testing.T) {
 			require.Equal(t, http.StatusServiceUnavailable, status, path)
 		}
 		opened.Close()
-		balancer.Close() // the second time nobody answers
+		balancer.Close() // the second request gets no response at all
 	}
 }

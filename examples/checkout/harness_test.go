@@ -30,8 +30,7 @@ func TestMain(m *testing.M) { pgtest.Main(m) }
 
 const apiKey = "sk_test_checkout"
 
-// street is a shop with payonce and the providers behind it, where buyers pay when
-// they are told to.
+// street is the test environment: a shop, payonce and the simulated providers. Buyers pay only when the test says so.
 type street struct {
 	t         *testing.T
 	shop      string
@@ -40,7 +39,7 @@ type street struct {
 	reconcile *reconciler.Reconciler
 
 	mu   sync.Mutex
-	keys []string // of the attempts to pay that reached the shop
+	keys []string // the idempotency keys of the payment requests that reached the shop
 }
 
 func open(t *testing.T) *street {
@@ -74,14 +73,14 @@ func open(t *testing.T) *street {
 	return s
 }
 
-// attempts are the keys with which the shop was asked to take money.
+// attempts returns the idempotency keys of the payment requests that the shop received.
 func (s *street) attempts() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return append([]string{}, s.keys...)
 }
 
-// charged is the money that moved: the provider and the order of each charge.
+// charged returns the provider and the order of each charge that moved money.
 func (s *street) charged() []string {
 	var moved []string
 	for _, entry := range s.simulator.Ledger() {
@@ -90,7 +89,7 @@ func (s *street) charged() []string {
 	return moved
 }
 
-// weekLater lets a week pass at the providers, and payonce ask them about what is open.
+// weekLater advances the providers' clock by a week, and has payonce query the charges that are still open.
 func (s *street) weekLater() {
 	s.t.Helper()
 	answer := httptest.NewRecorder()
@@ -102,7 +101,7 @@ func (s *street) weekLater() {
 	require.NoError(s.t, err)
 }
 
-// press is a button on a page of the wallet or the bank.
+// press clicks a button on a page of the simulated wallet or bank.
 func (s *street) press(page, button string) {
 	s.t.Helper()
 	v := visitor{street: s}
@@ -110,7 +109,7 @@ func (s *street) press(page, button string) {
 	require.Equal(s.t, http.StatusOK, status, body)
 }
 
-// visitor is somebody who speaks with the shop without its page.
+// visitor is an HTTP client that calls the shop directly, without a browser.
 type visitor struct {
 	*street
 	client http.Client

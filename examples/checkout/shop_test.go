@@ -60,7 +60,7 @@ func TestNetworkOffAndOn(t *testing.T) {
 	require.Equal(t, []string{"wechat charge"}, b.charged())
 }
 
-// FF-43: the buyer opens WeChat's code, changes to Alipay, and pays inside WeChat instead.
+// FF-43: the buyer opens WeChat Pay's QR code, switches to Alipay, and then pays in WeChat after all.
 func TestAnotherWayFF43(t *testing.T) {
 	t.Parallel()
 	b := open(t).buyer("en")
@@ -106,19 +106,19 @@ func TestOnAPhone(t *testing.T) {
 	require.Equal(t, []string{"alipay charge", "wechat charge"}, b.charged())
 }
 
-// On a computer Alipay has a page too, for whom logs in there.
+// On a computer, the buyer can also log in and pay on Alipay's own page.
 func TestAlipaysPage(t *testing.T) {
 	t.Parallel()
 	b := open(t).buyer("en")
 	b.pays("alipay-page", 1)
-	b.do(chromedp.Click(chromedp.CSS("button[value=scan]"))) // or he logs in
+	b.do(chromedp.Click(chromedp.CSS("button[value=scan]"))) // the buyer could also log in instead
 	b.confirms()
 	b.sees("paid")
 	require.Equal(t, []string{"alipay charge"}, b.charged())
 }
 
-// A card that is refused in the shop's own form ends nothing: the buyer looks at WeChat's
-// code, comes back, and pays with the next card.
+// A card that is declined in the shop's own form does not end the order. The buyer switches to WeChat Pay's QR code,
+// comes back, and pays with another card.
 func TestCardsInOurPage(t *testing.T) {
 	t.Parallel()
 	b := open(t).buyer("en")
@@ -137,8 +137,8 @@ func TestCardsInOurPage(t *testing.T) {
 	require.Equal(t, []string{"stripe charge"}, b.charged())
 }
 
-// FF-44: a code runs out unused. The page gets a new one by itself; when that has run out
-// too, the buyer takes a card.
+// FF-44: a QR code expires unused, and the page gets a new one by itself. When that one has expired too, the buyer pays
+// by card.
 func TestCodeRunsOutFF44(t *testing.T) {
 	t.Parallel()
 	b := open(t).buyer("en")
@@ -192,7 +192,7 @@ func TestLanguagesKeyboardAndAccessibility(t *testing.T) {
 	for language, thanks := range map[string]string{"en-GB,en": "Thank you", "zh-CN,zh,en": "谢谢"} {
 		b := s.buyer(language)
 		b.accessible()
-		// To the ways of paying, down to the next one, to the button, without a mouse.
+		// Use only the keyboard: tab to the payment methods, select the next one, tab to the button and press it.
 		b.do(chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent(kb.ArrowRight), chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent(kb.Enter))
 		code := b.code()
 		b.accessible()

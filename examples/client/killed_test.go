@@ -16,9 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
-// The server is a process that is killed with kill -9 while the provider takes
-// the money, and started again. The program asks on until the claim's lease has
-// run out and the server has asked the provider.
+// The server is killed with kill -9 while the provider takes the money, and is then restarted. The program keeps
+// retrying until the claim's lease has expired and the server has queried the provider.
 func TestServerKilledAtWork(t *testing.T) {
 	t.Parallel()
 	binary := servertest.Build(t)
@@ -44,8 +43,7 @@ func TestServerKilledAtWork(t *testing.T) {
 	}
 }
 
-// startProcess starts payonce with the shortest lease that it takes, and a
-// simulator for it.
+// startProcess starts payonce with the shortest lease that it accepts, and a simulator for it.
 func startProcess(t *testing.T, binary string) (*testenv.Server, *testenv.Simulator) {
 	t.Helper()
 	ctx := t.Context()

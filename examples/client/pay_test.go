@@ -1,7 +1,7 @@
 //go:build slow
 
-// Package client_test runs the programs that docs/client.md links to against payonce with
-// a real database and the simulator, behind a front that loses answers.
+// Package client_test runs the programs that docs/client.md links to against payonce with a real database and the
+// simulator, behind a proxy (the "front") that loses responses.
 package client_test
 
 import (
@@ -48,10 +48,10 @@ const (
 
 const apiKey = "sk_test_client"
 
-// server is payonce behind a front.
+// server is payonce behind a proxy, the "front", that injects faults.
 type server struct {
 	t         *testing.T
-	url       string // of the front
+	url       string // the front proxy's URL
 	simulator *pspsim.Simulator
 	simURL    string
 
@@ -61,11 +61,10 @@ type server struct {
 	posts  []post
 }
 
-// action is what the front does with one POST instead of passing it on and its
-// answer back.
+// action is what the front proxy does with one POST, in place of forwarding it normally.
 type action func(s *server, w http.ResponseWriter, r *http.Request)
 
-// post is a POST as it came to the front.
+// post is a POST request as the front proxy received it.
 type post struct {
 	key, contentType, body string
 	at                     time.Time
@@ -118,7 +117,7 @@ func (s *server) front(w http.ResponseWriter, r *http.Request) {
 	act(s, w, r)
 }
 
-// pass passes a request and its answer on.
+// pass forwards a request to payonce, and its response to the client.
 func pass(s *server, w http.ResponseWriter, r *http.Request) {
 	api, err := url.Parse(s.api)
 	if err != nil {
@@ -127,14 +126,13 @@ func pass(s *server, w http.ResponseWriter, r *http.Request) {
 	(&httputil.ReverseProxy{Rewrite: func(p *httputil.ProxyRequest) { p.SetURL(api) }}).ServeHTTP(w, r)
 }
 
-// cut lets payonce finish, then cuts the connection instead of answering.
+// cut lets payonce finish, then cuts the connection instead of sending the response.
 func cut(s *server, _ http.ResponseWriter, r *http.Request) {
 	pass(s, httptest.NewRecorder(), r)
 	panic(http.ErrAbortHandler)
 }
 
-// cutAtWork cuts the connection while payonce waits for the provider, and lets
-// it work on.
+// cutAtWork cuts the connection while payonce waits for the provider, but lets payonce finish the request.
 func cutAtWork(s *server, _ http.ResponseWriter, r *http.Request) {
 	go pass(s, httptest.NewRecorder(), r.WithContext(context.WithoutCancel(r.Context())))
 	for s.simulator.Requests()["alipay/charge"] == 0 {
@@ -143,7 +141,7 @@ func cutAtWork(s *server, _ http.ResponseWriter, r *http.Request) {
 	panic(http.ErrAbortHandler)
 }
 
-// truncate cuts the connection in the middle of the answer's body.
+// truncate cuts the connection in the middle of the response body.
 func truncate(s *server, w http.ResponseWriter, r *http.Request) {
 	answer := httptest.NewRecorder()
 	pass(s, answer, r)
@@ -153,7 +151,7 @@ func truncate(s *server, w http.ResponseWriter, r *http.Request) {
 	panic(http.ErrAbortHandler)
 }
 
-// answer answers as a load balancer does, without payonce.
+// answer responds as a load balancer would, without forwarding the request to payonce.
 func answer(status int, header ...string) action {
 	return func(_ *server, w http.ResponseWriter, _ *http.Request) {
 		for i := 0; i < len(header); i += 2 {
@@ -173,7 +171,7 @@ func (s *server) arm(faults ...pspsim.Fault) {
 	}
 }
 
-// sent are the POSTs so far. All are the same request.
+// sent returns the POSTs received so far, and checks that they are all the same request.
 func (s *server) sent() []post {
 	s.t.Helper()
 	s.mu.Lock()
@@ -206,7 +204,7 @@ type program struct {
 	budget  string // seconds
 }
 
-// ended is what a program did.
+// ended is the result of running a program.
 type ended struct {
 	code           int
 	stdout, stderr string
@@ -229,7 +227,7 @@ func (p program) run(address, order, amount string) ended {
 	return ended{code: command.ProcessState.ExitCode(), stdout: stdout.String(), stderr: stderr.String()}
 }
 
-// pays runs the program, which has to pay, and returns the charge's number.
+// pays runs the program, checks that it has paid, and returns the charge's ID.
 func (p program) pays(address, order string) string {
 	p.t.Helper()
 	end := p.run(address, order, "1000")
@@ -250,7 +248,7 @@ func (p program) ends(code int, address, order string) ended {
 	return end
 }
 
-// key is the content of an order's key file; nothing else is left in the folder.
+// key returns the content of an order's key file, and checks that the program left no other files in the folder.
 func (p program) key(order string) string {
 	p.t.Helper()
 	files, err := filepath.Glob(filepath.Join(p.folder, "*"))
@@ -341,7 +339,7 @@ func stillAtWork(t *testing.T, p program) {
 
 func providerFailsBefore(t *testing.T, p program) {
 	s := serve(t, pspsim.Options{})
-	// Each is asked about at once, and no such trade is found.
+	// After each failure, payonce queries the provider at once and finds no such trade.
 	s.arm(pspsim.Fault{Op: "charge", Fault: "error_before", Times: 2})
 	p.pays(s.url, "order-1")
 	require.Greater(t, s.simulator.Requests()["alipay/charge"], 2)
@@ -358,8 +356,7 @@ func providerAnswerLost(t *testing.T, p program) {
 	s.charged(1)
 }
 
-// outcomeUnknown has the provider take the money and then answer nothing, also
-// not when it is asked.
+// outcomeUnknown has the provider take the money, and then respond neither to the charge nor to status queries.
 func outcomeUnknown(t *testing.T, p program) {
 	s := serve(t, pspsim.Options{Quiet: true})
 	s.arm(pspsim.Fault{Op: "charge", Fault: "drop_after"}, pspsim.Fault{Op: "query", Fault: "error_before", Times: 2})
@@ -446,7 +443,7 @@ func retryAfter(t *testing.T, p program) {
 	require.False(t, posts[3].at.Before(date), "%s, asked for %s", posts[3].at, date)
 	s.charged(1)
 
-	// One that is past the budget ends it at once.
+	// A Retry-After that exceeds the time budget ends the program at once.
 	s = serve(t, pspsim.Options{}, answer(503, "Retry-After", "86400"))
 	p.folder = t.TempDir()
 	p.ends(unknown, s.url, "order-1")
@@ -464,8 +461,8 @@ func refusedAtOnce(t *testing.T, p program) {
 	}
 }
 
-// refusedAfterUnknown: a refusal that never looked at the key says nothing of
-// the try before it, which had moved the money.
+// refusedAfterUnknown checks that a refusal made before the key was checked does not count as final, because an earlier
+// try has moved the money.
 func refusedAfterUnknown(t *testing.T, p program) {
 	s := serve(t, pspsim.Options{}, cut, answer(401), answer(401))
 	p.ends(unknown, s.url, "order-1")
@@ -475,8 +472,8 @@ func refusedAfterUnknown(t *testing.T, p program) {
 	s.charged(1)
 }
 
-// strangeAnswer: what does not come from payonce is no payment, and the api key
-// does not follow a redirect.
+// strangeAnswer checks that a response which is not from payonce never counts as a payment, and that the API key is not
+// sent on after a redirect.
 func strangeAnswer(t *testing.T, p program) {
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		t.Errorf("a redirect was followed, with Authorization %q", r.Header.Get("Authorization"))

@@ -72,7 +72,8 @@ def charge_alipay(order_id: str, amount: int, subject: str, auth_code: str, *, i
     if response.get("code") in NOT_PROCESSED and not is_retry:
         return "not_charged"
     is_declined = response.get("sub_code") in (DECLINES - {INVALID_CODE} if is_retry else DECLINES)
-    # The query resolves a timeout. It also confirms a reported success, which Alipay can still roll back.
+    # Query the status, to resolve a timeout. The query also confirms a reported success, which Alipay can still roll
+    # back.
     outcome = classify_trade(call_alipay("alipay.trade.query", out_trade_no=order_id), amount)
     return "declined" if outcome == "unknown" and is_declined else outcome
 
@@ -134,7 +135,7 @@ async def verify_alipay(request: Request) -> Webhook | None:
 
 async def verify_wechat(request: Request) -> Webhook | None:
     try:
-        # For any other serial number, the library would block on a download of certificates.
+        # Reject any other serial number, for which the library would block while it downloads certificates.
         if request.headers["Wechatpay-Serial"] != WECHAT_PUBLIC_KEY_ID:
             raise ValueError("unknown public key")
         if not (event := wechat.callback(request.headers, await read_body(request))):

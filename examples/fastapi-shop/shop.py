@@ -70,7 +70,7 @@ def get_order(order: OwnOrder) -> Order:
     return order
 
 
-# A rollback does not undo a charge. With recovers, a retry after a crash has claim.recovered set.
+# A rollback does not undo a charge, so this route uses recovers: a retry after a crash has claim.recovered set.
 @app.post("/orders/{order_id}/alipay", response_model=OrderView)
 @guard.route(scope=Depends(authenticate), transaction=Depends(get_db), recovers=True, lease=providers.LEASE)
 def pay_with_alipay(

@@ -119,7 +119,8 @@ type system struct {
 	started, kills int
 }
 
-// startSystem starts everything but the workers, which run script and start when a test waits for them.
+// startSystem starts everything except the workers. Those run the given script, and start when a test first waits for
+// them.
 func startSystem(t *testing.T, script string, workers int) *system {
 	t.Helper()
 	s := &system{t: t, db: pgtest.New(t), node: nodeexample.Prepare(t), script: script, size: workers, deliveries: map[string]int{}, workers: map[string]func(){}}
@@ -184,7 +185,7 @@ func (s *system) listWorkers() []string {
 	return keys
 }
 
-// passTime is an outage of all workers, in which Stripe forgets its keys. It is at least a day long.
+// passTime simulates an outage of all workers of at least a day, during which Stripe forgets its idempotency keys.
 func (s *system) passTime(outage time.Duration) {
 	for _, apiKey := range s.listWorkers() {
 		s.kill(apiKey)
@@ -202,7 +203,7 @@ func (s *system) waitFor(what string, holds func() bool) {
 	}
 }
 
-// request makes a withdrawal, to which a fault will happen.
+// request creates a withdrawal, and plans the given fault for it.
 func (s *system) request(id string, f fault) withdrawal {
 	s.stripe.plan(id, f)
 	return withdrawal{ID: id, Attempt: 1, Amount: 500, Currency: "usd", Destination: "acct_1", RequestedAt: time.Now().Add(s.ahead).Format(time.RFC3339)}

@@ -29,7 +29,7 @@ func deal(random *rand.Rand) []fault {
 	return deck
 }
 
-// findPaidTwice is the check that matters, and it reads only Stripe's records.
+// findPaidTwice returns the withdrawals that have more than one transfer. It reads only Stripe's records.
 func findPaidTwice(s *system, withdrawals ...withdrawal) (ids []string) {
 	for _, w := range withdrawals {
 		if len(s.stripe.read(w.ID).transfers) > 1 {
@@ -141,7 +141,7 @@ func TestNobodyIsPaidTwice(t *testing.T) {
 	assert.GreaterOrEqual(t, counts["replayed deliveries"], len(passing))
 }
 
-// Each part of the job is needed, and the check notices when one is missing.
+// Removing any safeguard from the job leads to a double payment, and the check detects it.
 func TestBrokenJobsPayTwice(t *testing.T) {
 	t.Parallel()
 	mutations := []struct {

@@ -29,7 +29,7 @@ const (
 	refused      fault = "refused"
 	refusalLost  fault = "refused, response lost"
 	invalid      fault = "fails validation"
-	// These last until Stripe has forgotten its keys.
+	// These faults last until Stripe has forgotten its idempotency keys.
 	forgottenListed   fault = "key forgotten, transfer listed"
 	forgottenUnlisted fault = "key forgotten, list lags"
 	paidThenInvalid   fault = "response lost, list lags, then fails validation"
@@ -50,13 +50,13 @@ type history struct {
 	// emptyLookups counts the lists that left out an existing transfer.
 	emptyLookups int
 	replays      int
-	// struck tells that the fault changed a response.
+	// struck means that the fault has changed a response.
 	struck    bool
 	transfers []string
 	forms     []string
 }
 
-// response has the status 0 if the connection closes instead.
+// response is a response of the fake Stripe. Status 0 means that the connection is closed instead.
 type response struct {
 	status   int
 	body     any
@@ -69,8 +69,8 @@ type storedKey struct {
 	response *response
 }
 
-// fakeStripe has the transfers and the idempotency keys of Stripe's API v1. It stores every result of an execution, errors included,
-// but not a rate limit or a validation error. It finishes a request whose client has gone.
+// fakeStripe simulates the transfers and the idempotency keys of Stripe's API v1. It stores every result of an execution, errors
+// included, but not a rate limit or a validation error. It finishes a request even if the client has disconnected.
 type fakeStripe struct {
 	// kill ends the worker with this API key.
 	kill func(apiKey string)

@@ -29,7 +29,8 @@ const measureAge = (withdrawal) => (Date.now() - Date.parse(withdrawal.requested
 /** @param {Withdrawal} withdrawal @param {Claim} claim */
 async function sendTransfer (withdrawal, claim) {
   const { id, amount, currency, destination } = withdrawal
-  const mayHaveRun = claim.recovered || measureAge(withdrawal) >= TTL - HOUR // after its TTL, the guard has forgotten the key too
+  // After the TTL, the guard has forgotten the key too, so `recovered` would be false.
+  const mayHaveRun = claim.recovered || measureAge(withdrawal) >= TTL - HOUR
   if (mayHaveRun) {
     const [earlier] = (await stripe.transfers.list({ transfer_group: id, limit: 1 })).data
     if (earlier) return { transfer: earlier.id }

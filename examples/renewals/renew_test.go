@@ -232,7 +232,7 @@ func TestDeclinedRenewalsAreRetriedAsStripeAdvises(t *testing.T) {
 	s.finish()
 
 	require.NoError(t, s.simulator.SetStripeCard(s.methods[0], goodCard))
-	require.NoError(t, s.simulator.SetStripeCard(s.methods[2], goodCard)) // A retry would now show in the ledger.
+	require.NoError(t, s.simulator.SetStripeCard(s.methods[2], goodCard)) // With a good card, a wrong retry would now show in the ledger.
 	api := apiclient.Client{URL: s.url, APIKey: apiKey}
 	paid := api.Post(t.Context(), "/v1/charges", "buyer",
 		fmt.Sprintf(`{"order_id":%q,"provider":"stripe","amount":1003,"currency":"USD","payment_method":%q}`, orderID(3), goodCard))
@@ -270,7 +270,8 @@ func TestDeclinedRenewalsAreRetriedAsStripeAdvises(t *testing.T) {
 	}
 }
 
-// A job that was killed before it stored an outcome may next run after the grace period, when its keys have expired.
+// A job that was killed before it stored an outcome may not run again until after the grace period, when its keys have
+// expired.
 func TestRenewalPaidInTimeIsNotExpiredByALateRun(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, goodCard, goodCard, goodCard)
@@ -293,7 +294,7 @@ func TestRenewalPaidInTimeIsNotExpiredByALateRun(t *testing.T) {
 	require.Equal(t, map[string]int{orderID(0): 1}, s.countPayments())
 }
 
-// The job loses each outcome, and the subscription changes before its next run.
+// The job loses the outcome of each charge, and the subscription changes before the job runs again.
 func TestChangedSubscriptionIsChargedOnce(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, goodCard, goodCard, emptyCard, emptyCard, goodCard)
@@ -311,7 +312,7 @@ func TestChangedSubscriptionIsChargedOnce(t *testing.T) {
 	s.finish()
 
 	statuses, declines := s.sql("")
-	payments := s.countPayments() // It knows an order by its first price.
+	payments := s.countPayments() // It identifies an order by its original price.
 	require.Len(t, payments, 5)
 	for i := range 5 {
 		require.Equal(t, "paid", statuses[orderID(i)], orderID(i))

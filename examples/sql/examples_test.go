@@ -104,7 +104,7 @@ func installed(program string) bool {
 	return err == nil
 }
 
-// libpq is a database as the environment of libpq's kin names it.
+// libpq returns the PG* environment variables with which libpq and similar drivers connect to a database.
 func libpq(database *url.URL) []string {
 	password, _ := database.User.Password()
 	return []string{

@@ -14,7 +14,7 @@ import (
 	"github.com/payonce/payonce/bench/internal/benchdb"
 )
 
-// echo answers with what it gets, until the test ends.
+// echo starts a server that sends back whatever it receives, until the test ends.
 func echo(t *testing.T) string {
 	t.Helper()
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -35,8 +35,7 @@ func echo(t *testing.T) string {
 	return listener.Addr().String()
 }
 
-// fastest is the shortest of some round trips: what other work on the machine
-// adds is not the wire's.
+// fastest returns the shortest of several round trips, which excludes delays caused by other load on the machine.
 func fastest(t *testing.T, address string) time.Duration {
 	t.Helper()
 	conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", address)
@@ -61,7 +60,7 @@ func TestAWireAddsItsRoundTripAndLosesNothing(t *testing.T) {
 	wire, err := benchdb.StartWire(t.Context(), server, added)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = wire.Close() })
-	// Clocks of two cores of a virtual machine may differ a little.
+	// Allow a margin, because the clocks of two cores of a virtual machine may differ slightly.
 	require.GreaterOrEqual(t, fastest(t, wire.Address()), added*3/4)
 	require.EqualValues(t, 30, wire.RoundTrips())
 

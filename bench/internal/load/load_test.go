@@ -15,11 +15,11 @@ import (
 	"github.com/payonce/payonce/bench/internal/load"
 )
 
-// sleep waits on the clock of a test.
+// sleep waits on the test's fake clock.
 func sleep(until time.Time) { time.Sleep(time.Until(until)) }
 
-// A server that stalls makes the calls late that should have started meanwhile:
-// their latency counts from when they should have.
+// When a server stalls, the calls that should have started meanwhile are late. Their latency must count from their
+// scheduled start.
 func TestALatencyCountsFromTheScheduledStart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

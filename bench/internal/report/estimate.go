@@ -36,7 +36,7 @@ func EstimateAddedRatio(of, ofBaseline, to, toBaseline *Series) Figure {
 	a, aBase, b, bBase := of.sortBuckets(), ofBaseline.sortBuckets(), to.sortBuckets(), toBaseline.sortBuckets()
 	f := bootstrap(len(of.rounds), func(weights []int) float64 {
 		median := func(buckets []bucket) float64 { return findPercentile(buckets, weights, 50) }
-		// On a busy machine the divisor can be zero, and JSON cannot hold an infinite ratio.
+		// Keep the divisor above zero. On a busy machine it can be zero, and JSON cannot hold an infinite ratio.
 		const microsecond = 1e3
 		return (median(a) - median(aBase)) / max(median(b)-median(bBase), microsecond)
 	})

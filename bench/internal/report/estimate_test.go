@@ -33,7 +33,7 @@ func TestIntervalsCoverTheTrueDifference(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, percentile := range []float64{50, 99} {
-		truth, covered := -math.Log(1-percentile/100), 0 // between exponential latencies with means of 2 and 1
+		truth, covered := -math.Log(1-percentile/100), 0 // the true difference between exponential latencies with means of 2 and 1
 		for range 40 {
 			slow := drawSeries(t, func(int) float64 { return 2 * random.ExpFloat64() })
 			fast := drawSeries(t, func(int) float64 { return random.ExpFloat64() })

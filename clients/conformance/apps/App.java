@@ -300,7 +300,8 @@ public class App {
         Function<HttpServletRequest, String> scope = request -> path.equals("/unscoped") ? null : request.getHeader("Authorization");
         IdempotencyGuard guard = LEGACY ? new IdempotencyGuard(pool, scope) : IdempotencyGuard.scoped(pool, scope);
         guard.schema = System.getenv("SCHEMA");
-        filter(path, path.equals("/one-connection") ? guard::doFilter : guard); // Its init would open a second pool of the application.
+        // Passing only doFilter skips the filter's init, which would open a second pool of the application.
+        filter(path, path.equals("/one-connection") ? guard::doFilter : guard);
         serve(path, handler);
         return guard;
     }
@@ -337,7 +338,7 @@ public class App {
         String url = "jdbc:postgresql://" + database.getHost() + ":" + database.getPort() + database.getPath()
             + "?user=" + account[0] + "&password=" + account[1];
         if (System.getenv("POOLED") != null && !forGuard) {
-            url += "&prepareThreshold=0"; // Only the application's own statements need this.
+            url += "&prepareThreshold=0"; // The guard detects the pooler itself; only the application's own statements need this.
         }
         if (LEGACY) {
             BasicDataSource pool = new BasicDataSource();

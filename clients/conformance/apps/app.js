@@ -84,7 +84,7 @@ post('/capture', capture)
 post('/unscoped', capture, { scope: () => null })
 post('/undefined', capture, { scope: (req) => req.account?.id })
 
-// The benchmark compares these with /capture.
+// Unguarded routes, which the benchmark compares with /capture.
 const postUnguarded = (path, handler) => app.post(path, authenticate, lookUp, express.json(), forwardErrors(handler))
 async function insertInTransaction (req, res) {
   const client = await shop.connect()

@@ -35,7 +35,7 @@ pools: dict[str, Any] = {}
 
 
 async def open_pool() -> Any:
-    """Returns the application's own pool. It prepares statements as the guard does: unless a pooler is in the way."""
+    """Returns the application's own pool. Like the guard, it prepares statements only on a direct connection."""
     if DRIVER == "asyncpg":
         import asyncpg
 
@@ -67,7 +67,9 @@ async def begin_with_driver() -> AsyncIterator[Any]:
 
 @asynccontextmanager
 async def begin_and_reset() -> AsyncIterator[Any]:
-    """asyncpg's pools and the guard's both reset a connection after use, which the relay counts as a commit. This adds no round trip."""
+    """Runs a transaction and resets the connection in the same round trip as COMMIT. asyncpg's pools and the guard's also reset a
+    connection after use, and the relay counts that as a commit.
+    """
     async with await connect() as conn:
         await conn.execute("BEGIN")
         yield conn

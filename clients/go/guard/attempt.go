@@ -55,7 +55,7 @@ func (a *attempt) perform(ctx context.Context, work func(context.Context)) {
 	goroutine.Mark(&a.claim, call)
 }
 
-// readDeclared returns the result that the application has declared through its claim, or ByStatus.
+// readDeclared returns the result that the application declared with Claim.Release or Claim.Abandon, or else ByStatus.
 func (a *attempt) readDeclared() Result {
 	switch {
 	case atomic.LoadUint32(&a.claim.abandoned) != 0:

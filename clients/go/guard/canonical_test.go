@@ -29,7 +29,7 @@ func TestCanonicalForms(t *testing.T) {
 	}
 }
 
-// spell writes the value that meaning chooses, in the way that style chooses.
+// spell writes a random JSON value. The generator meaning chooses the value, and style chooses its formatting.
 func spell(meaning, style *rand.Rand, depth int) string {
 	space := []string{"", " ", "\n\t"}[style.IntN(3)]
 	switch kind := meaning.IntN(6 - 2*(depth/4)); kind {

@@ -8,14 +8,16 @@ import (
 	"sync/atomic"
 )
 
-// record is a response or a result as the database stores it. Its body is nil if that cannot be stored.
+// record is a response, or a job's result, in the form that the database stores. Its body is nil if the body cannot be
+// stored.
 type record struct {
 	status  int
 	headers string
 	body    []byte
 }
 
-// close ends the transaction and records the response. It returns what to send instead, if anything.
+// close ends the transaction and records the response. It returns a replay or a problem if that must be sent instead,
+// and otherwise nil.
 func (a *attempt) close(ctx context.Context, response record, result Result) *outcome {
 	a.stopExtending()
 	state := "none"
@@ -75,7 +77,7 @@ func (a *attempt) closeTransaction(ctx context.Context, response record, result 
 	return hasKey && !a.usesGuardPool && a.tx.send(ctx, false, a.tx.listCall(a.describe(response, result, state, got))...) == nil
 }
 
-// describe returns the statement that records a response.
+// describe builds the SQL call that records a response.
 func (a *attempt) describe(response record, result Result, state string, got *outcome) statement {
 	s, r := a.route, &a.request
 	var body any

@@ -21,7 +21,8 @@ var (
 type connection interface {
 	exec(ctx context.Context, text string) error
 	query(ctx context.Context, text string, args ...any) row
-	// withPgx calls use with the driver's own connection. For another driver, and in a test's transaction, it returns errOtherDriver.
+	// withPgx calls use with the underlying pgx connection. With another driver, or in a test's transaction, it returns
+	// errOtherDriver.
 	withPgx(use func(*pgx.Conn) error) error
 	// lend makes a transaction on this connection available to the handler, through the claim.
 	lend(*transaction, *Claim)

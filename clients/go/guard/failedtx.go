@@ -33,7 +33,8 @@ func (t failedTx) SendBatch(context.Context, *pgx.Batch) pgx.BatchResults  { ret
 func (t failedTx) Query(context.Context, string, ...any) (pgx.Rows, error) { return t.batch.Query() }
 func (t failedTx) QueryRow(context.Context, string, ...any) pgx.Row        { return t.batch.QueryRow() }
 
-// failedBatch and failedRows embed their interfaces, so they still compile when pgx adds a method.
+// failedBatch and failedRows embed the pgx interfaces that they implement, so they still compile when pgx adds a
+// method.
 type failedBatch struct {
 	pgx.BatchResults
 	err error

@@ -22,7 +22,8 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
-// Guard owns the connections for routes without a transaction of the application. It is safe for concurrent use.
+// Guard owns the connection pools that routes use when they do not join the application's transaction. It is safe for
+// concurrent use.
 type Guard struct {
 	// Claims and transactions use separate pools, so that long transactions cannot starve claims and replays.
 	claims, transactions *pgxpool.Pool
@@ -33,7 +34,7 @@ type Guard struct {
 	statements   map[string]string
 	// openHere is the statement open_here, with the expression mustBeginLate added as its last column.
 	openHere string
-	// joined is the configuration of an application's pool whose BeforeConnect also applies to the guard.
+	// joined is the configuration of the application's pool, whose BeforeConnect hook the guard also uses.
 	joined  atomic.Pointer[pgxpool.Config]
 	waiters waiters
 	jobs    memory

@@ -18,9 +18,8 @@ func (g *Guard) Middleware(scope func(*http.Request) string, options ...Option) 
 	return g.Route(options...).wrap(scope)
 }
 
-// Legacy is the middleware that package examples/middleware/nethttp exports as Guard. Unlike
-// Guard.Middleware, it leaves requests with the scope "" unguarded and stores a 408.
-// Its fields match the Options.
+// Legacy is the middleware that package examples/middleware/nethttp exports as Guard. Unlike Guard.Middleware, it
+// leaves requests with the scope "" unguarded, and stores a 408 response for replay. Its fields match the Options.
 type Legacy struct {
 	Pool     *pgxpool.Pool
 	Scope    func(*http.Request) string

@@ -74,7 +74,7 @@ func (c *recorder) encodeHeaders(extra []string) string {
 	stored := map[string]string{}
 	for _, name := range slices.Concat(contract.StoredHeaders, extra) {
 		values := c.header.Values(name)
-		if isCookie(name) { // Earlier middleware sets its own cookies again on a replay.
+		if isCookie(name) { // Skip cookies from earlier middleware, which sets them again on a replay.
 			values = slices.DeleteFunc(slices.Clone(values), func(cookie string) bool { return slices.Contains(c.w.Header().Values(name), cookie) })
 		}
 		if len(values) > 0 {

@@ -72,8 +72,8 @@ func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 	return err
 }
 
-// limitOrphan cancels a handler whose client has left and whose lease is over. It may be waiting for its
-// own locks or for a second connection, and would then keep its connection for ever.
+// limitOrphan cancels a handler whose client has disconnected and whose lease has ended. Such a handler may be blocked
+// on its own locks or on a second connection, and would otherwise keep its connection forever.
 func (a *Attempt) limitOrphan(work context.Context) (_ context.Context, stop func()) {
 	work, cancel := context.WithCancelCause(work)
 	returned := make(chan struct{})
@@ -95,8 +95,8 @@ func (a *Attempt) limitOrphan(work context.Context) (_ context.Context, stop fun
 	}
 }
 
-// End records the response and sends it, or sends a replay or a problem in its place.
-// If the handler failed and nothing was written, it leaves the response to the caller.
+// End records the response and sends it, or sends a replay or a problem in its place. If the handler failed without
+// writing anything, End sends nothing, and the caller must respond.
 func (a *Attempt) End() {
 	if a.route.allowEmpty && !a.failed {
 		a.WriteHeader(http.StatusOK)

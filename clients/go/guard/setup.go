@@ -96,7 +96,8 @@ func (g *Guard) checkVersion(run func(statement) error) error {
 		"{needed}", strconv.Itoa(contract.GuardVersion)).Replace(contract.Messages[message]))
 }
 
-// explainMissingSQL replaces the error about a missing function or schema with one that names the versions.
+// explainMissingSQL replaces PostgreSQL's error about a missing function or schema with an error that names the
+// installed and the required SQL versions.
 func (g *Guard) explainMissingSQL(err error, run func(statement) error) error {
 	if isMissingSQL(err) {
 		if cause := g.checkVersion(run); errors.As(cause, new(setupError)) {

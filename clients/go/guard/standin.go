@@ -54,7 +54,7 @@ func (s *Route) connectStandIn(ctx context.Context) (connection, error) {
 	return conn, err
 }
 
-// standInConnection translates the guard's commands to what every driver of database/sql supports.
+// standInConnection translates the guard's transaction commands into calls that every database/sql driver supports.
 type standInConnection struct {
 	*sqlConnection
 	own *lazyTx // nil in a test's transaction

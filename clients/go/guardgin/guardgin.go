@@ -23,9 +23,8 @@ type recording struct {
 	end    func()
 }
 
-// Record lets guarded routes store what an error middleware renders for c.Error. Register it
-// just before that middleware, and after any that replaces c.Writer, such as compression.
-// It does nothing on other routes.
+// Record lets guarded routes store the response that an error-handling middleware renders for c.Error. Register it just
+// before that middleware, and after any that replaces c.Writer, such as compression. It does nothing on other routes.
 func Record(c *gin.Context) {
 	pending := &recording{writer: c.Writer}
 	c.Set(recordingKey, pending)
@@ -93,7 +92,7 @@ func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guar
 			w.flushStatus()
 			return nil
 		})
-		c.Abort() // if a panic after a complete response was recovered, the rest of the chain must not run
+		c.Abort() // After a recovered panic that followed a complete response, the rest of the chain must not run.
 		if err != nil && !recorded && !w.Written() {
 			slog.WarnContext(request.Context(), "payonce: the response to c.Error cannot be stored; register guardgin.Record just before the error middleware")
 		}

@@ -17,8 +17,9 @@ import (
 )
 
 // Join is guard.JoinDB for GORM: whatever runs on db.WithContext with the request's context is part of
-// the route's transaction, and its own transactions become savepoints. A statement without that context is
-// not, so it cannot see the request's rows. If the handler's goroutine runs one, its caller is logged.
+// the route's transaction, and its own transactions become savepoints. A statement without that context runs
+// outside the transaction, so it cannot see the request's rows. If the handler's goroutine runs such a
+// statement, the calling line is logged.
 //
 // Pass the result of gorm.Open at startup. The explicit transactions of a session that was derived
 // before this call, and db.Connection, stay outside the route's transaction, and are logged too.
@@ -138,7 +139,7 @@ func (r *router) isViewOfPool(pool gorm.ConnPool) bool {
 	return pool == gorm.ConnPool(r) || pool == gorm.ConnPool(r.base)
 }
 
-// checkPool reports a handler's statement that is about to run on a connection that the router did not choose.
+// checkPool logs a handler's statement if it is about to run on a connection that bypasses the router.
 func (r *router) checkPool(db *gorm.DB) {
 	switch db.Statement.ConnPool.(type) {
 	case *router, *savepoint:

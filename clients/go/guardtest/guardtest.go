@@ -58,8 +58,8 @@ func WithClaim(ctx context.Context, claim *guard.Claim) context.Context {
 	return context.WithValue(ctx, guard.ClaimKey, claim) //nolint:staticcheck // Gin's contexts need a string as the key
 }
 
-// Reset deletes all keys of schema "guard". The URL's role must own that schema. Now and when the test ends,
-// it also closes the idle connections of every guard, so that the database can be dropped.
+// Reset deletes all keys of schema "guard". The URL's role must own that schema. It also closes the idle connections of
+// every guard, both now and when the test ends, so that the database can be dropped.
 func Reset(t testing.TB, databaseURL string) {
 	t.Helper()
 	ResetSchema(t, databaseURL, "guard")

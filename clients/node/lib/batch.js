@@ -80,7 +80,8 @@ function sendBatch (client, steps, prepared) {
         this.callback(null, { rows: [], fields: [] })
       }
     })
-    client.query(query, (/** @type {unknown} */ error) => error ? reject(error) : resolve(row)) // tracers end their spans in this callback
+    // Pass a callback, because tracers end their spans in it.
+    client.query(query, (/** @type {unknown} */ error) => error ? reject(error) : resolve(row))
   })
 }
 

@@ -49,7 +49,7 @@ class Capture {
     /** @type {Promise<Captured | null>} Resolves to null if the handler aborted its response. */
     this.response = new Promise((resolve) => { this.#resolve = resolve })
     this.releaseSocket = keepOpen(res.req.socket, (error) => {
-      // Express destroys the socket when a handler fails after its headers were sent.
+      // Express destroys the socket when a handler fails after sending its headers, so treat that as an aborted response.
       if (this.#head && !error) this.abort()
       this.#closing = this.#ended && !error
       return this.#closing

@@ -1,5 +1,6 @@
 'use strict'
-// For the testing module only: the keys that this process has claimed, which reset may delete from any database.
+// Used only by the testing module. It remembers the keys that this process has claimed, which reset() may delete even in a
+// non-test database.
 /** @import { Source } from './connection' */
 /** @import { Database } from './database' */
 /**

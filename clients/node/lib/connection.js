@@ -1,5 +1,5 @@
 'use strict'
-// A pg connection on loan from a pool: deadlines, retries, prepared statements and standby confirmation.
+// Wraps a pg connection borrowed from a pool, and adds deadlines, retries, prepared statements and standby confirmation.
 /** @import { Pool, PoolClient } from 'pg' */
 /** @import { Prepared, Step } from './batch' */
 /**
@@ -19,7 +19,7 @@ const contract = require('./contract.json')
 const CLAIM_TIMEOUT = 2000
 const FINISH_TIMEOUT = 10000
 const TRANSIENT = new RegExp(contract.transient_sqlstates)
-const UNKNOWN_STATEMENT = '26000' // after the application's DISCARD ALL
+const UNKNOWN_STATEMENT = '26000' // raised for a prepared statement after the application has run DISCARD ALL
 const ABORTED = '25P02'
 const FIND_BACKEND = { name: '', text: 'SELECT pg_catalog.pg_backend_pid() AS pid', values: [] }
 // Detects an open transaction: now() equals statement_timestamp() only in the first command of a transaction.

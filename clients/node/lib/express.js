@@ -17,7 +17,7 @@ function noteError (error, req, res, next) {
 
 /**
  * Express does not tell a middleware that a later handler failed, so an error handler is added to the end of the route.
- * Returns a function that tells whether the request's route failed before it responded.
+ * Returns a function that reports whether the route failed before it responded.
  * @type {(req: Request) => () => boolean}
  */
 function watchErrors (req) {

@@ -63,7 +63,7 @@ function isExact (text) {
 }
 
 /**
- * Writes a value with sorted names. Unlike JSON.stringify, it throws rather than give two values the same text.
+ * Writes a value with sorted names. Unlike JSON.stringify, it throws if two different values would get the same text.
  * @param {any} value
  * @returns {string}
  */

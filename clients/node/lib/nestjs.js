@@ -49,7 +49,7 @@ const guardHandler = (route, req, res, next) => new Observable((subscriber) => {
       subscriber.complete()
     })
   }, (error) => subscriber.error(error))
-  // This runs after an error, and when an outer interceptor gives up on the handler.
+  // This teardown runs after an error, and also when an outer interceptor stops waiting for the handler.
   return () => { failed = !completed && !res.headersSent }
 })
 

@@ -71,7 +71,7 @@ async function findKey (req, find) {
  */
 async function readBody (req, limit) {
   if (Number(req.headers['content-length']) > limit) return 'body_too_large'
-  if (req.readableDidRead || Buffer.isBuffer(req.body)) { // serverless-http sets req.body without reading
+  if (req.readableDidRead || Buffer.isBuffer(req.body)) { // serverless-http sets req.body without reading the stream
     const body = serializeParsedBody(req)
     return body.length > limit ? 'body_too_large' : body
   }

@@ -191,7 +191,7 @@ export function once (tx: Transaction, options: OnceOptions): Promise<boolean>
 export function outsideTransaction<T> (work: () => T): T
 /** Returns one statement that installs or upgrades the guard. It is safe to run again. */
 export function sql (schema?: string): string
-/** Like Guard.express, but a null scope leaves a request unguarded and a 408 is stored. */
+/** Like Guard.express, but a request with a null scope runs unguarded, and a 408 response is stored for replay. */
 export function idempotencyGuard (options: LegacyOptions): Middleware
 
 declare global {

@@ -1,5 +1,5 @@
 'use strict'
-// What HTTP scenarios cannot show. clients/conformance runs this with a DATABASE_URL.
+// Tests of the API that the HTTP scenarios cannot cover. clients/conformance runs this with a DATABASE_URL.
 
 const assert = require('node:assert/strict')
 const { randomUUID } = require('node:crypto')

@@ -13,7 +13,10 @@ const { admin, connectionString, countKeys, countRows, createGate, createKey, gu
 const scope = 'shop'
 const route = (t, transaction, handler) => serve(t, guard.express({ scope, transaction }), async (req, res) => res.sendStatus(await handler(req.claim) ?? 201))
 
-/** Checks that a route without a transaction works after its role's password has changed. open gets settings that are changed in place. */
+/**
+ * Checks that a route without a transaction works after its role's password has changed. open receives a settings object, which this
+ * function later changes in place.
+ */
 async function checkRotation (t, open) {
   const { host, port, database } = new Client({ connectionString })
   const settings = { host, port, database, user: `rotated_${createKey().slice(0, 8)}`, password: 'first' }

@@ -17,6 +17,7 @@ test("routes work under Datadog's tracer, and no span holds a response", { timeo
     DD_CRASHTRACKING_ENABLED: 'false',
     DD_RUNTIME_METRICS_ENABLED: 'false'
   })
-  require('dd-trace').init({ flushInterval: 100, dbmPropagationMode: 'full', startupLogs: false }).use('http', { server: false }) // it would trace its own agent
+  // Otherwise it would trace the test's agent server.
+  require('dd-trace').init({ flushInterval: 100, dbmPropagationMode: 'full', startupLogs: false }).use('http', { server: false })
   await require('./traced').checkTracer(t, () => received)
 })

@@ -75,7 +75,7 @@ const layers = {
   'extended prisma': { ...prisma, open: (max, settings) => openPrisma(max, settings).$extends({ query: { $allOperations: ({ args, query }) => query(args) } }) }
 }
 
-// The guard does not reach into an adapter that it does not know.
+// Prisma with a subclassed adapter, whose pool the guard does not access because it does not recognize the adapter.
 const subclassedPrisma = { ...prisma, open: (max, settings) => openPrisma(max, settings, class extends PrismaPg {}) }
 
 module.exports = { layers, openPrisma, openTypeOrm, subclassedPrisma }

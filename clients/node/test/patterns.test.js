@@ -45,7 +45,7 @@ function testLayer ({ open, close, insert, raw, transact }, isDirect) {
       const [db, wallet, read] = [await connect(t), createName('wallet'), createGate()]
       captureLog(t)
       await admin.query(`CREATE TABLE ${wallet} AS SELECT 100 AS balance`)
-      t.mock.timers.enable({ apis: ['setInterval'] }) // no deadline ends a wrong wait
+      t.mock.timers.enable({ apis: ['setInterval'] }) // freeze the guard's timer, so that a wrong wait hangs instead of timing out
       const debit = (between) => transact(db, async (tx) => {
         await raw(tx, `SELECT 1 / (balance >= 80)::int FROM ${wallet} FOR UPDATE`)
         await between?.()

@@ -15,7 +15,7 @@ const guard = new Guard({ settingsFrom: admin, claimTimeout: 60 })
 const never = () => assert.fail('the function ran')
 const readKey = async (key) => (await admin.query('SELECT *, expires_at - completed_at AS ttl FROM guard.idempotency_keys WHERE key = $1', [key])).rows[0]
 
-/** Starts a job that runs until the returned function is called with its last step. */
+/** Starts a job and returns a function that finishes it. That function's argument runs as the job's last step. */
 async function startJob (key, options, owner = guard) {
   const [started, finished] = [createGate(), createGate()]
   const running = owner.run('jobs', key, null, (claim) => started.open() ?? finished.then((step) => step(claim)), options)

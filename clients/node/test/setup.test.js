@@ -117,7 +117,7 @@ test('an owner without CREATEROLE can install, and no connection outlives a Nest
   const shared = new Guard({ connectionString: url })
   for (const [own, transaction] of [[shared, false], [shared, true], [new Guard({ connectionString: url }), false]]) {
     const { app, send } = await startApp(t, own, { transaction })
-    await waitUntil(async () => await countSessions('datname', name) === 0) // the check at startup keeps none
+    await waitUntil(async () => await countSessions('datname', name) === 0) // the check at startup leaves no connection open
     assert.deepEqual([await send(createKey()), await countSessions('datname', name) > 0], ['201', true])
     await app.close()
   }

@@ -6,11 +6,15 @@ const { layers } = require('./layers')
 const { countRows, createKey, guard, serve, waitUntil } = require('./support')
 
 const SECRET = 'secret_of_the_response'
-// Base64 depends on the text's offset, and so do its first and last characters.
+// The forms in which the secret could appear in a trace. Its base64 form depends on its offset, and the first and last characters
+// also depend on the surrounding text.
 const ENCODED = [SECRET, Buffer.from(SECRET).toString('hex'), [...Buffer.from(SECRET)].join(),
   ...['', ' ', '  '].map((offset) => Buffer.from(offset + SECRET).toString('base64').slice(4, -4))]
 
-/** Checks the responses, and that the guard's calls were traced without them. readExport returns all spans so far as text. */
+/**
+ * Checks the responses, and that the guard's calls were traced without the responses' content. readExport returns all spans so
+ * far as text.
+ */
 async function checkTracer (t, readExport) {
   for (const name of ['none', 'pg', 'knex', 'drizzle', 'prisma', 'typeorm']) {
     const { open, close, insert, transact } = layers[name] ?? layers.pg

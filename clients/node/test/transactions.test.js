@@ -1,5 +1,5 @@
 'use strict'
-// When the guard takes its connection and its snapshot, and what its claim leaves behind.
+// Tests when the guard takes its connection and its snapshot, and what state its claim leaves behind.
 
 const assert = require('node:assert/strict')
 const { describe, test } = require('node:test')
@@ -17,7 +17,7 @@ const withSetting = (setting) => ({ connectionString, options: `-c ${setting.rep
 const REPEATABLE = withSetting('default_transaction_isolation=repeatable read')
 const sendTogether = (send, count) => Promise.all(Array.from({ length: count }, () => send(createKey())))
 
-/** Returns a function whose calls all wait for the last one. */
+/** Returns a function whose calls all block until it has been called count times. */
 function createBarrier (count) {
   const gate = createGate()
   return () => {
@@ -208,7 +208,7 @@ test('a handler that gets no connection releases its key, and cannot succeed wit
     const checkOut = t.mock.method(db, 'connect')
     let runs = 0
     const send = await route(t, { transaction: db }, async () => {
-      await waitUntil(() => db.idleCount === 1) // the claim's connection
+      await waitUntil(() => db.idleCount === 1) // the connection that made the claim is back in the pool
       if (++runs === 1) checkOut.mock.mockImplementationOnce(() => Promise.reject(new TypeError('refused')))
       return layers.pg.insert(db, key).then(() => 201, end)
     })

@@ -101,7 +101,8 @@ def _is_imported_outside_tests() -> bool:
     That happens when an application scans its package for routes or providers, and so imports the tests inside it.
     """
     callers = {str(frame.f_globals.get("__name__")).partition(".")[0] for frame, _ in traceback.walk_stack(None)}
-    # The workers of Django's parallel runner import tests while they unpickle them, so no runner is on their stack.
+    # Also check sys.modules: the workers of Django's parallel runner import tests while unpickling, with no runner on their
+    # stack.
     return "importlib" in callers and callers.isdisjoint(_TEST_RUNNERS) and "django.test.runner" not in sys.modules
 
 

@@ -159,7 +159,7 @@ class ViewTest(ViewCase):
         for status, writes in ((201, 1), (402, 0)):
             self.key += "-next"
             self.serve(lambda request, status=status: HttpResponse(status=status), outer=log_in)
-            if self.atomic_requests and self.durable_claim and status == 201:  # the login's snapshot is older than the row
+            if self.atomic_requests and self.durable_claim and status == 201:  # the login took the snapshot before the claim's row existed
                 self.expect("500 internal_error", writes=0)
             else:
                 self.expect(str(status), f"{status} replay", writes=writes)
@@ -174,7 +174,7 @@ class ViewTest(ViewCase):
             self.expect("402", "402 replay", writes=1)
 
     def test_wrapped_atomic_changes_nothing(self) -> None:
-        """django-cacheops replaces these two methods."""
+        """django-cacheops replaces Atomic's __enter__ and __exit__, which must not affect the guard."""
         enter, leave = transaction.Atomic.__enter__, transaction.Atomic.__exit__
         self.serve(lambda request: HttpResponse(status=201))
         with self.assertNoLogs("payonce"), patch.multiple(transaction.Atomic, __enter__=lambda a: enter(a), __exit__=lambda *a: leave(*a)):
@@ -519,11 +519,12 @@ class CredentialsTest(ViewCase):
         self.addCleanup(guard.close)
         for _ in range(2):
             with create_role() as role, patch.dict(connection.settings_dict, USER=role, PASSWORD=role):
-                response = Client(SERVER_NAME="shop.test").post("/", HTTP_IDEMPOTENCY_KEY=role)  # the guard keeps its pool for this name
+                # With this host name, the guard keeps its pool open as in production.
+                response = Client(SERVER_NAME="shop.test").post("/", HTTP_IDEMPOTENCY_KEY=role)
                 self.assertEqual((response.status_code, count_connections(role)), (200, 1))
 
     def test_assumed_role_is_no_startup_parameter(self) -> None:
-        """Poolers refuse one. The login alone may not call the guard."""
+        """The role must not be set as a startup parameter, which poolers refuse. Without the role, the login may not call the guard."""
         self.write = lambda: None
         self.serve(lambda request: HttpResponse(), transaction=False)
         for is_direct in (True, False):

@@ -34,7 +34,7 @@ class TracerTest(unittest.TestCase):
 
 class NinjaTest(django_cases.ViewCase):
     def test_guard_runs_after_authentication(self) -> None:
-        from ninja import NinjaAPI  # it reads the settings
+        from ninja import NinjaAPI  # imported late, because it reads the settings
         from ninja.decorators import decorate_view
 
         route = django_cases.guard.route(scope=lambda request: request.auth, transaction=True)

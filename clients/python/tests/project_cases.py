@@ -36,7 +36,7 @@ class ProjectCase(unittest.TestCase):
             return connection.execute(statement).fetchone()[0]
 
     def check_steps(self, up: str, back_one: str, back_all: str) -> None:
-        """The second migration is an upgrade. Its reverse keeps the keys, and the first one's removes the schema."""
+        """The second migration is an upgrade. Reversing it keeps the keys, and reversing the first one removes the schema."""
         for _ in range(2):
             self.run_module(up)
             self.assertTrue(self.fetch("SELECT guard.once('jobs', '1')"))

@@ -62,7 +62,7 @@ def is_free(key: str) -> bool:
 
 
 def take_over(key: str) -> None:
-    """Leaves the row of another attempt, as a retry does after the lease."""
+    """Makes the key's row look as if a retry had taken it over after the lease."""
     admin.execute(
         """INSERT INTO guard.idempotency_keys AS k
                (scope, key, request_path, request_hash, fence, created_at, locked_at, lease_until, expires_at)
@@ -89,7 +89,7 @@ def count_connections(role: str) -> int:
 
 
 def summarize(status: int, is_replay: bool, body: bytes) -> str:
-    """Returns the status, the code of a problem, and whether it is a replay: "201 replay"."""
+    """Returns the status, the problem code and whether the response is a replay, such as "201 replay"."""
     code = body.partition(b"problems.md#")[2].partition(b'"')[0].decode()
     return " ".join(filter(None, (str(status), code, "replay" if is_replay else "")))
 
@@ -128,14 +128,14 @@ class AppTest(unittest.IsolatedAsyncioTestCase):
         self.error = None
         try:
             await self.app({"type": "http", "method": "POST", "path": "/", "query_string": b"", "headers": headers}, receive, send)
-        except Exception as error:  # Starlette raises it again after its response
+        except Exception as error:  # Starlette re-raises an exception after sending its error response
             self.error = error
         self.headers = [(name.decode(), value.decode()) for name, value in sent[0]["headers"]]
         self.body = b"".join(message["body"] for message in sent[1:])
         return summarize(sent[0]["status"], (b"idempotency-replayed", b"true") in sent[0]["headers"], self.body)
 
     async def post(self, key: str | None = None, body: bytes = b"{}", **headers: str) -> str:
-        """Retries as a client should: on a busy machine any claim may time out."""
+        """Retries as a client should, because on a busy machine any claim may time out."""
         for _ in range(600):
             summary = await self.post_once(key, body, **headers)
             if not any(code.decode() in summary for code in RETRYABLE):

@@ -202,7 +202,7 @@ class ApplicationPoolTest(AppTest):
                 async with connect() as connection, connection.transaction():
                     yield connection
                     if status == "202" and handled and handled.pop():
-                        raise ZeroDivisionError  # a hidden rollback
+                        raise ZeroDivisionError  # this rolls back, and suppress hides that from the guard
 
         async def charge(claim: payonce.Claim) -> Response:
             self.assertEqual(count_keys(self.key), 1)

@@ -149,7 +149,7 @@ class Psycopg2Test(AppTest):
         await self.expect("500", "500", writes=0)
 
     async def test_response_commits_only_after_all_listeners(self) -> None:
-        """With psycopg, the response and COMMIT travel together unless the session has more to send."""
+        """With psycopg, the response is stored in the same round trip as COMMIT, unless the session has more statements to send."""
 
         def listen(target: Callable[[Session], Any], name: str, work: Callable[[Any], Any]) -> Callable[[Session], None]:
             return lambda session: event.listen(target(session), name, work)
@@ -317,7 +317,7 @@ class Psycopg2Test(AppTest):
         await_only(asyncio.sleep(seconds)) if self.is_async else time.sleep(seconds)
 
     def meet(self, count: int) -> Callable[[Session], None]:
-        """Returns a provider's call that ends only when count handlers are in it."""
+        """Returns a fake provider call that blocks until count handlers have entered it."""
         arrived = []
 
         def call_provider(session: Session) -> None:
@@ -334,7 +334,7 @@ class Psycopg2Test(AppTest):
         return sorted(await asyncio.gather(*(self.post(f"{self.key}-{number}") for number in range(count))))
 
     async def test_first_lock_precedes_the_snapshot(self) -> None:
-        """Four requests each withdraw the only 100 under REPEATABLE READ."""
+        """Under REPEATABLE READ, four requests each try to withdraw the whole balance of 100."""
 
         def withdraw(session: Session) -> None:
             session.execute(text("SET LOCAL lock_timeout = '1min'"))
@@ -350,7 +350,10 @@ class Psycopg2Test(AppTest):
             self.assertEqual((await self.post_together(4), count_writes(self.key)), (["201", "402", "402", "402"], 1))
 
     async def test_buyers_take_their_snapshot_after_paying(self) -> None:
-        """Eight buyers pay at once, and then take turns at one row. An older snapshot would fail, and its retry would pay again."""
+        """Eight buyers pay at once, and then update one row in turn.
+
+        With a snapshot from before the payment, the update would fail, and the retry would pay again.
+        """
         [row] = admin.execute("INSERT INTO writes (key) VALUES ('') RETURNING id").fetchone()
         pay, charges, turn = self.meet(8), [], threading.Lock()
 
@@ -369,7 +372,7 @@ class Psycopg2Test(AppTest):
         self.assertEqual((await self.post_together(8), len(charges)), (["201"] * 8, 8))
 
     async def test_slow_provider_holds_no_connection(self) -> None:
-        """So neither idle_in_transaction_session_timeout nor a small pool can fail the request."""
+        """No connection is held during a provider call, so neither an idle timeout nor a small pool can fail the request."""
 
         def count_open(session: Session) -> None:
             idle = "SELECT FROM pg_stat_activity WHERE datname = current_catalog AND state LIKE 'idle in transaction%'"
@@ -387,7 +390,7 @@ class Psycopg2Test(AppTest):
             await self.expect_alone("201", writes=1)
 
     async def test_duplicate_meets_another_lease(self) -> None:
-        """A row claim, and the lock beside an open transaction, each keep out both kinds of duplicates."""
+        """Whether the claim is a row or a lock, it refuses duplicates that claim in either way and with a different lease."""
 
         def send_duplicates(session: Session) -> list[str]:
             row = "open_request('shop', %s, 'POST /', sha256('{}'), p_transactional => true, p_lease_seconds => 120)"
@@ -414,7 +417,7 @@ class Psycopg2Test(AppTest):
             await self.expect_alone(*summaries, writes=writes)
 
     async def test_role_that_the_request_sets(self) -> None:
-        """The login may not call the guard. A dependency, a listener or the handler takes a role that may."""
+        """The login role may not call the guard. A dependency, a listener or the handler switches to a role that may."""
         login, worker = (f"{name}_{uuid.uuid4().hex}" for name in ("login", "worker"))
         admin.execute(f"CREATE ROLE {worker} IN ROLE payonce_app; CREATE ROLE {login} LOGIN NOINHERIT PASSWORD 'x' IN ROLE {worker}")
         self.addCleanup(admin.execute, f"DROP ROLE {login}, {worker}")
@@ -437,7 +440,7 @@ class Psycopg2Test(AppTest):
                     await self.expect_alone(status, status + " replay", writes=0)
 
     async def test_retry_after_a_crash_is_recovered(self) -> None:
-        """The claim that the provider's call saw is put back, as if the process had died there."""
+        """Restores the key's row as it was during the provider's call, as if the process had died at that point."""
         recovered = []
 
         def call_provider(session: Session) -> None:

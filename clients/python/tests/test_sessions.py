@@ -148,7 +148,7 @@ class SessionTest(AppTest):
             await self.expect("201", "201 replay")
 
     async def test_burst_leaves_a_thread_for_each_connection(self) -> None:
-        """Without the admission limit, this deadlocks until the engine's pool times out."""
+        """Without the guard's limit on concurrent requests, this deadlocks until the engine's pool times out."""
         to_thread.current_default_thread_limiter().total_tokens = 4
         self.sessions.configure(bind=(engine := create_engine(with_driver("psycopg2"), pool_size=1, max_overflow=0, pool_timeout=120)))
         self.addCleanup(engine.dispose)

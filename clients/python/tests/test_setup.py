@@ -27,7 +27,7 @@ async def handle() -> None: ...
 
 class CheckTest(AppTest):
     async def expect_problem(self, database: Any, message: str, **options: Any) -> None:
-        """The app starts, and its startup, its requests and the explicit check name the same cause."""
+        """The app still starts, and its startup log, its requests and an explicit check all report the same cause."""
         for has_transaction in (False, True):
             self.start(database, claim_timeout=120, **options)
             self.route(transaction=has_transaction)(handle)

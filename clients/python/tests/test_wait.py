@@ -1,4 +1,4 @@
-"""Who may wait for a key, and for how long. The test's own row stands for the first request."""
+"""Tests which duplicates may wait for a key, and for how long. A row that the test inserts simulates the first request."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
@@ -30,7 +30,7 @@ class WaitTest(AppTest):
         return Depends(read_user)
 
     async def expect_waiters(self, count: int, refused: int = 2) -> None:
-        """When the others have been refused, it frees the key. One waiter then runs the handler."""
+        """Frees the key once the excess duplicates have been refused. One of the waiting duplicates then runs the handler."""
         take_over(self.key)
         posts = [asyncio.create_task(self.post_once()) for _ in range(count + refused)]
         for _, post in zip(range(refused), asyncio.as_completed(posts), strict=False):
@@ -41,7 +41,7 @@ class WaitTest(AppTest):
     async def test_max_waiters(self) -> None:
         self.start(max_waiters=3, claim_timeout=120)
         self.route(wait=600)(lambda: None)
-        for _ in "12":  # the places are free again
+        for _ in "12":  # the second round checks that the waiters' slots were freed
             self.key += "x"
             await self.expect_waiters(3)
 

@@ -53,7 +53,7 @@ type webhook struct {
 }
 
 type response struct {
-	status int // 0: there was none
+	status int // 0 if there was no response
 	header http.Header
 	body   string
 }
@@ -138,7 +138,7 @@ func startShop(t *testing.T) *shop {
 	return s
 }
 
-// findInLog returns the group of the last match.
+// findInLog returns the first capture group of the pattern's last match in the log.
 func (s *shop) findInLog(pattern string) string {
 	output, _ := os.ReadFile(s.logFile)
 	matches := regexp.MustCompile(pattern).FindAllSubmatch(output, -1)
@@ -148,7 +148,7 @@ func (s *shop) findInLog(pattern string) string {
 	return string(matches[len(matches)-1][1])
 }
 
-// interceptWebhooks keeps webhooks from the shop until the test ends or calls the result.
+// interceptWebhooks keeps webhooks from reaching the shop until the test ends or calls the returned function.
 func (s *shop) interceptWebhooks(t *testing.T) func() {
 	s.intercepts.Store(true)
 	stop := func() { s.intercepts.Store(false) }
@@ -248,7 +248,7 @@ func (s *shop) failCharge(t *testing.T, fault string) {
 	s.control(t, "/faults", `{"provider":"alipay","op":"charge","fault":%q}`, fault)
 }
 
-// notify has the simulator send a webhook in parallel, and expects the same response each time.
+// notify has the simulator send the same webhook several times in parallel, and expects the same response to each.
 func (s *shop) notify(t *testing.T, provider, order, event string, times, status int, body string) {
 	t.Helper()
 	type acknowledgement struct {

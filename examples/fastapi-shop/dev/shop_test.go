@@ -103,7 +103,7 @@ func (s *shop) testNothingMoved(t *testing.T) {
 	s.failCharge(t, "rate_limit")
 	s.pay(t, order).expect(t, 503)
 	s.expectOrder(t, order, 0, 0)
-	// Only a key that was freed accepts another body.
+	// A retry with a different body succeeds, which shows that the key was released.
 	s.postAs(t, "ada", "/orders/"+order+"/alipay", order, `{"auth_code":"290000000000000002"}`).expect(t, 200)
 	s.expectOrder(t, order, 1, 1)
 
@@ -157,7 +157,7 @@ func (s *shop) testRetryAfterUnknownResult(t *testing.T) {
 	order := s.createOrder(t, "alipay")
 	s.failCharge(t, "error_before")
 	s.pay(t, order).expect(t, 504)
-	// Neither refusal says what became of the first attempt.
+	// Neither of the next two refusals shows whether the first attempt charged the buyer, so the result stays unknown.
 	s.failCharge(t, "rate_limit")
 	s.pay(t, order).expect(t, 504)
 	s.control(t, "/faults", `{"provider":"alipay","op":"charge","fault":"decline","code":"ACQ.PAYMENT_AUTH_CODE_INVALID"}`)
@@ -166,7 +166,7 @@ func (s *shop) testRetryAfterUnknownResult(t *testing.T) {
 	s.expectOrder(t, order, 1, 1)
 }
 
-// lockOrder stops the shop just before it marks the order as paid, until the result is called.
+// lockOrder blocks the shop just before it marks the order as paid, until the returned function is called.
 func (s *shop) lockOrder(t *testing.T, order string) func() {
 	tx, err := s.db.Begin(t.Context())
 	check(t, err)
@@ -221,7 +221,7 @@ func (s *shop) expectDuplicatesIgnored(t *testing.T, provider, order string, sta
 	s.notify(t, provider, order, "paid", 25, status, body)
 	s.expectOrder(t, order, 1, 1)
 
-	// With the order reset, only once can tell that the webhook is a duplicate.
+	// Reset the order to unpaid, so that only the call of once() can recognize the next webhook as a duplicate.
 	_, err := s.db.Exec(t.Context(), "UPDATE orders SET paid = false WHERE id = $1", order)
 	check(t, err)
 	s.notify(t, provider, order, "paid", 1, status, body)

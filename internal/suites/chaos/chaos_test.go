@@ -19,7 +19,8 @@ func run(t *testing.T, options chaos.Options) chaos.Report {
 	t.Helper()
 	options.Servers, options.Clients = 2, 12
 	options.Progress = t.Output()
-	// The logs and the database of a failed run are the only way to its cause, because a seed does not repeat it.
+	// Keep the logs and the database of a failed run. They are the only way to find the cause, because the same seed
+	// does not reproduce a failure.
 	dir, remove, err := testenv.Folder("")
 	require.NoError(t, err)
 	t.Cleanup(func() {
@@ -36,7 +37,7 @@ func run(t *testing.T, options chaos.Options) chaos.Report {
 	return report
 }
 
-// The short form of `make chaos`. Most of its time is spent waiting for leases, so the run with a broken guard shares it.
+// The short form of `make chaos`. It mostly waits for leases, so it runs in parallel with the test of a broken guard.
 func TestShortRun(t *testing.T) {
 	t.Parallel()
 	report := run(t, chaos.Options{Seed: 1, Duration: 8 * time.Second})
@@ -44,7 +45,7 @@ func TestShortRun(t *testing.T) {
 	require.Positive(t, report.FaultCount())
 	require.Positive(t, report.Charges)
 	exercised := report.Verdicts[:4]
-	// Whether so short a run meets one of its declines is a matter of timing.
+	// Such a short run may not hit any decline, in which case the fourth invariant has nothing to check.
 	if report.Statuses["402"] == 0 {
 		exercised = exercised[:3]
 	}
@@ -53,8 +54,7 @@ func TestShortRun(t *testing.T) {
 	}
 }
 
-// With a synchronous standby nothing that was answered is lost with the
-// primary.
+// With a synchronous standby, a failover loses nothing that a client was told.
 func TestSynchronousFailover(t *testing.T) {
 	report := run(t, chaos.Options{Seed: 2, Duration: 10 * time.Second, Failover: chaos.Synchronous})
 	require.Empty(t, report.Broken())
@@ -69,8 +69,7 @@ func TestAsynchronousFailover(t *testing.T) {
 	require.Positive(t, report.Exposed)
 }
 
-// A guard that forgets is caught, so that a run in which nothing is broken says
-// something.
+// The checker must catch a guard that forgets its keys. Otherwise a passing run would prove nothing.
 func TestABrokenGuardIsCaught(t *testing.T) {
 	t.Parallel()
 	broken, err := os.ReadFile("../../testkit/testenv/testdata/broken_guard.sql")
@@ -80,7 +79,7 @@ func TestABrokenGuardIsCaught(t *testing.T) {
 	require.Contains(t, strings.Join(report.Broken(), "\n"), "nobody paid an order twice")
 }
 
-// The page says what the committed reports say, of runs of ten minutes and more.
+// The page must match the committed reports, and those must come from runs of at least ten minutes.
 func TestPage(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reliability/README.md")

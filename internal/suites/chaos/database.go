@@ -107,7 +107,7 @@ func (d *database) open(ctx context.Context, servers int) error {
 	return d.makeStandby(ctx)
 }
 
-// settings keep commits durable and the cluster small.
+// settings returns the PostgreSQL settings for a chaos run. Commits stay durable, as they are by default.
 func settings() map[string]string {
 	return map[string]string{"max_connections": "150"}
 }

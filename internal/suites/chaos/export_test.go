@@ -2,7 +2,7 @@
 
 package chaos
 
-// Tampered is a run whose database is changed by SQL before it begins.
+// Tampered returns options for a run whose database is modified by the given SQL before it begins.
 func Tampered(options Options, sql string) Options {
 	options.tamper = sql
 	return options

@@ -88,8 +88,7 @@ func (m *monkey) rage(ctx, ending context.Context) error {
 	return errors.Join(errors.Join(m.failed...), m.database.heal(ctx))
 }
 
-// failovers are the times at which the primary is lost: once in a short run,
-// every two minutes in a long one.
+// failovers returns the times at which the primary fails: once in a short run, and every two minutes in a long run.
 func (m *monkey) failovers() []time.Duration {
 	if m.options.Failover == NoFailover {
 		return nil

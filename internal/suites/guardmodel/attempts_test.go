@@ -7,7 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestAttempts also runs without the shortcuts, so each of them agrees with the general rule that it copies.
+// TestAttempts runs with and without the SQL functions' shortcuts, to check that each shortcut agrees with the general
+// rule.
 func TestAttempts(t *testing.T) {
 	t.Parallel()
 	for name, changes := range map[string][]replacement{

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// breakpoint stops a function before a line of its text, in sessions that ask
-// for it, until the observer sets its number free.
+// breakpoint makes a function pause before a line of its text, in sessions that opt in, until the observer releases the
+// lock with that number.
 func breakpoint(number int, function, before string) replacement {
 	return replacement{function, before, fmt.Sprintf(`IF current_setting('proof.stops', true) = 'on' THEN
 		PERFORM pg_advisory_xact_lock_shared(%d);
@@ -21,15 +21,15 @@ func breakpoint(number int, function, before string) replacement {
 	%s`, number, before)}
 }
 
-// The places in claim between two of its statements.
+// The points between two statements of claim at which a test can pause it.
 const (
 	beforeInsert   = "INSERT INTO guard.idempotency_keys AS k ("
 	beforeReRead   = "v_look := true;"
 	beforeTakeover = "UPDATE guard.idempotency_keys AS k"
 )
 
-// TestFF03_PurgedUnderAClaim stops a claim between two of its statements, while the
-// row that it met is purged and another claim comes and goes (FF-03).
+// TestFF03_PurgedUnderAClaim pauses a claim between two of its statements. Meanwhile the row that it found is purged,
+// and another claim is made and ended (FF-03).
 func TestFF03_PurgedUnderAClaim(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -71,8 +71,8 @@ func TestFF03_PurgedUnderAClaim(t *testing.T) {
 	}
 }
 
-// TestClaimGivesUp: a claim that never sees what it conflicts with ends with an
-// error of its own after a bounded number of looks; it never runs unclaimed.
+// TestClaimGivesUp checks that a claim which keeps conflicting with a row that it cannot see fails with a specific
+// error after a limited number of tries. It must never proceed without the key.
 func TestClaimGivesUp(t *testing.T) {
 	t.Parallel()
 	p := newPaused(t, newTarget(t), replacement{
@@ -83,7 +83,7 @@ func TestClaimGivesUp(t *testing.T) {
 	require.Equal(t, guard.Contention, guard.SQLState(p.steps.sessions[0].last.err))
 }
 
-// paused is a claim that stops at breakpoints, while the desk goes on.
+// paused is a claim that stops at breakpoints, while the test continues on other connections.
 type paused struct {
 	desk
 	steps *stepper
@@ -146,8 +146,8 @@ func (p paused) outcome() guard.Outcome {
 	return p.steps.sessions[0].last.answer.outcome
 }
 
-// TestFF04_LeaseBoundary: a lease that ends at the moment that a claim reads is
-// over; one that ends a microsecond later is not.
+// TestFF04_LeaseBoundary checks that a lease which ends exactly when a claim reads the clock has expired, and one that
+// ends a microsecond later has not.
 func TestFF04_LeaseBoundary(t *testing.T) {
 	t.Parallel()
 	w := newStepped(t, newTarget(t))
@@ -163,8 +163,8 @@ func TestFF04_LeaseBoundary(t *testing.T) {
 	}
 }
 
-// TestLeaseCountsAfterTheWait: a call that waits for another transaction holds
-// the key for its whole lease from then on.
+// TestLeaseCountsAfterTheWait checks that a call which waited for another transaction gets its full lease, counted from
+// the end of the wait.
 func TestLeaseCountsAfterTheWait(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)

@@ -13,8 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/database/postgres"
 )
 
-// TestHistories checks random concurrent histories for linearizability. In
-// each isolation level the answers are those of one sequential guard.
+// TestHistories checks random concurrent histories for linearizability. At every isolation level, the results must
+// match some sequential order of the calls.
 func TestHistories(t *testing.T) {
 	t.Parallel()
 	for _, level := range []pgx.TxIsoLevel{pgx.ReadCommitted, pgx.RepeatableRead, pgx.Serializable} {

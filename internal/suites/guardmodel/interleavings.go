@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// part is one transaction of a session.
+// part is one transaction in a session's program.
 type part []call
 
 // program is what one session does: a sequence of transactions, or one step of the clock.

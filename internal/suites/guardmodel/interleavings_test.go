@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestInterleavings plays every order of the steps of two and of three
-// sessions, and asks the model to explain each outcome and each remaining row.
+// TestInterleavings runs every order of the steps of two and of three sessions, and checks each result and each final
+// row against the model.
 func TestInterleavings(t *testing.T) {
 	t.Parallel()
 	for name, plans := range map[string][]plan{

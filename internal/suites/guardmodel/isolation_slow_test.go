@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestDifferentKeysNeverCollide: calls that change a key never fail those that
-// change another key, in any isolation level and order.
+// TestDifferentKeysNeverCollide checks that calls on one key never make calls on another key fail, at any isolation
+// level and in any order.
 func TestDifferentKeysNeverCollide(t *testing.T) {
 	t.Parallel()
 	for level, explore := range map[pgx.TxIsoLevel]func(*overlap, context.Context) error{

@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// TestSameKeyFailsAtMostOne: above READ COMMITTED the loser of a race on one
-// key gets 40001, and its retry gets the answer.
+// TestSameKeyFailsAtMostOne checks that above READ COMMITTED, the loser of a race for one key gets SQLSTATE 40001, and
+// that its retry gets a normal result.
 func TestSameKeyFailsAtMostOne(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -35,8 +35,8 @@ func TestSameKeyFailsAtMostOne(t *testing.T) {
 	}
 }
 
-// TestOldSnapshot: a claim that was committed after a transaction took its
-// snapshot is an error there, never an answer that says the key is gone.
+// TestOldSnapshot checks a transaction whose snapshot is older than a committed claim. It must get an error, and never
+// a result that says that the key does not exist.
 func TestOldSnapshot(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -73,11 +73,10 @@ func TestOldSnapshot(t *testing.T) {
 	}
 }
 
-// TestSerializableReads holds what PostgreSQL cannot avoid. A replay, conflict,
-// mismatch or takeover reads the key through the index, and SERIALIZABLE notes
-// that for the whole index page. That fails nobody by itself; but a transaction
-// that reads one key so and writes to the index, with a takeover or another key's
-// claim, can be the middle of a chain of three, which costs one of them a retry.
+// TestSerializableReads documents a failure that PostgreSQL makes unavoidable. A replay, conflict, mismatch or takeover
+// reads the key through the index, and SERIALIZABLE records that read for the whole index page. That alone fails
+// nobody. But if the same transaction also writes to the index, through a takeover or another key's claim, it can be
+// the middle of a dependency chain of three transactions, and one of them must then retry.
 func TestSerializableReads(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -97,7 +96,7 @@ func TestSerializableReads(t *testing.T) {
 			d := newDesk(t, newTarget(t))
 			_, err := d.owner.Exec(t.Context(), `ALTER TABLE guard.idempotency_keys SET (fillfactor = 100)`)
 			require.NoError(t, err)
-			// Laid in one piece: the room of an older version could be used again.
+			// Insert the row in its final state. An update would leave a dead version whose space could be reused.
 			_, err = d.owner.Exec(t.Context(), `INSERT INTO guard.idempotency_keys
 				(scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
 				VALUES ($1, 'dead', $2, $3, 1, now(), now(), now(), now() + interval '1 hour')`,

@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// TestClockJumps: the database's clock is stepped while a holder is at work, as by
-// NTP, by a virtual machine that was restored, or by a standby that took over.
+// TestClockJumps checks what happens if the database's clock jumps while an attempt is running, as it can with NTP, a
+// restored virtual machine or a promoted standby.
 func TestClockJumps(t *testing.T) {
 	t.Parallel()
 	copied, drop, err := newTarget(t).cloneStepped(t.Context())

@@ -18,7 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// The steps of a work in two transactions. A kill comes after each.
+// The steps of a request that claims and completes its key in two transactions. The tests kill it after each step.
 var workSteps = []string{"nothing", "begin", "claim", "commit", "begin again", "complete", "commit again"}
 
 const (
@@ -26,7 +26,7 @@ const (
 	completionCommitted = 6
 )
 
-// walk takes a work's first steps and tells the claim's fence.
+// walk runs the first steps of workSteps, and returns the claim's fencing token.
 func walk(d desk, conn *pgx.Conn, steps int) (fence int64) {
 	d.Helper()
 	for step := 1; step <= steps; step++ {
@@ -46,8 +46,8 @@ func walk(d desk, conn *pgx.Conn, steps int) (fence int64) {
 	return fence
 }
 
-// afterKill asks, as the client's retry would: what was committed is there,
-// what was not has no effect, and the lease's end sets the key free.
+// afterKill retries as a client would. It checks that committed steps have survived, that uncommitted steps had no
+// effect, and that the key is free once its lease has ended.
 func afterKill(d desk, steps int, fence int64) {
 	d.Helper()
 	switch {
@@ -63,8 +63,8 @@ func afterKill(d desk, steps int, fence int64) {
 	}
 }
 
-// TestBackendKilled terminates the holder's backend after each step of its
-// work, in uncommitted ones while another session waits for it.
+// TestBackendKilled terminates the key holder's backend after each step. For an uncommitted step, another session is
+// waiting for the holder at that time.
 func TestBackendKilled(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -93,7 +93,7 @@ func TestBackendKilled(t *testing.T) {
 	}
 }
 
-// TestWaiterKilled: a claim that is killed while it waits leaves nothing.
+// TestWaiterKilled checks that a claim which is killed while it waits for a lock leaves nothing behind.
 func TestWaiterKilled(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))
@@ -109,8 +109,8 @@ func TestWaiterKilled(t *testing.T) {
 	afterKill(d, claimCommitted, fence)
 }
 
-// TestServerKilled kills the server with SIGKILL, with one work standing after
-// each of its steps, and looks when it is up again.
+// TestServerKilled pauses one request after each step, kills the server with SIGKILL, and checks all of them after the
+// restart.
 func TestServerKilled(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable())
@@ -130,8 +130,8 @@ func TestServerKilled(t *testing.T) {
 	}
 }
 
-// TestServerKilledUnderLoad kills the server at any moment, again and again,
-// and compares what it acknowledged with what it still knows.
+// TestServerKilledUnderLoad repeatedly kills the server under load, and checks that everything it acknowledged is still
+// stored.
 func TestServerKilledUnderLoad(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable())
@@ -144,7 +144,8 @@ func TestServerKilledUnderLoad(t *testing.T) {
 	}
 }
 
-// TestLostCommitsAreSeen: with asynchronous commits the same check fails.
+// TestLostCommitsAreSeen shows that the check of TestServerKilledUnderLoad can fail, by running it with asynchronous
+// commits.
 func TestLostCommitsAreSeen(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable(),
@@ -169,8 +170,8 @@ type acknowledgement struct {
 
 const ackBeforeKill = 200
 
-// loadAndKill lets sessions work until enough was acknowledged, and kills the
-// server while they go on.
+// loadAndKill runs sessions until enough calls have been acknowledged, and then kills the server while they are still
+// running.
 func loadAndKill(t *testing.T, server *pgtest.Instance, target Target, round int) *acknowledgements {
 	t.Helper()
 	a := &acknowledgements{}
@@ -196,8 +197,7 @@ func loadAndKill(t *testing.T, server *pgtest.Instance, target Target, round int
 	return a
 }
 
-// work claims and completes a key and notes each acknowledgement; false when
-// the server is gone.
+// work claims and completes a key, and records each acknowledgement. It returns false once the server is down.
 func (a *acknowledgements) work(ctx context.Context, conn *pgx.Conn, key string) bool {
 	w := &acknowledgement{
 		request:  guard.Request{Scope: "killed", Key: key, Path: "POST /v1/charges", Hash: sum(key)},
@@ -221,7 +221,7 @@ func (a *acknowledgements) work(ctx context.Context, conn *pgx.Conn, key string)
 
 var errLost = errors.New("acknowledged, and lost")
 
-// verify retries every work: first at once, then after its lease.
+// verify retries every request twice: at once, and again after its lease has ended.
 func (a *acknowledgements) verify(ctx context.Context, target Target) (claims, completions int, err error) {
 	conn, err := pgx.ConnectConfig(ctx, target.Owner)
 	if err != nil {

@@ -18,10 +18,10 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	for name, value := range map[string]string{
-		// A failure is named by its seed; seeded bugs fail on purpose and need
-		// not be minimized for long.
+		// A failure can be reproduced from its seed, so no file is needed. Seeded bugs fail on purpose, so keep
+		// shrinking short.
 		"rapid.nofailfile": "true", "rapid.shrinktime": "100ms",
-		// More at once could ask the server for more connections than it has.
+		// More parallel tests could exceed the server's connection limit.
 		"test.parallel": strconv.Itoa(min(parallel, 4)),
 	} {
 		if err := flag.Set(name, value); err != nil {

@@ -34,8 +34,7 @@ const (
 	lifeHours  = 48
 )
 
-// call is a verb with its arguments. Requests and responses are small numbers;
-// request 0 and response 0 mean none.
+// call is a verb with its arguments. Requests and responses are represented by small numbers, and 0 means none.
 type call struct {
 	do       verb
 	via      entry

@@ -12,10 +12,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// TestFF11_PgBouncer runs the suite through PgBouncer in transaction mode (FF-11),
-// where each transaction may meet another server connection. Older PgBouncers,
-// Debian 12's 1.18 among them, do not follow prepared statements there: pgx
-// must then send none, hence the exec modes.
+// TestFF11_PgBouncer runs the suite through PgBouncer in transaction mode (FF-11), where each transaction may get a
+// different server connection. Older versions, including Debian 12's 1.18, do not support prepared statements in that
+// mode, so the test uses the pgx exec modes that send none.
 func TestFF11_PgBouncer(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeExec, pgx.QueryExecModeCacheDescribe} {
@@ -33,8 +32,8 @@ func TestFF11_PgBouncer(t *testing.T) {
 	}
 }
 
-// changesBackends: with two server connections in the pool, taken in turn, two
-// transactions of one client meet both.
+// changesBackends reports whether two transactions of one client run on different backends, as they do if the pooler
+// alternates between two server connections.
 func changesBackends(t *testing.T, target Target) bool {
 	t.Helper()
 	d := newDesk(t, target)

@@ -18,8 +18,8 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// purgeRows is how many keys past their life the traffic test purges; the
-// environment's PAYONCE_PURGE_ROWS can ask for more, a million say.
+// purgeRows is how many expired keys the traffic test purges. PAYONCE_PURGE_ROWS overrides it, for example with a
+// million.
 const purgeRows = 100_000
 
 const layExpiredSQL = `INSERT INTO guard.idempotency_keys (scope, key, request_path, request_hash, fence, response_status,
@@ -31,9 +31,8 @@ const layExpiredSQL = `INSERT INTO guard.idempotency_keys (scope, key, request_p
 
 const countDueSQL = `SELECT count(*) FROM guard.idempotency_keys WHERE expires_at <= clock_timestamp() AND completed_at IS NOT NULL`
 
-// TestFF29_PurgeWithTraffic purges many keys, called from payonce_app, while other
-// sessions claim and complete new keys and the very keys that are being purged
-// (FF-29).
+// TestFF29_PurgeWithTraffic purges many keys, as the role payonce_app, while other sessions claim and complete new keys
+// and the very keys that are being purged (FF-29).
 func TestFF29_PurgeWithTraffic(t *testing.T) {
 	t.Parallel()
 	rows := purgeRows
@@ -101,7 +100,7 @@ func work(ctx context.Context, conn *pgx.Conn, request guard.Request) error {
 	return nil
 }
 
-// TestPurgeBlocksNobody stands still in the middle of a batch.
+// TestPurgeBlocksNobody pauses a purge in the middle of a batch, and checks that other calls are not blocked.
 func TestPurgeBlocksNobody(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))
@@ -113,7 +112,7 @@ func TestPurgeBlocksNobody(t *testing.T) {
 	require.NoError(t, purging.QueryRow(t.Context(), purgeSQL).Scan(&deleted))
 	require.Equal(t, 10, deleted)
 
-	// The desk's calls have no deadline: one that waited would hang here.
+	// These calls have no deadline, so the test would hang here if one of them were blocked.
 	claimAndComplete(d.key("another"), d.app)
 	require.Equal(t, guard.Mismatch, d.key("another").other().claim(d.app).Outcome)
 
@@ -125,7 +124,7 @@ func TestPurgeBlocksNobody(t *testing.T) {
 	require.Equal(t, guard.Result{Outcome: guard.Claimed, Fence: result.Fence}, result.Result)
 }
 
-// TestPurgeSkipsLockedKeys: purge waits for nobody either.
+// TestPurgeSkipsLockedKeys checks that a purge skips a locked key instead of waiting for it.
 func TestPurgeSkipsLockedKeys(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))
@@ -142,8 +141,8 @@ func TestPurgeSkipsLockedKeys(t *testing.T) {
 	require.Equal(t, 1, due)
 }
 
-// TestPurgeKeepsEvidence: work in doubt stays for the grace, a running claim
-// for ever.
+// TestPurgeKeepsEvidence checks that a purge keeps a key in doubt for the grace period, and never deletes a running
+// claim.
 func TestPurgeKeepsEvidence(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))
@@ -181,8 +180,8 @@ func TestPurgeKeepsEvidence(t *testing.T) {
 	}
 }
 
-// TestPurgeCommitsBatches: what earlier batches deleted stays deleted, and a
-// purge inside a transaction, which could not commit them, is refused.
+// TestPurgeCommitsBatches checks that each batch commits separately, and that a purge inside a transaction, which could
+// not do that, is refused.
 func TestPurgeCommitsBatches(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))
@@ -199,8 +198,9 @@ func TestPurgeCommitsBatches(t *testing.T) {
 	require.Equal(t, "2D000", guard.SQLState(err), "%v", err)
 }
 
-// TestPurgeDoesNotRestForWhatItWaited: a lock on the table, or a machine that slept, is
-// no work, and while purge rests no dead row of the database can be vacuumed.
+// TestPurgeDoesNotRestForWhatItWaited checks that time spent waiting for a table lock, or while the machine slept, does
+// not lengthen the pause after a batch. Long pauses are harmful, because no dead row in the database can be vacuumed
+// during one.
 func TestPurgeDoesNotRestForWhatItWaited(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))
@@ -234,9 +234,8 @@ func TestPurgeDoesNotRestForWhatItWaited(t *testing.T) {
 	}
 }
 
-// TestPurgeUnderDefaultIsolation: a database whose transactions are
-// SERIALIZABLE by default is purged too, although a key is claimed between the
-// purge's snapshot and its look at that key.
+// TestPurgeUnderDefaultIsolation checks that a purge works if transactions are SERIALIZABLE by default, even when a key
+// is claimed between the purge's snapshot and its read of that key.
 func TestPurgeUnderDefaultIsolation(t *testing.T) {
 	t.Parallel()
 	for _, level := range []pgx.TxIsoLevel{pgx.RepeatableRead, pgx.Serializable} {

@@ -11,9 +11,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// seededBug is a fault put into the text of a function, and the checkers that
-// find it every time. Some bugs need a race, some a moment to the microsecond,
-// some an isolation level.
+// seededBug is a deliberate fault in the text of a function, with the checkers that always find it. Some bugs show only
+// in a race, at an exact microsecond, or at one isolation level.
 type seededBug struct {
 	name     string
 	function string
@@ -37,7 +36,7 @@ var (
 	byTable    = []string{byAttempts}
 )
 
-// The texts that several bugs change.
+// Pieces of SQL that several seeded bugs replace.
 const (
 	holderCheck   = "AND k.fence = p_fence\n           AND k.completed_at IS NULL"
 	leaseRuns     = "v_row.lease_until > v_now"
@@ -118,7 +117,8 @@ func seededBugs() []seededBug {
 	}
 }
 
-// checkers return the first error that they find in a database with changes.
+// checkers returns the checkers by name. Each applies a change to a copy of the database, and returns the first error
+// that it finds.
 func checkers() map[string]func(context.Context, Target, replacement) error {
 	return map[string]func(context.Context, Target, replacement) error{
 		byInterleavings: findByInterleavings,
@@ -156,8 +156,8 @@ func findByInterleavings(ctx context.Context, target Target, bug replacement) er
 	return nil
 }
 
-// historiesToFind is more than enough: a bug that needs a race shows in the
-// first few dozen.
+// historiesToFind is the maximum number of histories in which to look for a bug. A bug that needs a race usually shows
+// in the first few dozen.
 const historiesToFind = 300
 
 func findByHistories(ctx context.Context, target Target, bug replacement) error {
@@ -217,7 +217,7 @@ func findByAttempts(ctx context.Context, target Target, bug replacement) error {
 	return checkAttempts(ctx, target, cases, bug)
 }
 
-// verdict stands in for a test when a checker is to fail: it keeps the words.
+// verdict replaces testing.T for a checker that is expected to fail. It records the failure message.
 type verdict struct {
 	rapid.TB
 	err error

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TestQueryExecModes runs the suite in each other way that pgx has to send a query.
+// TestQueryExecModes runs the suite in each of pgx's other query exec modes.
 func TestQueryExecModes(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []pgx.QueryExecMode{

@@ -15,7 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// newLaggingWorld has a Stripe whose event list shows nothing of a test. The server's wait for it lasts until passListLag.
+// newLaggingWorld has a simulated Stripe whose event list lags so much that it shows none of the test's events. The server
+// waits for the list until the test calls passListLag.
 func newLaggingWorld(t *testing.T) (*world, *pgtest.Instance) {
 	primary := pgtest.Server(t)
 	w := newWorld(t, primary.New(t))
@@ -134,7 +135,8 @@ func TestLostProcessingCardBlocksOnlyItsOrder(t *testing.T) {
 	}
 }
 
-// Stripe applies the lost confirm only when the test delivers the webhooks, after the order has taken another card.
+// The record of a confirm request is lost while the request is still in flight. Stripe applies it only when the test
+// delivers the webhooks, after the order has been paid with another card.
 func TestLostConfirmInFlightIsBarred(t *testing.T) {
 	t.Parallel()
 	for name, keep := range map[string]func(*world){
@@ -167,7 +169,7 @@ func TestLostConfirmInFlightIsBarred(t *testing.T) {
 	}
 }
 
-// The row makes its request look an hour old, as it does when a later resend is lost.
+// The test makes the charge's row look an hour old, as it would if the record of a later resend had been lost.
 func TestUnresolvedChargeHoldsItsOrderUntilItsIntentIsCancelled(t *testing.T) {
 	t.Parallel()
 	w, _ := newLaggingWorld(t)

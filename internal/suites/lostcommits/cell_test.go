@@ -30,18 +30,18 @@ var (
 	methods = []method{alipay, wechat, card, checkout, twoctwop}
 )
 
-// body uses the order ID as the subject, by which the order's trades are found.
+// body returns a charge request. It uses the order ID as the subject, so that the test can find the order's trades.
 func (m method) body(orderID string) string {
 	return fmt.Sprintf(`{"order_id":%q,"subject":%[1]q,"provider":%q,"amount":%d,"currency":"CNY"%s}`, orderID, m.provider, price, m.fields)
 }
 
-// cell is one order that goes through a situation.
+// cell is one cell of the table: an order that goes through one situation with one payment method.
 type cell struct {
 	*world
 	situation situation
 	method    method
 	orderID   string
-	// pages has, for each charge request, what the buyer was shown; nil if nothing.
+	// pages has the payment page that the buyer was shown for each charge request, or nil if there was none.
 	pages []*pspsim.Trade
 }
 

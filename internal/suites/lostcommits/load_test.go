@@ -18,7 +18,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// The simulator shares this machine. With keys of the real size, its signatures would be most of what is measured.
+// Use small keys, because the simulator shares this machine. With keys of the real size, its signatures would dominate
+// the measurement.
 func init() { simulatorKeys = sync.OnceValues(pspsim.NewSmallKeys) }
 
 // newSlowWorld has Alipay, WeChat Pay and Stripe, which take 0.7 seconds a call.
@@ -31,7 +32,7 @@ func newSlowWorld(t *testing.T) *world {
 	return w
 }
 
-// measureMedian starts count runs at the given interval.
+// measureMedian starts count runs at the given interval, and returns their median duration.
 func measureMedian(count int, every time.Duration, run func(n int)) time.Duration {
 	took := make([]time.Duration, count)
 	var running sync.WaitGroup
@@ -87,7 +88,7 @@ func TestMeasureDueWorkBehindAbandonedOrders(t *testing.T) {
 			t.Logf("%s: a payment without a webhook is found after %s", name, measureMedian(each, 0, func(n int) {
 				trades := w.simulator.Trades()
 				trade := trades[slices.IndexFunc(trades, func(t pspsim.Trade) bool { return t.Subject == orderID(each+n) })]
-				_ = w.simulator.Act(trade.Provider, trade.TradeNo, "pay") // the wait would show a failure
+				_ = w.simulator.Act(trade.Provider, trade.TradeNo, "pay") // an error would show when the test waits for the payment
 				await(each+n, "paid")
 			}))
 		})

@@ -62,7 +62,7 @@ func TestHarmlessCrashCostsNothing(t *testing.T) {
 	for _, w := range worlds {
 		w.await("(payments.get_recovery()).awaited IS NULL")
 	}
-	// An Alipay payment code makes no query at WeChat Pay unless it is looked up.
+	// The orders are paid with Alipay, so WeChat Pay gets queries only from recovery's lookups.
 	countLookups := func(w *world) int { return w.simulator.Requests()["wechat/query"] }
 	t.Logf("decided %s after the restart, with %d look-up calls", time.Since(returned), countLookups(worlds[0])+countLookups(worlds[1]))
 	stop()
@@ -78,7 +78,8 @@ func TestHarmlessCrashCostsNothing(t *testing.T) {
 	}
 }
 
-// Each case takes one part of the proof away. Emptying the unlogged table is all that a crash does to what was committed.
+// Each case removes one part of the proof that no commits were lost. The test simulates a crash by emptying the unlogged
+// table, which is a crash's only effect on committed data.
 func TestWindowOpensWithoutFullProof(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t, pgtest.Durable())
@@ -145,14 +146,15 @@ func TestHarmlessCrashKeepsAnOpenWindow(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, pgtest.New(t))
 	opened := w.ask("detected_at FROM payments.open_recovery(now())")
-	w.exec("UPDATE payments.servers SET can_prove = true") // the shared test server is not durable
+	w.exec("UPDATE payments.servers SET can_prove = true") // The server cannot set this itself, because the shared test database has durability turned off.
 	w.openWindow()
 	require.Equal(t, "provisional", w.ask(windowState))
 	w.checkIn()
 	require.Equal(t, opened, w.ask("detected_at FROM payments.get_recovery()"))
 }
 
-// The lost charge follows the server's last check-in, so only its receipt can show that a snapshot lacks it.
+// The lost charge comes after the server's last check-in, so only the server's receipt for that charge can show that a
+// snapshot lacks it.
 func TestNoCardIsChargedTwiceOnAnyStorage(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t)
@@ -160,12 +162,12 @@ func TestNoCardIsChargedTwiceOnAnyStorage(t *testing.T) {
 		loss           string
 		logged, serves bool
 	}
-	// A cold copy leaves no sign in the database.
+	// Restoring a cold copy leaves no trace in the database from which the loss could be detected.
 	worlds := map[variant]*world{{"cold copy", false, true}: newWorld(t, primary.New(t))}
 	restoreDump := map[*world]func(){}
 	for _, loss := range []string{"promotion", "dump", "snapshot"} {
 		for _, v := range []variant{{loss, false, false}, {loss, false, true}, {loss, true, false}, {loss, true, true}} {
-			if v.serves && loss != "snapshot" { // the database needs no help to detect these
+			if v.serves && loss != "snapshot" { // the database detects these kinds of loss without a running server
 				continue
 			}
 			w := newWorld(t, primary.New(t))

@@ -20,8 +20,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// situation is a row of the table: the steps before the backup, those that are lost, and
-// those that follow.
+// situation is a row of the table. It lists the steps before the backup, the steps that are lost, and the steps after
+// the loss.
 type situation struct {
 	name, kept, lost, after string
 	refunded                int64 // what the shop wants refunded

@@ -66,7 +66,7 @@ func TestRefundsGoOnAfterAFailoverThatLostNothing(t *testing.T) {
 func TestWindowThatLostCommitsIsNotHarmless(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		// before runs between the failover and the operator's command, and after follows that.
+		// before runs between the failover and the operator's command, and after runs after that command.
 		before, after    func(*world)
 		declared, stored operator.LossVerdict
 	}{
@@ -97,7 +97,8 @@ func TestWindowThatLostCommitsIsNotHarmless(t *testing.T) {
 	}
 }
 
-// The second copy lacks the first window's row, and the refund that was repeated in that window.
+// The second restored copy lacks the record of the first recovery window, and the refund that was repeated during that
+// window.
 func TestSecondLossThatLosesTheFirstWindow(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t)

@@ -24,7 +24,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// openWindow does to the database what a crash does.
+// openWindow opens a recovery window by emptying the unlogged continuity table, as a crash does.
 func (w *world) openWindow() {
 	_, err := w.db.Conn(w.t).Exec(w.t.Context(), "TRUNCATE guard.continuity")
 	require.NoError(w.t, err)
@@ -69,7 +69,7 @@ func TestChargeInAWindowSurvivesAnotherProvidersOutage(t *testing.T) {
 func TestPaymentCodeWaitsUntilQueriesCanShowALostDebit(t *testing.T) {
 	t.Parallel()
 	w, code := newWorld(t, pgtest.New(t)), method{"payment code", "alipay", `,"auth_code":"290000000000000001"`}
-	// A loss in the future stays recent on any machine.
+	// Date the first loss in the future, so that it still counts as recent however slow the machine is.
 	for _, step := range [][2]string{{"1 hour", "recovery_in_progress"}, {"-1 minute", ""}} {
 		_, err := w.db.Conn(t).Exec(t.Context(), "SELECT guard.mark_loss(now() + $1::text::interval)", step[0])
 		require.NoError(t, err)
@@ -79,7 +79,8 @@ func TestPaymentCodeWaitsUntilQueriesCanShowALostDebit(t *testing.T) {
 	require.Len(t, w.simulator.Ledger(), 1)
 }
 
-// The lost debit has no mark, so it cannot be adopted, and a payment page takes its reference.
+// The lost debit has no passback metadata, so recovery cannot adopt it, and a new payment page reuses its merchant
+// reference.
 func TestLostUnmarkedDebitIsNotRepeatedUnderAnotherReference(t *testing.T) {
 	t.Parallel()
 	for page, want := range map[method]int{
@@ -93,7 +94,7 @@ func TestLostUnmarkedDebitIsNotRepeatedUnderAnotherReference(t *testing.T) {
 			require.NoError(t, err)
 			w.openOldWindow("1 minute")
 			require.Equal(t, want, w.sendOnce(http.MethodPost, "/v1/charges", "page", page.body("order1")).HTTPStatus)
-			// The page came well after the payment, and its request is over.
+			// Make the page's charge look much newer than the payment, and its request no longer in flight.
 			w.exec("UPDATE payments.movements SET created_at = now() + interval '10 minutes', sent_at = now() - interval '1 hour'")
 			require.Equal(t, "charge_in_progress", w.sendOnce(http.MethodPost, "/v1/charges", "lost", paymentCode(1).body("order1")).Code)
 			require.Len(t, w.simulator.Ledger(), 1)
@@ -107,7 +108,7 @@ func TestWaitingOrderIsSweptFirstAndGetsEnoughTime(t *testing.T) {
 	conn := w.db.Conn(t)
 	_, err := conn.Exec(t.Context(), "SELECT guard.mark_loss(now() - interval '1 minute'); SELECT payments.needs_lookup('other', 'earlier')")
 	require.NoError(t, err)
-	// Such a query fits neither a request nor the provider deadline below.
+	// A query this slow exceeds both a request's time limit and the provider deadline below.
 	require.NoError(t, w.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "query", Fault: "delay", Times: 10_000, DelayMS: 2200}))
 	require.Equal(t, "recovery_in_progress", w.sendOnce(http.MethodPost, "/v1/charges", "k", code.body("order1")).Code)
 
@@ -126,7 +127,7 @@ func TestWaitingOrderIsSweptFirstAndGetsEnoughTime(t *testing.T) {
 	require.Equal(t, http.StatusCreated, w.send(http.MethodPost, "/v1/charges", "k", code.body("order1")).HTTPStatus)
 }
 
-// slowProvider allows few calls, so that a sweep reaches the limit on any machine.
+// slowProvider has a low rate limit, so that a recovery sweep reaches the limit on any machine.
 type slowProvider struct{ psp.Provider }
 
 const slowRate = 4
@@ -152,7 +153,7 @@ func TestSweepKeepsToTheRateLimit(t *testing.T) {
 	require.NoError(t, recovery.New(service, slog.New(slog.DiscardHandler)).Recover(t.Context()))
 	calls := w.simulator.Requests()["wechat/query"]
 	require.Equal(t, 4*orders, calls)
-	// A busy machine only raises this allowance.
+	// On a busy machine the limit only grows, so this cannot fail because of timing.
 	require.LessOrEqual(t, float64(calls), slowRate*(1+time.Since(began).Seconds()))
 }
 
@@ -160,7 +161,7 @@ func paymentCode(n int) method {
 	return method{"payment code", "alipay", fmt.Sprintf(`,"auth_code":"29%016d"`, n)}
 }
 
-// openOldWindow opens a window whose first 25 seconds are over.
+// openOldWindow opens a recovery window that began long enough ago for its first 25 seconds to be over.
 func (w *world) openOldWindow(age string) { w.ask("guard.mark_loss(now() - interval '" + age + "')") }
 
 // Alipay's account log may lack payments that were settled to a bank account, so it proves nothing about an order.
@@ -207,7 +208,8 @@ func readFlakyList(t *testing.T, entries int) {
 	w.inBackground(w.served.Recovery.Run)
 	w.inBackground(w.newServer().Recovery.Run)
 	w.await("listed @> '{alipay/,stripe/}' FROM payments.recovery_status()")
-	// Each payment has a second row for its fee. Stripe's events and intents are one call each. The recorded payment needs none.
+	// Expect one call per entry, plus the list's pages (each payment has a second row for its fee), plus one call each for
+	// Stripe's events and intents. The payment that payonce has recorded needs no call.
 	pages := 2*(entries+1)/1000 + 1
 	require.EqualValues(t, entries+pages+2, calls.Load()-failures.Load())
 	require.GreaterOrEqual(t, failures.Load(), int64(entries/50))
@@ -288,7 +290,8 @@ func TestRejectedKeyHoldsOnlyItsMerchant(t *testing.T) {
 	require.Equal(t, before, w.countQueries())
 	require.Equal(t, "recovery_in_progress", w.sendAs(otherKey, http.MethodPost, "/v1/charges", "k3", card.body("order3")).Code)
 
-	// A further loss starts at the latest heartbeat, except for the list that was never read.
+	// After a second loss, the lists are read from the latest heartbeat, except the list that was never read, which
+	// keeps its earlier start.
 	w.openOldWindow("1 minute")
 	w.settle()
 	require.Equal(t, "other/stripe", w.ask(`string_agg(account || '/' || provider, ' ') FROM payments.recovery_lists

@@ -13,7 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// No server has a receipt for an operator's commit. A snapshot from just before it must still open a window.
+// An operator's commit does not go through a server, so no server has a receipt for it. Restoring a snapshot from just
+// before that commit must still open a recovery window.
 func TestLossOfAnOperatorsCommitOpensAWindow(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t, pgtest.Durable())
@@ -48,7 +49,7 @@ func TestLossOfAnOperatorsCommitOpensAWindow(t *testing.T) {
 			w.checkIn()
 			snapshot, journal := w.ask("max(beat_at) FROM payments.servers"), w.ask("count(*) FROM payments.journal")
 
-			// The server checks in only after the commit, and only while the command still runs.
+			// The server checks in only after the operator's commit, while the command is still running.
 			done := make(chan error, 1)
 			go func() { done <- change(t.Context(), desk, cases[0].ID) }()
 			w.await("count(*) > " + journal + " FROM payments.journal")

@@ -102,7 +102,7 @@ func newWorld(t *testing.T, db *pgtest.DB) *world {
 	return w
 }
 
-// newServer stands for another process. Requests go to w.served.
+// newServer creates another server, as if it were a second process. Requests still go to w.served.
 func (w *world) newServer() *server.Server {
 	settings := server.DefaultConfig()
 	settings.AutoRefund = true
@@ -140,7 +140,7 @@ func (w *world) countQueries() (sum int) {
 }
 
 func (w *world) TraceQueryStart(ctx context.Context, _ *pgx.Conn, query pgx.TraceQueryStartData) context.Context {
-	if !strings.Contains(query.SQL, "authorize") { // cached for a time
+	if !strings.Contains(query.SQL, "authorize") { // the result of authorize is cached, so that call is not made on every request
 		w.queries.Add(1)
 	}
 	return ctx
@@ -198,7 +198,7 @@ func (w *world) switchTo(ownerURL string) {
 	w.pool.Reset()
 }
 
-// A backup copies the database now. Its function loses everything since.
+// A backup copies the database now, and returns a function that restores the copy, losing all later commits.
 type backup func(w *world, primary *pgtest.Instance) (lose func())
 
 func makeReplica(w *world, primary *pgtest.Instance) func() {
@@ -209,8 +209,8 @@ func makeReplica(w *world, primary *pgtest.Instance) func() {
 	}
 }
 
-// copyServer copies all databases now. start returns the copy's address. It is a promoted replica, or else it starts
-// as a disk snapshot does: with crash recovery, on the same timeline.
+// copyServer copies all databases now. start starts the copy and returns its address. If promote is true, the copy is a
+// promoted replica. Otherwise it starts like a disk snapshot: with crash recovery, on the same timeline.
 func copyServer(t *testing.T, primary *pgtest.Instance, promote bool) (start func() string) {
 	dir := t.TempDir()
 	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))

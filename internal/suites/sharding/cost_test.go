@@ -44,7 +44,7 @@ func readCPU(t *testing.T, servers ...*localpg.Cluster) (total time.Duration) {
 	return total
 }
 
-// autocommit has payments.WarmUp commit the server's own two statements.
+// autocommit makes the two statements of payments.WarmUp commit, as they do in a real charge.
 type autocommit struct {
 	pgx.Tx
 

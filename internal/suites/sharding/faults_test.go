@@ -140,7 +140,7 @@ func TestWorkerWithoutItsSynchronousStandby(t *testing.T) {
 	hit.audit()
 	(&pgtest.DB{URL: p.urlOf(2, "")}).LoseStandby(t)
 
-	// A cancelled wait commits with only a warning, which Citus must pass on.
+	// A commit whose wait for the standby is cancelled succeeds with only a warning, which Citus must pass on.
 	ctx, stopCancelling := context.WithCancel(t.Context())
 	defer stopCancelling()
 	admin := p.connect(2, "")
@@ -177,7 +177,7 @@ func TestWorkerWithoutItsSynchronousStandby(t *testing.T) {
 func TestPromotedWorkerRecoversLostCommits(t *testing.T) {
 	p := newDistributed(t, 2)
 	healthy, hit := p.shops[0], p.shops[1]
-	to := p.serve(1) // no webhook reaches it, so only loss detection can prevent a second payment
+	to := p.serve(1) // this server gets no webhooks, so only loss detection can prevent a second payment
 	hit.buy(to, "kept")
 	require.NoError(t, p.StartStandby(t.Context(), p.Nodes[2], "standby"))
 	require.NoError(t, p.Nodes[3].Promote(t.Context()))

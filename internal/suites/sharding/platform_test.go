@@ -37,12 +37,12 @@ type platform struct {
 
 	t            *testing.T
 	dir, program string
-	address      string // of the first server, which gets the providers' webhooks
+	address      string // the address of the first server, which gets the providers' webhooks
 	shops        []*shop
 	shared       *testenv.Simulator
 }
 
-// newPlatform forms a cluster without payonce's schema. Its roles are older than Citus.
+// newPlatform forms a cluster without payonce's schema. Its roles are created before Citus is installed.
 func newPlatform(t *testing.T, shards int) *platform {
 	t.Helper()
 	p := &platform{t: t, dir: t.TempDir(), Citus: pgtest.StartCitus(t, map[string]string{
@@ -95,7 +95,7 @@ func (p *platform) runScript(node int, name string, args ...string) {
 	require.NoError(p.t, err, "%s", output)
 }
 
-// urlOf connects to a node as a role; empty: as the superuser.
+// urlOf returns the URL for connecting to a node as a role. An empty role means the superuser.
 func (p *platform) urlOf(node int, role string) string {
 	u, err := url.Parse(p.Nodes[node].URL())
 	require.NoError(p.t, err)
@@ -159,11 +159,11 @@ func (p *platform) run(args ...string) string {
 }
 
 func (p *platform) runDoctor() string {
-	output, _ := p.try("doctor") // it always objects to fsync = off
+	output, _ := p.try("doctor") // the doctor always fails here, because the test servers have fsync off
 	return output
 }
 
-// serve starts a server that connects to a node. Only that of the coordinator listens at p.address.
+// serve starts a server that connects to a node. Only the server on the coordinator listens at p.address.
 func (p *platform) serve(node int) *testenv.Server {
 	p.t.Helper()
 	options := testenv.ServerOptions{

@@ -39,7 +39,7 @@ func (p *platform) addShop(name string) *shop {
 	mailbox, err := testenv.NewMailbox(p.t.Context())
 	require.NoError(p.t, err)
 	p.t.Cleanup(mailbox.Close)
-	// The path that the simulator appends ends up in the fragment.
+	// The "#" turns the path that the simulator appends into a URL fragment, so that it is ignored.
 	added := &shop{platform: p, name: name, mailbox: mailbox, simulator: p.simulate("/webhooks/stripe/" + name + "#")}
 	p.shops = append(p.shops, added)
 	require.NoError(p.t, apikeys.Store(p.t.Context(), p.connect(0, owner), "sk_"+name, name, ""))
@@ -74,7 +74,7 @@ func (s *shop) send(to *testenv.Server, r request) (status int, body string) {
 	return got.Status, got.Body
 }
 
-// insist retries while the response says so, and expects 201 in the end.
+// insist retries for as long as the response advises it, and expects 201 in the end.
 func (s *shop) insist(to *testenv.Server, r request) bool {
 	deadline := time.Now().Add(patience)
 	got := s.post(to, r, apiclient.Retry{Times: math.MaxInt, Pause: 300 * time.Millisecond, While: func(got apiclient.Response) bool {

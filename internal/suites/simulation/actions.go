@@ -45,7 +45,7 @@ type action struct {
 	do     func(*rand.Rand)
 }
 
-// actions are those that are possible now, by kind.
+// actions holds the actions that are possible now, by kind.
 type actions map[string][]action
 
 func (a actions) addIf(possible bool, kind, target string, do func(*rand.Rand)) {

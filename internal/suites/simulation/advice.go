@@ -65,7 +65,7 @@ func (w *world) findHarm(k task) string {
 
 func hasNoResult(m operator.Movement) bool { return m.Status == "processing" || m.Status == "in_doubt" }
 
-// isReported reports whether payonce has been told of everything that happened to a payment.
+// isReported reports whether payonce has been notified of everything that happened to a payment.
 func (w *world) isReported(t *trade) bool {
 	silent := t.Provider != stripe && (t.staffRefunded || slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == t.order && i.overdue > 0 }))
 	return !silent && !w.hasLostCommits(t.order) &&

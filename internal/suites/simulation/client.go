@@ -123,7 +123,7 @@ type intent struct {
 	moved, overdue int
 	// movedOn lists the payments on which the intent's money has moved.
 	movedOn []*trade
-	// bounced means that the provider failed a refund of the order after accepting this one.
+	// bounced means that one of the order's refunds failed at the provider after this refund was accepted.
 	bounced bool
 	// handedOver means that finance staff have replaced this refund in the provider's dashboard. transferred means that the
 	// operator has repaid it by bank transfer.
@@ -139,7 +139,7 @@ type intent struct {
 // request is one HTTP request of an intent.
 type request struct {
 	intent *intent
-	// denied means that this or a later response said that no money moved.
+	// denied means that the response to this request, or to a later retry, said that no money moved.
 	denied bool
 	// during is the bank debit that was in progress when the request was sent.
 	during *trade

@@ -132,7 +132,8 @@ func (d *database) reset() {
 	}
 }
 
-// useStorage chooses whether the continuity row survives a crash or a restore, as it does on some managed services.
+// useStorage sets whether the continuity row survives a crash or a restore, as it does on some managed database
+// services.
 func (d *database) useStorage(logged bool) {
 	if d.logged != logged {
 		d.logged = logged

@@ -37,7 +37,7 @@ func (s setup) withFailovers(seed uint64) setup {
 	return s
 }
 
-// failover is the promotion of a synchronous standby, which loses nothing. No exemption applies to it.
+// failover is the promotion of a synchronous standby. It loses no commits, so no exemption applies to it.
 type failover struct {
 	at, endedAt time.Time
 	// ended means that the operator has run `recover --end`. harmless means that payonce has concluded that nothing was

@@ -38,7 +38,7 @@ var (
 	faultTypes = append([]string{unreachable, crashBefore, crashAfter, webhookFirst, responseLost}, providerFaults...)
 )
 
-// trouble is what goes wrong during one step.
+// trouble is the fault that is injected during one step.
 type trouble struct {
 	fault string
 	// The fault leaves the first `skip` calls alone, and then hits the next `times` calls.

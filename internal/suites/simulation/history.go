@@ -15,8 +15,8 @@ import (
 
 const stepsPerHistory = 24
 
-// dice has two numbers for each step: one for its action and one for its faults.
-// Zero leaves the action or the faults out, which is how rapid shrinks a history.
+// dice has two random numbers for each step: one chooses its action and one its faults. Zero means no action or no
+// faults, which lets rapid shrink a history.
 type dice [stepsPerHistory]struct{ action, faults uint64 }
 
 // rolls draws the last step first, so that shrinking removes effects before their causes.

@@ -166,8 +166,8 @@ UNION ALL
 SELECT ARRAY['order', merchant || '/' || order_id, '', status, '']::text[]
   FROM (SELECT * FROM payments.orders ORDER BY created_at) AS o`
 
-// recordTransitions feeds the timeline and the coverage report. A success, which any
-// client may have read, must never become pending again.
+// recordTransitions adds status changes to the timeline and the coverage report. It also checks that a success, which a
+// client may have read, never becomes pending again.
 func (w *world) recordTransitions(in *installation) {
 	for _, row := range queryAll[[]string](in.db, statesSQL) {
 		kind, key, status := row[0], row[1]+row[2], row[3]

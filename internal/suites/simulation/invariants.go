@@ -162,7 +162,8 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	if t != nil {
 		final.Paying = &t.Payment
 		final.SucceededRefunds = queryAll[int64](o.shop.installation.db, succeededRefundsSQL, recorded.PaidChargeID)[0]
-		// The provider knows nothing of transfers, and the order's total is capped at its amount.
+		// Subtract bank transfers, which the provider does not know of, and allow for the order's total being capped at
+		// its amount.
 		if final.Refunded -= t.transferred; t.transferred > 0 && recorded.Refunded == price {
 			final.Refunded = max(final.Refunded, final.SucceededRefunds)
 		}

@@ -14,7 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// Random histories seldom get this far: Stripe applies a refund after its window and its retry, and the bank then fails it.
+// Stripe applies a refund after its in-flight window and after its retry, and the bank then fails it. Random histories
+// rarely reach this case.
 func TestLateRefundFails(t *testing.T) {
 	l := newLab(t)
 	for name, test := range map[string]struct {

@@ -23,7 +23,7 @@ type order struct {
 	// mayBlock means that the order may rightly refuse a new charge, because of a direct debit, a bank debit, or a
 	// request that may still be running.
 	mayBlock bool
-	// debitUnknown means that a fault may have hidden the result of a direct debit.
+	// debitUnknown means that a fault may have kept payonce from learning the result of a direct debit.
 	debitUnknown bool
 	// debitUnwritten means that the direct debit's result may exist only in the server's memory, and not yet in the
 	// database.
@@ -69,7 +69,8 @@ type trade struct {
 	// repaidEarly means that a bank transfer was recorded when payonce could not link it to a refund, because the
 	// refund was still pending or commits had been lost.
 	repaidEarly bool
-	// seemRepeated has the amount of each transfer that replaced a payout whose failure had not been reported yet.
+	// seemRepeated has the amount of each bank transfer that replaced a failed refund before payonce was notified of
+	// that failure.
 	seemRepeated []int64
 	// reportedAt is when payonce last received a new webhook about the trade.
 	reportedAt time.Time
@@ -188,8 +189,8 @@ func (w *world) book(t *trade, entry pspsim.Entry) {
 	}
 }
 
-// refundOf finds the intent behind a refund. A full refund may also be the return
-// of an extra payment.
+// refundOf returns the intent that a refund in the ledger belongs to. A refund of the full amount may instead be the
+// return of an extra payment.
 func (w *world) refundOf(t *trade, amount int64) *intent {
 	w.followPayingTrade(t.order)
 	if amount == price && t.order.view.payment != t {

@@ -16,8 +16,8 @@ import (
 // period is the time from a backup to its restore.
 type period struct{ from, to time.Time }
 
-// wasLost reports whether the commits of that moment were lost. That includes the webhooks that follow
-// a backup within its step, before the clock has moved.
+// wasLost reports whether the commits of that moment were lost. The moment of the backup itself counts, because
+// webhooks can arrive in the same step, before the clock has advanced.
 func (w *world) wasLost(at time.Time) bool {
 	return slices.ContainsFunc(w.lost, func(p period) bool { return !at.Before(p.from) && !at.After(p.to) })
 }
@@ -104,8 +104,8 @@ func (w *world) crashHarmlessly(r *rand.Rand) {
 	}
 }
 
-// importAfterLoss interrupts a wait to read the statements 34 days after a loss, since
-// payonce looks for lost payments in them for 35 days. It returns the time that has passed.
+// importAfterLoss interrupts a long wait to import the statements 34 days after a loss of commits, because payonce
+// searches statements for lost payments for only 35 days. It returns the time that has passed.
 func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	start, in := clock.Now(), w.installations[0]
 	for _, p := range w.lost {

@@ -63,7 +63,8 @@ func TestBrokenRulesAreFound(t *testing.T) {
 	}
 }
 
-// Each mutation brings back advice that was once given, and that repaid a buyer twice or resold a buyer's item.
+// Each mutation restores advice that payonce once gave, and that led to repaying a buyer twice or reselling a buyer's
+// item.
 func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 	l := newLab(t)
 	for _, m := range []mutation{
@@ -82,7 +83,7 @@ func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 	} {
 		l.requireFound(t, m, hasStripeBackOffice)
 	}
-	// The refusal of a replaced refund would also stop the retry, so it is left out.
+	// Also disable the refusal of a replaced refund, which would otherwise stop the retry and hide the mutation.
 	defer l.mutate(t, "is_refund_replaced", "BEGIN", "BEGIN RETURN false;")()
 	l.requireFound(t, mutation{
 		"a transfer completes its refund", "operator_record_repayment", "AND m.amount = p_amount", "AND false", "double_refund", 43,
@@ -94,7 +95,8 @@ func TestBrokenRulesOfFailoversAreFound(t *testing.T) {
 	l.requireFound(t, mutation{
 		"a harmless failover delays no refund", "weigh_loss", "r.verdict IS DISTINCT FROM 'harmless'", "true", "needless_block/recovery", 1334,
 	}, func(s setup) bool { return s.weights["end recovery"] > 2 && slices.Contains(s.providers, stripe) })
-	// The list of PaymentIntents would also find the payment, so it is left out.
+	// Also disable the search in the list of PaymentIntents, which would otherwise find the payment and hide the
+	// mutation.
 	defer l.mutate(t, "is_charge_lost", "BEGIN", "BEGIN RETURN false;")()
 	l.requireFound(t, mutation{
 		"a list is final only after its lag", "claim_list", "p_lag > interval '0'", "false", "retry_debited/stripe", 1408,
@@ -103,7 +105,7 @@ func TestBrokenRulesOfFailoversAreFound(t *testing.T) {
 	})
 }
 
-// Each mutation brings back a message that made a shop or its staff move money twice.
+// Each mutation restores a message that once made a shop or its staff move money twice.
 func TestBrokenRulesOfMessagesAreFound(t *testing.T) {
 	l := newLab(t)
 	for _, m := range []mutation{

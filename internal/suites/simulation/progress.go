@@ -48,7 +48,7 @@ type delays struct {
 	// databaseFailed means that a database call failed, so a server may hold results in memory that it has yet to
 	// write.
 	databaseFailed bool
-	// storedError means that Stripe may repeat the error of a refund until its in-flight window ends.
+	// storedError means that Stripe may replay a refund's error until the refund's in-flight window ends.
 	storedError bool
 }
 

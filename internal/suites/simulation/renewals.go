@@ -24,8 +24,8 @@ var renewalCards = []method{
 	{stripe, "revoked renewal", true, map[string]any{"payment_method": "pm_card_revokedAuthorization", "off_session": true}},
 }
 
-// withRenewals turns a setup into that of a subscription whose price or card changes, and whose shop follows the text of
-// every refusal. Its buyer also has one way to pay in person.
+// withRenewals turns a setup into that of a subscription whose price or card changes, and whose shop follows the
+// instructions in every refusal. Its buyer also has one way to pay in person.
 func (s setup) withRenewals(seed uint64) setup {
 	r := newRandom(seed, "renewal setup")
 	own := pick(r, methods...)
@@ -95,7 +95,8 @@ func (w *world) replaceOrder(o *order) {
 	w.chargeBy(o.replacement, renewalCards[0])
 }
 
-// checkReplacement requires that obeying a refusal has not charged one purchase twice without a case (invariant 8).
+// checkReplacement checks that following a refusal's instructions has not charged one purchase twice, unless a case
+// reports it (invariant 8).
 func (w *world) checkReplacement(o *order, cases []ledger.Case) {
 	if o.replacement != nil && o.view.confirmed && o.replacement.view.confirmed && !slices.ContainsFunc(cases, func(c ledger.Case) bool {
 		return c.OrderID == o.id && c.Kind == "paid_after_close"

@@ -90,7 +90,7 @@ type setup struct {
 	backOffice bool
 	// obeys is set by withRenewals, and transfersFreely by withTransfers.
 	obeys, transfersFreely bool
-	// singleRefund lets a shop refund an order only once, so that no other refund explains the advice.
+	// singleRefund lets a shop refund an order only once, so that a case's advice can only be about that refund.
 	singleRefund bool
 	// neighbor adds a second installation with the same accounts and order ids.
 	neighbor, prefixes bool

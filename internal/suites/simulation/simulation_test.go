@@ -64,7 +64,8 @@ func (l *lab) runIsolated(h history) result {
 	return got
 }
 
-// These seeds have themes. Most once moved money twice, or would have, although shop and staff did as they were told.
+// Regression seeds for the themed histories. Most of them once moved money twice, or would have, although the shop and
+// its staff followed payonce's advice.
 func TestRegressionSeedsOfAdvice(t *testing.T) {
 	l := newLab(t)
 	for _, seed := range []uint64{68245421, 68268994, 68287342, 70000792, 70000882, 70001204, 70008334, 70007322, 70010678, 70014851} {
@@ -76,7 +77,7 @@ func TestRegressionSeedsOfAdvice(t *testing.T) {
 	}
 }
 
-// These seeds once found a fault. A change to the generator gives them other histories.
+// These seeds once found a bug. Changing the generator changes their histories.
 func TestRegressionSeeds(t *testing.T) {
 	l := newLab(t)
 	for _, seed := range []uint64{

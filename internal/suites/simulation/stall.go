@@ -40,8 +40,8 @@ const (
 // connectionFailure is the SQLSTATE of a faulted call.
 const connectionFailure = "08006"
 
-// link is the network between a server and its database. It turns a response into an error instead of cutting the
-// connection, because a new backend would have to plan every statement again.
+// link is the network between a server and its database. To simulate a lost response, it returns an error instead of
+// cutting the connection, because a new backend would have to plan every statement again.
 type link struct {
 	intercept func(function string, args []any) delivery
 	next      atomic.Int32

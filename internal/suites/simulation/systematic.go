@@ -113,8 +113,8 @@ func (l *lab) searchFaults(s search, visit func(injection, result) bool) {
 	})
 }
 
-// explore visits the paths, shortest first. It leaves out a call that an earlier path made in the same situation, and
-// does not extend a path that ends in a known state.
+// explore visits the paths, shortest first. It skips a call that an earlier path already made in the same situation,
+// and does not extend a path that ends in a known state.
 func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
 	var queue []path
 	for _, m := range listCharges(allowed) {

@@ -52,7 +52,7 @@ func compileFlag(t *testing.T, expression string) *regexp.Regexp {
 // findings sums up the results of a run.
 type findings struct {
 	coverage map[string]int
-	// These name the histories that had a violation or used an exemption.
+	// These list the histories that had a violation or used an exemption.
 	violations, exempted map[string][]string
 }
 
@@ -62,7 +62,7 @@ func newFindings() findings {
 
 const failedHistories = "histories that fail"
 
-// add returns the signatures that no earlier history had.
+// add records a history's result, and returns the violation signatures that no earlier history had.
 func (f findings) add(history string, got result) (first []string) {
 	f.coverage["histories"]++
 	if len(got.violations) > 0 {

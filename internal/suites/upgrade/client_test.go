@@ -55,8 +55,9 @@ func runCommand(t *testing.T, db *pgtest.DB, program string, args ...string) str
 	return string(output)
 }
 
-// skipLostRefundWait must precede the server's start. A restored dump counts as a loss of commits, after which the webhook
-// of a failed refund waits for ten minutes, and then until its order has been looked up.
+// skipLostRefundWait skips a delay that would slow the test, and must run before the server starts. A restored dump counts
+// as a loss of commits, after which the webhook of a failed refund is held for ten minutes, and then until its order has
+// been looked up.
 func skipLostRefundWait(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
 	_, err := conn.Exec(t.Context(), "ALTER DATABASE "+conn.Config().Database+" SET payonce.test_lost_refund_wait = '0'")
@@ -78,7 +79,7 @@ var simulatorKeys = pspsim.SharedKeys
 
 var worth = regexp.MustCompile(`(?m)^.*("level":"(ERROR|WARN)"|panic).*$`)
 
-// folder is one for servers; a test that fails shows what went wrong in their logs.
+// folder returns a folder for the servers' files. If the test fails, it prints the errors in their logs.
 func folder(t *testing.T) string {
 	t.Helper()
 	dir, remove, err := testenv.Folder("")
@@ -96,17 +97,16 @@ func folder(t *testing.T) string {
 	return dir
 }
 
-// apiKey is that of merchant shop.
+// apiKey is the API key of the merchant "shop".
 const apiKey = "sk_upgrade"
 
-// call is a request and what came of it.
+// call is a request with its response.
 type call struct {
 	Method, Path, Key, Body string
 	Answer                  answer
 }
 
-// answer is what of an answer a client depends on. Its first four fields are the
-// same each time.
+// answer holds the parts of a response that a client depends on. Its first four fields must be the same on every retry.
 type answer struct {
 	Status               int
 	Type, Location, Body string

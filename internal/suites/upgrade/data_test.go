@@ -56,7 +56,7 @@ var columnsSince18 = map[string]string{
 	"payments.order_lookups WHERE error IS NOT NULL":     "order_id, unchecked",
 }
 
-// columnsSince26 is the same for schema 26.
+// columnsSince26 is like columnsSince18, for dumps of schema 26 or later.
 var columnsSince26 = map[string]string{
 	"guard.idempotency_keys WHERE app_schema IS NOT NULL AND completed_at IS NOT NULL": "key, app_schema, claim_token, response_headers, expires_at",
 	"guard.idempotency_keys WHERE app_schema IS NOT NULL AND has_effects":              "key, app_schema, claim_token, lease_until",
@@ -76,7 +76,7 @@ var columnsSince26 = map[string]string{
 	"payments.deferred_erasures":                                                       "order_id, merchant, stored_at",
 }
 
-// listKeptColumns returns the entries of those maps that apply to a release.
+// listKeptColumns returns the entries of columnsSince18 and columnsSince26 that apply to a release.
 func listKeptColumns(release Release) map[string]string {
 	kept := map[string]string{}
 	for schema, columns := range map[int]map[string]string{18: columnsSince18, 26: columnsSince26} {
@@ -87,7 +87,7 @@ func listKeptColumns(release Release) map[string]string {
 	return kept
 }
 
-// requireEveryState checks that a dump has what its upgrade test needs to mean something.
+// requireEveryState checks that a dump contains every state that the upgrade test is meant to cover.
 func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 	t.Helper()
 	want := []string{
@@ -217,7 +217,7 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 	require.NoError(t, err)
 	t.Cleanup(mailbox.Close)
 	calls := recorded(t, release)
-	// This simulator knows no recorded trades. It learns two, under their recorded references.
+	// The new simulator does not know the trades in the dump, so create two of them under their recorded references.
 	for _, order := range []string{"in-doubt", "parted"} {
 		_, err := simulator.Pay(pspsim.Payment{Provider: "wechat", OutTradeNo: order, Amount: 1000, Currency: "CNY"})
 		require.NoError(t, err)
@@ -228,7 +228,7 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 		Environment: append(simulator.Environment("http://"+freeport.Closed()), "PAYONCE_DATABASE_URL="+db.AppURL),
 	}).URL()
 	for key, c := range calls {
-		if c.Answer.Status == 0 { // it had none
+		if c.Answer.Status == 0 { // the recorded request got no response
 			continue
 		}
 		got, err := c.send(t.Context(), server)
@@ -273,7 +273,7 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 	require.Eventually(t, func() bool { return len(mailbox.Mails()) >= len(waiting) }, time.Minute, 50*time.Millisecond, "messages that waited")
 }
 
-// recorded are the requests that the released version answered, by key or path.
+// recorded returns the requests that were sent to the released version, with its responses, by key or path.
 func recorded(t *testing.T, release Release) map[string]call {
 	t.Helper()
 	content, err := release.ReadRecord("json")
@@ -291,7 +291,7 @@ func recorded(t *testing.T, release Release) map[string]call {
 	return by
 }
 
-// requireFields wants all of a JSON object in a later one, which may have more.
+// requireFields checks that the JSON object after has every field of before. It may have additional fields.
 func requireFields(t *testing.T, before, after string) {
 	t.Helper()
 	var then, now map[string]any

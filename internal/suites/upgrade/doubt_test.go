@@ -27,11 +27,11 @@ func TestWorkInDoubt(t *testing.T) {
 		failed := map[string]call{}
 		want, refundIDs := map[string]int64{}, map[string]string{}
 		for provider := range currencies {
-			// Schema 3's refund query does not work at 2C2P, so it never concludes "failed" there.
-			// Schema 12 keeps such a refund in doubt instead.
+			// With schema 3, the refund query does not work at 2C2P, so that release never records the refund as
+			// failed. From schema 12 on, such a refund stays in doubt instead.
 			if late := "late" + provider; release.Schema < 12 && (provider != "2c2p" || release.Schema > 3) {
 				failed[late] = s.leaveFailedRefund(provider)
-				if provider == "2c2p" { // only the request itself carries the reference
+				if provider == "2c2p" { // 2C2P learns the refund's reference only from the request itself, so resend that
 					resend()
 				} else {
 					require.NoError(t, r.simulator.GiveBack(pspsim.Refund{Provider: provider, OutTradeNo: late, RefundNo: late + "1", Amount: 300}))
@@ -40,7 +40,7 @@ func TestWorkInDoubt(t *testing.T) {
 			}
 			refundIDs[provider] = "paid" + provider + "1"
 			if chargeID := s.pay("paid"+provider, provider); release.Schema == 3 {
-				refundIDs[provider] = chargeID // the two had separate tables, so their ids could collide
+				refundIDs[provider] = chargeID // charges and refunds had separate tables, so their IDs could collide
 			}
 		}
 		acceptWebhooks := func() {}
@@ -79,8 +79,8 @@ func (r *rolling) sumLedger() map[string]int64 {
 	return moved
 }
 
-// capture2C2P restarts the first server behind a gateway that keeps its refund
-// requests to 2C2P. resend delivers them again, as if they had been delayed.
+// capture2C2P restarts the first server behind a gateway that records its refund requests to 2C2P. resend delivers them
+// again, as if they had been delayed.
 func (r *rolling) capture2C2P() (resend func()) {
 	const path = "/2c2p/PaymentAction/2.0/action"
 	simulator := r.simulator.Handler()

@@ -36,12 +36,13 @@ SELECT 'rf_' || md5(n::text), 'refund', 'old-' || n, 'ch_' || md5(n::text), 'sho
        'rf_' || md5(n::text), true, 300, 'CNY', 'succeeded', 'r' || n, '-infinity', now(), now()
   FROM generate_series(1, $1::int, 20) AS n;`
 
-// TestLargeInstallation measures what an upgrade costs those who pay meanwhile:
+// TestLargeInstallation measures how much an upgrade delays the payments that run during it:
 //
 //	go test -tags slow,manual ./internal/suites/upgrade -run TestLargeInstallation -orders 1000000 -timeout 1h -v
 func TestLargeInstallation(t *testing.T) {
 	r := startReleased(t, Releases[2]) // the newest release whose tables have changed since
-	// What was at its provider when the tables changed may have to be asked about.
+	// A charge that was at its provider during the migration may get 504 until a status query resolves it, so retry
+	// that too.
 	r.again = append(r.again, http.StatusGatewayTimeout)
 	conn := r.db.Conn(t)
 	for _, statement := range statements(fill) {
@@ -77,7 +78,7 @@ func TestLargeInstallation(t *testing.T) {
 		*largeOrders, took.Round(10*time.Millisecond), held.Round(time.Millisecond), longest.Round(time.Millisecond), usual.Round(time.Millisecond), r.busy.Load())
 }
 
-// longestRead looks at an order again and again, and tells how long that took at most.
+// longestRead reads an order repeatedly until ctx ends, and returns the longest time that a read took.
 func longestRead(ctx context.Context, pool *pgxpool.Pool) (longest time.Duration) {
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -88,7 +89,7 @@ func longestRead(ctx context.Context, pool *pgxpool.Pool) (longest time.Duration
 	return longest
 }
 
-// statements are those of an SQL text without quoted semicolons.
+// statements splits SQL into statements. The text must not have semicolons inside quotes.
 func statements(sql string) []string {
 	return strings.Split(strings.TrimSuffix(strings.TrimSpace(sql), ";"), ";")
 }

@@ -31,8 +31,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
-// TestPromises checks that this version still has every public name of each release.
-// Additions are free.
+// TestPromises checks that this version still has every public name of each release. New names are allowed.
 func TestPromises(t *testing.T) { forEachRelease(t, Releases, checkPromises) }
 
 func checkPromises(t *testing.T, release Release) {
@@ -72,12 +71,12 @@ func readNames(t *testing.T) map[string][]string {
 	return names
 }
 
-// facts are what a program shows of itself.
+// facts is a set of lines that describe a program's public interface.
 type facts map[string]bool
 
 func (f facts) add(format string, values ...any) { f[fmt.Sprintf(format, values...)] = true }
 
-// promises asks a payonce, on the data of a release, for all that others depend on.
+// promises runs a payonce program on a release's data, and lists its public interface.
 func promises(t *testing.T, release Release, program string) []string {
 	t.Helper()
 	f := facts{}
@@ -113,7 +112,7 @@ func (f facts) commands(t *testing.T, program, path string) {
 	f.add("command payonce%s", path)
 	for _, flag := range helpFlag.FindAllStringSubmatch(help, -1) {
 		f.add("flag payonce%s --%s %s%s", path, flag[2], flag[3], flag[1])
-		if value := helpDefault.FindStringSubmatch(flag[4]); value != nil && flag[2] != "actor" { // who runs this test
+		if value := helpDefault.FindStringSubmatch(flag[4]); value != nil && flag[2] != "actor" { // the default of --actor is the current user's name
 			f.add("default payonce%s --%s %s", path, flag[2], value[1])
 		}
 	}
@@ -183,7 +182,7 @@ func (f facts) functions(t *testing.T, conn *pgx.Conn) {
 	}
 }
 
-// outcomes calls the guard in every way in which it can end.
+// outcomes calls the guard's functions so that each possible outcome occurs, and lists the outcomes.
 func (f facts) outcomes(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
 	const claim = "SELECT outcome || CASE WHEN recovered THEN ' recovered' ELSE '' END FROM guard.claim('s', %s, 'POST /p', sha256(%s)%s)"
@@ -259,7 +258,7 @@ func (f facts) objects(t *testing.T, program, url string) {
 		if command != "version" {
 			args = append(args, "--database-url", url)
 		}
-		output, _ := exec.CommandContext(t.Context(), program, args...).Output() // the doctor finds something
+		output, _ := exec.CommandContext(t.Context(), program, args...).Output() // the doctor reports problems, so ignore the exit code
 		decoder := json.NewDecoder(strings.NewReader(string(output)))
 		for {
 			var object any
@@ -298,7 +297,7 @@ var (
 	metricLabel  = regexp.MustCompile(`(\w+)="`)
 )
 
-// server lists what a server answers, counts and tells merchants.
+// server lists a server's responses, metrics and merchant webhooks.
 func (f facts) server(t *testing.T, program, url string, calls map[string]call, waiting []string) {
 	t.Helper()
 	keys, err := simulatorKeys()
@@ -356,7 +355,7 @@ func (f facts) server(t *testing.T, program, url string, calls map[string]call, 
 		require.Equal(t, http.StatusOK, got.Status)
 		return got.Body
 	}
-	// The reconciler has counted once it was at what the database had due.
+	// The reconciler's metric appears only after it has processed the work that was due, so wait for it.
 	metrics := read("/metrics")
 	for began := time.Now(); time.Since(began) < time.Minute && !strings.Contains(metrics, "\npayonce_reconciler_findings_total{"); metrics = read("/metrics") {
 		time.Sleep(100 * time.Millisecond)
@@ -375,20 +374,19 @@ func (f facts) server(t *testing.T, program, url string, calls map[string]call, 
 		f.openAPI(document, "http "+path, operations)
 	}
 
-	// It answers, so that it has read the file.
+	// If the proxy starts and responds, it has accepted the routes file.
 	start("proxy", "proxy", "--upstream", server, "--routes", "testdata/routes.yaml")
 	f.add("routes testdata/routes.yaml")
 }
 
-// unseen are parts of an OpenAPI document that no program depends on, bounds among
-// them, which may grow.
+// unseen lists the parts of an OpenAPI document that no program depends on. It includes bounds, which may be relaxed.
 var unseen = []string{
 	"description", "summary", "example", "examples", "operationId", "tags", "title", "externalDocs", "pattern", "security",
 	"minimum", "maximum", "minLength", "maxLength", "minItems", "maxItems", "additionalProperties", "unevaluatedProperties",
 }
 
-// openAPI lists routes, parameters, fields, statuses and constants, whatever the
-// document calls its parts.
+// openAPI lists routes, parameters, fields, statuses and constants, independently of the names of the document's
+// components.
 func (f facts) openAPI(document map[string]any, path string, node any) {
 	switch node := node.(type) {
 	case map[string]any:

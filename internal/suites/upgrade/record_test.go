@@ -51,7 +51,7 @@ func TestRecordData(t *testing.T) {
 		SELECT payments.revoke_api_key(left(encode(sha256('sk_revoked'), 'hex'), 16));
 		SELECT payments.set_stock('tea', 100), payments.set_stock('rare', 1)`)
 	runCommand(t, r.db, r.program, "apikey", "create", "--merchant", "other", "--may", "read")
-	// This window stays harmless, because it precedes the charge that is lost later.
+	// Open and end this recovery window now. It counts as harmless, because it precedes the charge that is lost later.
 	runCommand(t, r.db, r.program, "recover", "--since", "1h")
 	runCommand(t, r.db, r.program, "recover", "--end", "--yes")
 	server := r.start()
@@ -102,7 +102,7 @@ func TestRecordNames(t *testing.T) {
 	for _, name := range strings.Fields(string(variables)) {
 		names = append(names, "environment "+strings.Trim(name, `"`))
 	}
-	// The providers compose the names of their variables, so only their pages spell them out.
+	// The providers build their variable names at run time, so the full names appear only in their documentation.
 	variables, err = exec.CommandContext(t.Context(), "git", "-C", "../../..", "grep", "-ohE", `PAYONCE_[A-Z0-9_]*[A-Z0-9]\b`, release.Commit, "--", "docs/psp").Output()
 	require.NoError(t, err)
 	reads := findVariables(t, program)
@@ -241,7 +241,7 @@ func (r *recorder) createAtStripe(path, form string) string {
 	return object.ID
 }
 
-// makeRenewals saves a card, and charges one that works and one that needs its buyer.
+// makeRenewals saves a card, and makes one off-session charge that succeeds and one that needs the buyer's action.
 func (r *recorder) makeRenewals() {
 	customer := r.createAtStripe("/customers", "")
 	r.send(chargeWith("saved", "stripe", `"payment_method":"pm_card_visa","setup_future_usage":"off_session","customer":"`+customer+`"`), http.StatusCreated)
@@ -261,7 +261,7 @@ func (r *recorder) makeRepayments() {
 	r.send(orderCall("by-hand"), http.StatusOK)
 }
 
-// makeSlowPayments leaves a voucher that awaits its money and a payment code whose reversal has no result, beside a paid code.
+// makeSlowPayments creates an unpaid voucher, a payment code whose reversal has no result yet, and a paid payment code.
 func (r *recorder) makeSlowPayments() {
 	r.holdBuyer("voucher")
 	r.send(chargeWith("voucher", "stripe", `"method":"element"`), http.StatusCreated)
@@ -276,7 +276,8 @@ func (r *recorder) makeSlowPayments() {
 	r.holdBuyer("waiting")
 }
 
-// makeTenantKeys leaves what the packages store from the application's transaction: responses, a claim in doubt, and a forgotten key.
+// makeTenantKeys creates the kinds of keys that the packages store in an application's transaction: responses, a claim in doubt, and
+// a forgotten key.
 func (r *recorder) makeTenantKeys() {
 	const entered = ` FROM (VALUES %s) AS k (key), guard.enter_request('app', key, 'POST /', sha256(''), p_schema => 'tenant')`
 	r.exec(`SELECT guard.store_request('app', key, ticket, 'POST /', sha256(''), 201, '{"location": "/1"}', 'made', p_ttl_seconds => 3e8)` +
@@ -360,7 +361,7 @@ func (r *recorder) makeCases() {
 	r.applyWebhook("wechat", "paid", "sold-out", `"trade_no": "t6"`, false)
 	r.applyWebhook("wechat", "refund_undelivered", "stocked", `"refund_number": "stocked-1", "refund_amount": 500, "code": "ABNORMAL"`, false)
 	r.applyWebhook("stripe", "refund_failed", "returned", `"number": null, "refund_number": "returned-1", "refund_amount": 1000, "code": "failed"`, false)
-	// The remaining kinds need lost commits or faulty statements.
+	// Open the remaining kinds of case directly, because they would need lost commits or faulty statements.
 	r.exec(`SELECT payments.open_case('shop', k, 'paid-wechat', NULL, 'planted', '{"provider": "wechat", "amount": 1000, "currency": "CNY"}')
 		  FROM unnest(payments.case_kinds()) AS k WHERE k NOT IN (SELECT kind FROM payments.cases)`)
 	r.exec(`SELECT payments.operator_resolve_case((SELECT max(case_id) FROM payments.cases WHERE kind = 'refund_failed'), 'ann', 'sent by bank transfer');

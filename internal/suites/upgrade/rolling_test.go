@@ -27,8 +27,8 @@ var (
 	clients = flag.Int("clients", 4, "how many clients charge in TestRollingRestart")
 )
 
-// oldestWorkingSchema is that of the oldest release whose running servers keep working after the migration.
-// It may rise to the previous release's.
+// oldestWorkingSchema is the schema version of the oldest release whose running servers keep working after the
+// migration. It may be raised, but not beyond the previous release's version.
 const oldestWorkingSchema = 18
 
 // listReleasesToRun returns the releases whose programs are built and run: with -short, only the newest.
@@ -39,15 +39,16 @@ func listReleasesToRun() []Release {
 	return Releases
 }
 
-// Two servers of the released version charge while this one migrates their
-// database and replaces them one by one.
+// Two servers of the released version handle charges while the current version migrates their database and replaces
+// them one by one.
 func TestRollingRestart(t *testing.T) { forEachRelease(t, listReleasesToRun(), rollingRestart) }
 
 func rollingRestart(t *testing.T, release Release) {
 	keepsWorking := release.Schema >= oldestWorkingSchema
 	var environment []string
 	if !keepsWorking {
-		// Such a server cannot store the result of a call that it has begun, so the retry waits for the lease.
+		// After the migration, a server this old cannot store the result of a call that it has begun. The retry then
+		// waits for the lease, so shorten it.
 		environment = []string{"PAYONCE_LEASE=14s", "PAYONCE_PROVIDER_DEADLINE=4s"}
 	}
 	r := startReleased(t, release, environment...)
@@ -108,15 +109,15 @@ type rolling struct {
 	t               *testing.T
 	db              *pgtest.DB
 	simulator       *testenv.Simulator
-	released, newer string // programs
+	released, newer string // the paths of the two payonce programs
 	options         []testenv.ServerOptions
 	environment     []string // overrides the simulator's settings
 	running         []*testenv.Server
 
 	servers       []string
 	answers, busy atomic.Int64
-	again         []int        // statuses that say: try again
-	longest       atomic.Int64 // a client waited so long for what it asked, in nanoseconds
+	again         []int        // the statuses after which a client retries
+	longest       atomic.Int64 // the longest time that a client waited for a result, in nanoseconds
 
 	mu     sync.Mutex
 	orders int
@@ -158,7 +159,7 @@ func startReleased(t *testing.T, release Release, environment ...string) *rollin
 	return r
 }
 
-// start starts a program in the place of a server.
+// start starts a program as server number i.
 func (r *rolling) start(i int, program string) error {
 	r.options[i].Binary = program
 	r.options[i].Environment = append(r.simulator.Environment(r.servers[i]), "PAYONCE_DATABASE_URL="+r.db.AppURL)
@@ -174,7 +175,7 @@ func describeCharge(order string) string {
 	return fmt.Sprintf(`{"order_id":%q,"provider":"stripe","payment_method":"pm_card_visa","amount":1000,"currency":"USD","subject":"Tea"}`, order)
 }
 
-// shop charges one order after the other, looks at each, and pays some back.
+// shop charges one order after another, reads each back, and refunds some of them.
 func (r *rolling) shop(ctx, open context.Context, client int) {
 	for n := 0; open.Err() == nil; n++ {
 		order := fmt.Sprintf("client%dorder%d", client, n)
@@ -190,8 +191,8 @@ func (r *rolling) shop(ctx, open context.Context, client int) {
 	}
 }
 
-// insist asks any server until one does what is asked. None may answer anything
-// else but "try again".
+// insist retries a request across the servers until one returns the wanted status. Any other response must be a
+// retryable one.
 func (r *rolling) insist(ctx context.Context, method, path, key string, want int, body string) {
 	c := call{Method: method, Path: path, Key: key, Body: body}
 	asked := time.Now()
@@ -202,7 +203,7 @@ func (r *rolling) insist(ctx context.Context, method, path, key string, want int
 	}()
 	for ctx.Err() == nil {
 		got, err := c.send(ctx, r.servers[rand.IntN(len(r.servers))])
-		if err != nil { // it is being replaced: the load balancer takes another
+		if err != nil { // the server is being replaced, so try another, as a load balancer would
 			time.Sleep(10 * time.Millisecond)
 			continue
 		}

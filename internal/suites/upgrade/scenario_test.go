@@ -57,7 +57,7 @@ func (s *scenario) poll(c call, status int, text string) answer {
 	return got
 }
 
-// send is poll that remembers the request, with its response if a retry must get the same.
+// send is like poll, but records the request. It also records the response if a retry must get the same one.
 func (s *scenario) send(c call, status int) call {
 	s.t.Helper()
 	if got := s.poll(c, status, ""); status < http.StatusInternalServerError {
@@ -97,7 +97,7 @@ func (s *scenario) leaveFailedRefund(provider string) call {
 	order := "late" + provider
 	s.pay(order, provider)
 	fault, status := "error_before", http.StatusServiceUnavailable
-	if provider == "alipay" { // its system error counts as a failure only after a minute; a rejection does at once
+	if provider == "alipay" { // Alipay's system error counts as a failure only after a minute, so use a rejection, which counts at once
 		fault, status = "decline", http.StatusPaymentRequired
 	}
 	s.armFault(provider, "refund", fault, 1)
@@ -122,7 +122,8 @@ func (s *scenario) leaveInDoubt(provider, paidOrder, refundID string) []call {
 	}
 }
 
-// failWebhooks keeps provider webhooks from resolving what is in doubt, until restore is called.
+// failWebhooks makes provider webhooks fail until restore is called, so that they cannot resolve the operations in
+// doubt.
 func failWebhooks(t *testing.T, conn *pgx.Conn) (restore func()) {
 	rename := func(from, to string) {
 		_, err := conn.Exec(t.Context(), "ALTER FUNCTION payments."+from+" RENAME TO "+to)

@@ -2,7 +2,7 @@
 // The conformance suite runs it with the ADMIN_URL of a superuser, on a server without the role payonce_app.
 package recipes
 
-// The documented recipes run these packages in a workspace that has this module's versions.
+// These imports pin the versions of the packages that the documented recipes use.
 import (
 	_ "github.com/gin-contrib/cors" // CORS
 )

@@ -25,7 +25,7 @@ type order struct{ Item string }
 
 var errDeclined = errors.New("declined")
 
-// newShop builds its own guard, as an application does whose tests cannot reach it.
+// newShop creates its guard internally, like an application whose tests cannot access the guard.
 func newShop(t *testing.T, databaseURL string, db *gorm.DB) http.Handler {
 	gin.SetMode(gin.ReleaseMode)
 	g := guard.Must(guard.New(t.Context(), databaseURL))
@@ -74,7 +74,7 @@ func TestStandInWithSQLite(t *testing.T) {
 	}
 }
 
-// These are the expectations of a test that was written before the route had a guard.
+// The mock's expectations are those of a test written before the route had a guard, and must still hold.
 func TestStandInWithAMock(t *testing.T) {
 	guardtest.StandIn(t)
 	pool, mock, err := sqlmock.New()

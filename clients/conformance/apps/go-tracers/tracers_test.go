@@ -74,7 +74,8 @@ func startTracers(t *testing.T) (*sdktrace.TracerProvider, pgx.QueryTracer, func
 	}
 }
 
-// listEncodings returns a text as itself, in hexadecimal, as Go prints bytes, and in base64 at each alignment.
+// listEncodings returns the forms in which a text could appear in a trace: plain, hexadecimal, as Go prints bytes, and
+// in base64 at each alignment.
 func listEncodings(text string) []string {
 	found := []string{text, hex.EncodeToString([]byte(text)), strings.Trim(fmt.Sprintf("%d", []byte(text)), "[]")}
 	for start := range 3 {
@@ -92,7 +93,7 @@ func TestNoSpanHoldsAResponse(t *testing.T) {
 	defer pool.Close()
 	g.SetClaimTimeout(time.Minute)
 	db := sql.OpenDB(stdlib.GetConnector(*config.ConnConfig))
-	// A wrapper hides pgx. It records statements, but no arguments.
+	// otelsql wraps the driver, so the guard cannot see pgx. It records statements, but no arguments.
 	wrapped := must(otelsql.Open("pgx", os.Getenv("DATABASE_URL"), otelsql.WithTracerProvider(provider), otelsql.WithSQLCommenter(true)))
 	defer func() { _, _ = db.Close(), wrapped.Close() }()
 	orm := must(gorm.Open(postgres.New(postgres.Config{Conn: db})))
@@ -135,7 +136,7 @@ func TestNoSpanHoldsAResponse(t *testing.T) {
 		}
 	}
 
-	// The application's own argument shows that each tracer records what it gets.
+	// As a control, send an argument from the application, which every tracer must record.
 	control := rand.Text()
 	ctx, span := provider.Tracer("app").Start(t.Context(), "control")
 	must(pool.Exec(ctx, "SELECT $1::bytea", []byte(control)))

@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/clients/go/guard"
 )
 
-// addBenchmarkRoutes adds what the guard's latency and round trips are compared with.
+// addBenchmarkRoutes adds the baseline routes, with which the guard's latency and round trips are compared.
 func addBenchmarkRoutes(router chi.Router, g *guard.Guard, pool *pgxpool.Pool) {
 	router.Post("/unguarded", capture)
 	router.Post("/own-transaction", func(w http.ResponseWriter, r *http.Request) {

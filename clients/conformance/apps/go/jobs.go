@@ -27,7 +27,7 @@ var jobOutcomes = map[error]string{
 	guard.ErrMismatch: "mismatch", guard.ErrResultNotStored: "result_not_stored",
 }
 
-// serveJob stands for a worker. A job is not cancelled when the test's client leaves.
+// serveJob simulates a worker that runs a job. The job is not cancelled when the test's client disconnects.
 func serveJob(g *guard.Guard, w http.ResponseWriter, r *http.Request) {
 	var j job
 	check(json.NewDecoder(r.Body).Decode(&j))

@@ -57,7 +57,7 @@ handler500 = handle_error
 
 
 def record_session(get_response: Any) -> Any:
-    """Adds a row with what the cookie of a new session leads to."""
+    """Writes a row with the session data that a new session's cookie refers to, so that the twin test can compare it."""
 
     def call(request: HttpRequest) -> Any:
         response = get_response(request)
@@ -312,7 +312,7 @@ api = get_asgi_application()
 
 
 async def app(scope: Any, receive: Any, send: Any) -> None:
-    """The twin test sends JSON. For the upload patterns, this makes it the file of a form."""
+    """The twin test sends only JSON. For the upload patterns, this wraps the JSON as a file in a multipart form."""
 
     async def receive_form() -> Any:
         message = await receive()

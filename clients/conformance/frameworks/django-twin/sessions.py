@@ -1,4 +1,7 @@
-"""A session engine with its rows in the default database, like Django's own. The twin test's role can create no table for that."""
+"""A session engine that stores its rows in the default database.
+
+Django's own engine needs a table, which the twin test's role cannot create.
+"""
 
 from typing import Any
 

@@ -10,7 +10,8 @@ class DeclinedError extends Error {}
 
 const guard = new Guard({ settingsFrom: store.client, schema: SCHEMA })
 const app = express().use(express.json())
-const forwardErrors = (handler) => (req, res, next) => handler(req, res, next).catch(next) // Express 4 does not
+// Express 4 does not pass a rejected promise to next.
+const forwardErrors = (handler) => (req, res, next) => handler(req, res, next).catch(next)
 const callProvider = (order) => fetch(`http://${PROVIDER}/step?order_id=${order}`, { method: 'POST' })
 
 const logIn = forwardErrors(async (req, res, next) => {

@@ -2,7 +2,7 @@
 // The data layers of the twin test. Each runs a statement with numbered parameters on its client or a transaction, and returns the rows.
 
 function openPrisma () {
-  const { PrismaService } = require('prisma.service') // the NestJS app's
+  const { PrismaService } = require('prisma.service') // reuses the NestJS app's Prisma client
   const client = new PrismaService()
   return { client, transact: (work) => client.$transaction(work), query: (db, text, values) => db.$queryRawUnsafe(text, ...values) }
 }

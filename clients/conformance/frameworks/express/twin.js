@@ -17,7 +17,7 @@ const later = (work) => { background.push(work.catch(() => {})) }
 const ignore = () => {}
 const fail = (status = 500) => { throw Object.assign(new Error('failed'), { status }) }
 
-/** One worker, as p-limit and batch loaders have. It starts outside any request. */
+/** A single shared worker, like those of p-limit and batch loaders. It starts outside any request. */
 const jobs = new EventEmitter()
 const worker = (async () => {
   for await (const [job] of EventEmitter.on(jobs, 'job')) await job()

@@ -138,7 +138,7 @@ async def create_purchase_or_wait(order: Order, user: CurrentUser, db: Db, claim
 @router.post("/purchases/unguarded", status_code=201)
 async def create_unguarded_purchase(order: Order, user: CurrentUser, db: Db) -> dict[str, int]:
     purchase_id = await buy(order, user, db, payonce.Claim(recovered=False))
-    await db.commit()  # before the response
+    await db.commit()  # commit before the response is sent
     return {"id": purchase_id}
 
 

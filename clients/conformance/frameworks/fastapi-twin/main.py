@@ -57,7 +57,8 @@ def pattern(work: Callable[[Session, str], Any]) -> None:
 
 def serve(handle: Callable[..., Any], name: str = "") -> None:
     patterns.append(name := name or handle.__name__)
-    api.post("/plain/" + name, status_code=201)(functools.partial(handle))  # the guard refuses the bare function
+    # Wrap it, because the guard refuses a function that is also served unguarded.
+    api.post("/plain/" + name, status_code=201)(functools.partial(handle))
     api.post("/guarded/" + name, status_code=201)(guard.route(scope="shop", transaction=Depends(get_db))(handle))
 
 
@@ -244,7 +245,7 @@ def upload(file: UploadFile, db: Session = Depends(get_db)) -> Any:
 
 
 async def app(scope: Any, receive: Any, send: Any) -> None:
-    """The twin test sends JSON. For the upload patterns, this makes it the file of a form."""
+    """The twin test sends only JSON. For the upload patterns, this wraps the JSON as a file in a multipart form."""
 
     async def receive_form() -> Any:
         message = await receive()

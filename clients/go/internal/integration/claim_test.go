@@ -62,7 +62,7 @@ func TestSlowProviderAndSmallPoolChargeOnlyWhatIsStored(t *testing.T) {
 	})
 }
 
-// The pool logs in with a role that inherits nothing, and the handler sets one that may call the guard.
+// The pool logs in with a role that has no privileges, and the handler switches to a role that may call the guard.
 func TestRoleThatTheHandlerSets(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		login := newName()
@@ -80,7 +80,7 @@ func TestRoleThatTheHandlerSets(t *testing.T) {
 				f.t.Errorf("the handler ran %d times and left %d locks", calls.Load(), locks)
 			}
 		}
-		// Without such a role, the response could not be stored.
+		// If the login cannot switch to such a role, the response could never be stored.
 		f.administer("REVOKE payonce_test_app FROM " + login)
 		f.key = newName()
 		f.expect(f.serve(f.refuse, db.join), 0, "500 internal_error")
@@ -95,7 +95,7 @@ func TestRetryAfterACrashIsRecovered(t *testing.T) {
 		request.Header.Set("Idempotency-Key", f.key)
 		f.guard.SetClaimTimeout(time.Minute)
 		attempt, _ := f.guard.Route(crashing.join).Begin(httptest.NewRecorder(), request, func() string { return "alice" })
-		defer attempt.End() // Until then, the database hears nothing more of this attempt.
+		defer attempt.End() // Until this runs, the attempt makes no more calls to the database.
 		f.administer("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE application_name = $1", name)
 		if got := f.sendOnce(f.serve(f.refuse, db.join), f.key); got != inProgress {
 			f.t.Errorf("got %q during the lease", got)
@@ -122,7 +122,8 @@ func TestReadOnlyDatabaseRunsNoHandler(t *testing.T) {
 	})
 }
 
-// The server names a standby that is absent. Every wait for it is cancelled, so a failover could lose the claim or the response.
+// The server is configured with a synchronous standby that is absent, and every wait for it is cancelled. A failover could
+// therefore lose the claim or the response.
 func TestStandbyMustConfirmClaimsAndReplays(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		stored := newName()

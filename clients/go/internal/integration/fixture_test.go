@@ -83,7 +83,7 @@ func (f *fixture) insert(ctx context.Context) {
 	f.check(err)
 }
 
-// sendOnce returns the status, the problem code and whether it is a replay: "201 replay".
+// sendOnce sends one request and returns its status, its problem code and whether it is a replay, such as "201 replay".
 func (f *fixture) sendOnce(handler http.Handler, key string) string {
 	server := httptest.NewServer(handler)
 	defer server.Close()
@@ -111,7 +111,7 @@ func (f *fixture) sendOnce(handler http.Handler, key string) string {
 	return summary
 }
 
-// send retries as a client should: on a busy machine any claim may time out.
+// send retries as a client should, because on a busy machine any claim may time out.
 func (f *fixture) send(handler http.Handler, key string) string {
 	return f.sendWhile(handler, key, unavailable, inProgress)
 }

@@ -108,7 +108,7 @@ func TestJoinAll(t *testing.T) {
 	}
 }
 
-// Repositories are often built before the routes.
+// A GORM session that was created before Join must work too, because repositories are often built before the routes.
 func TestSessionThatIsOlderThanJoin(t *testing.T) {
 	for name, prepare := range map[string]bool{"default": false, "prepared": true} {
 		run(t, name, func(f *fixture) {

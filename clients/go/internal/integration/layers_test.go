@@ -49,7 +49,8 @@ type layer struct {
 	transact func(ctx context.Context, work func(runner) error) error
 }
 
-// listPools includes lib/pq if a module that has it has added it to this program.
+// listPools lists the kinds of pool to test. It includes lib/pq only if another module's overlay has added that driver
+// to the test binary.
 func listPools() []string {
 	if slices.Contains(sql.Drivers(), "postgres") {
 		return []string{"pq"}
@@ -167,7 +168,7 @@ func newGormLayer(db *gorm.DB) layer {
 	}
 }
 
-// serve guards a handler whose error is a decline or a 500.
+// serve guards a handler, and turns its error into a decline or a 500.
 func (f *fixture) serve(handler func(context.Context) error, options ...guard.Option) http.Handler {
 	return f.wrap(func(w http.ResponseWriter, r *http.Request) {
 		switch err := handler(r.Context()); {

@@ -80,7 +80,8 @@ func TestStatementThatWaitsForItsOwnRequestIsCancelled(t *testing.T) {
 	})
 }
 
-// The handler's goroutine waits for a stranger, while another of its goroutines waits for the request.
+// Neither wait here is a deadlock, so neither may be cancelled: the handler waits for an unrelated session's lock, and
+// a goroutine that it started waits for the request's lock.
 func TestWaitThatWillEndIsNotCancelled(t *testing.T) {
 	f := newFixture(t)
 	pool, own, other, log := f.openPool("3"), f.addLedger("public", "1"), f.addLedger("public", "1"), f.captureLog()

@@ -14,7 +14,8 @@ import (
 	"github.com/payonce/payonce/clients/go/guard"
 )
 
-// useSchema gives the fixture a guard for another schema, whose connections have that name too.
+// useSchema gives the fixture a guard for another schema, and uses the schema's name as the connections' application
+// name.
 func (f *fixture) useSchema(schema string) {
 	config := must(pgxpool.ParseConfig(os.Getenv("DATABASE_URL")))
 	config.ConnConfig.RuntimeParams["application_name"] = schema
@@ -104,7 +105,7 @@ func TestClaimTimeout(t *testing.T) {
 	f.guard.SetClaimTimeout(10 * time.Millisecond)
 	asleep := f.sendOnce(handler, f.key)
 	f.guard.SetClaimTimeout(time.Minute)
-	time.AfterFunc(2500*time.Millisecond, func() { close(awake) }) // later than the default
+	time.AfterFunc(2500*time.Millisecond, func() { close(awake) }) // longer than the default claim timeout
 	if woken := f.sendOnce(handler, f.key); asleep != unavailable || woken != "200" {
 		t.Errorf("got %q and then %q", asleep, woken)
 	}

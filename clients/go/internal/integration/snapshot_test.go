@@ -84,7 +84,8 @@ func TestLockComesBeforeTheSnapshot(t *testing.T) {
 	}
 }
 
-// The buyers pay at the same time, and then update one row in turn. The second round finds the route warm.
+// The buyers pay at the same time, and then update one row in turn. The second round repeats this after the route has
+// cached its settings.
 func TestEightBuyersPayOnce(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		db, stock := open(8, isolation, "repeatable read"), f.addLedger("public", "16")
@@ -141,7 +142,8 @@ func TestHandlerRunsAtTheTopLevel(t *testing.T) {
 	})
 }
 
-// Neither a late seal nor an earlier rollback lets the handler commit.
+// The handler must not be able to commit, even if the transaction was sealed late or the handler has rolled back
+// before.
 func TestNoStatementEscapesTheSeal(t *testing.T) {
 	for name, prelude := range map[string]func(context.Context, layer){
 		"first statement": func(context.Context, layer) {},
@@ -170,7 +172,8 @@ func TestNoStatementEscapesTheSeal(t *testing.T) {
 	}
 }
 
-// The guard does not see the statements of a raw connection or a prepared statement.
+// The guard does not see statements that run on a raw connection or through a prepared statement. Their writes must
+// still stay in the transaction.
 func TestUnseenWritesStayInTheTransaction(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		db := open(1, isolation, "repeatable read")

@@ -29,7 +29,8 @@ func (f *fixture) addTenant() string {
 	return name
 }
 
-// serveTenant has a user admin, as every tenant has. With namesTenant, its scope is the README's.
+// serveTenant serves a tenant whose caller is named admin, like every tenant's. With namesTenant, the scope includes
+// the tenant, as the README advises.
 func (f *fixture) serveTenant(tenant string, namesTenant bool, options ...guard.Option) http.Handler {
 	guarded := f.guard.Middleware(func(r *http.Request) string {
 		if namesTenant {
@@ -76,7 +77,7 @@ func TestTenantSchema(t *testing.T) {
 			f.expect(f.serveTenant("absent", false, options...), 0, "500 internal_error", "500 internal_error")
 			f.expectLog(log, 2, `schema \"absent\" does not exist`)
 			f.expectLog(log, 1, "its scope has one part")
-			// The connection has its own search_path again.
+			// The tenant's search_path must not stay on the connection.
 			f.expect(f.order(http.StatusCreated, join), 1, "201")
 		}
 	})

@@ -63,7 +63,8 @@ func (f *fixture) nest(ctx context.Context, statement string, commit bool) error
 	return inner.Tx.Commit(ctx)
 }
 
-// A nested transaction before the handler's first statement has no savepoint, and must behave like the later ones.
+// A nested transaction that begins before the handler's first statement has no savepoint, but must behave like one that
+// has.
 func TestNestedTransactions(t *testing.T) {
 	for name, c := range map[string]struct {
 		statement string

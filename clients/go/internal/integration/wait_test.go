@@ -31,7 +31,7 @@ func (f *fixture) holdKey(options ...guard.Option) (finish func()) {
 func TestWaitersAreLimited(t *testing.T) {
 	f := newFixture(t)
 	f.guard.SetMaxWaiters(2)
-	for range 2 { // The second round needs the places of the first.
+	for range 2 { // The second round checks that the first round's waiters have freed their slots.
 		f.key = newName()
 		finish, results := f.holdKey(), make(chan error)
 		for range 3 {

@@ -16,7 +16,8 @@ const sources = new WeakMap()
 const isPool = (value) => typeof value?.totalCount === 'number' && typeof value.connect === 'function'
 
 /**
- * Makes the pool lend the running handler's transaction instead of another connection. pool.query calls connect too.
+ * Makes pool.connect return the running handler's transaction instead of a new connection. That also covers pool.query, which
+ * calls it.
  * @param {Pool} pool
  */
 function interceptPool (pool) {

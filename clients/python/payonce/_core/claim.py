@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 from .._postgres.statements import Call, check, check_sync
 
 if TYPE_CHECKING or find_spec("starlette"):
-    from starlette.requests import Request  # FastAPI reads the annotation of Claim.of
+    from starlette.requests import Request  # imported at run time, because FastAPI reads the annotation of Claim.of
 
 
 class LeaseLostError(Exception):

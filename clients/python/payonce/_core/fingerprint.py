@@ -27,7 +27,7 @@ def hash_body(body: bytes, content_type: str, form: bytes | None) -> tuple[bytes
 
     If form is given, it is hashed instead of the body.
     """
-    found = _BOUNDARY.match(content_type)  # the boundary changes on a retry
+    found = _BOUNDARY.match(content_type)  # remove the multipart boundary, which changes on a retry
     raw = hashlib.sha256(body.replace(b"--" + (found[1] or found[2]).encode("latin-1"), b"--") if found else body).digest()
     if form:
         return hashlib.sha256(form).digest(), raw

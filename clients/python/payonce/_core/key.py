@@ -22,7 +22,7 @@ Commit = Callable[[Call, Deadline], Awaitable[Row]]
 """Runs and commits one call on a connection of the application's."""
 Fetch = Callable[[Call], Awaitable[Row]]
 _CANCEL_TIMEOUT = 60.0
-_MAX_EXTENSIONS = 30  # so that a hung handler cannot keep its key forever
+_MAX_EXTENSIONS = 30  # a limit, so that a hung handler cannot keep its key forever
 _NO_PRIVILEGE = "42501"
 _cancellations = threading.Semaphore(100)  # bounds the threads during an outage; the lease frees the other keys
 

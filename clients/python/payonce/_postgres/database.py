@@ -45,7 +45,7 @@ class Database:
         elif isinstance(source, str) and source:
             if scheme := re.match(r"(\w+)(?:\+\w+)?://", source):
                 self._vendor = scheme[1]
-            with suppress(SetupError):  # tests on another database need no driver
+            with suppress(SetupError):  # tests that use another kind of database need no PostgreSQL driver
                 require_postgresql(self._vendor)
                 self._connector = build_connector(source)
         else:
@@ -78,7 +78,7 @@ class Database:
         """
         name = (asyncio.get_running_loop() if is_in_loop() else os.getpid(), serves_handlers)
         if name not in self._pools:
-            for other in list(self._pools):  # test clients start a loop for each request
+            for other in list(self._pools):  # drop the pools of closed loops: test clients start a new loop for each request
                 if not isinstance(other[0], int) and other[0].is_closed():
                     self._pools.pop(other, None)
             pool = LoopPool(self._connect, self._size, self._close_blocking) if is_in_loop() else ThreadPool(self._connect, self._size)

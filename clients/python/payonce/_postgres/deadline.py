@@ -40,7 +40,7 @@ class Deadline:
         return TimeoutError(f"the database did not respond within {self.seconds:g} s")
 
     async def repeat(self, work: Callable[[], Awaitable[T]]) -> T:
-        """Tries again after transient errors. After a restart, every idle connection of a pool fails once."""
+        """Retries work after transient errors. After a database restart, each idle connection of a pool fails once."""
         pause = 0.001
         while True:
             try:

@@ -104,7 +104,7 @@ class Link(ABC):
         return await self.confirm(self._commit(call, role or self.role), deadline)
 
     async def commit_with(self, call: Call, script: str) -> None:
-        """Runs a call that raises unless the transaction may commit, and then statements that end with COMMIT."""
+        """Runs call, which raises unless the transaction may commit, and then script, which ends with COMMIT."""
         await self.fetch(call)
         await self.execute(script)
 
@@ -176,7 +176,7 @@ def _has_pipelines() -> bool:
 
 
 class Psycopg(Link):
-    """psycopg prepares nothing if the connection's prepare_threshold is None."""
+    """A psycopg 3 connection. psycopg prepares no statements if the connection's prepare_threshold is None."""
 
     def __init__(self, raw: Any, prepares: bool = True) -> None:
         self._module = import_module("psycopg")
@@ -270,7 +270,7 @@ class Psycopg2(Link):
         return compare
 
     async def commit_with(self, call: Call, script: str) -> None:
-        """psycopg2 tracks the transaction itself, so it must send the COMMIT."""
+        """Sends COMMIT through psycopg2's own method, because psycopg2 tracks the transaction's state itself."""
         await run_in_thread(self._run, to_placeholders(call[0]) + "; " + script.removesuffix("COMMIT"), call[1])
         await run_in_thread(self.raw.commit)
 

@@ -25,7 +25,7 @@ from .drivers import Asyncpg, Connect, Link, Psycopg
 from .statements import Call, Row
 
 POOL_TIMEOUT = 10.0
-MAX_IDLE = 300.0  # firewalls drop idle connections silently
+MAX_IDLE = 300.0  # close connections that are idle this long, because firewalls drop them silently
 
 
 class Pool(ABC):

@@ -11,7 +11,7 @@ from .._postgres.statements import Call, Row
 class Ending(Enum):
     CONFIRMED = auto()
     REPORTED = auto()
-    """The data layer reported a commit, but it may hide a rollback or a cancelled wait for a standby."""
+    """The data layer reported a commit, but may have hidden a rollback or a cancelled wait for the standby."""
     NEEDLESS = auto()
     """There was nothing to commit: the handler has committed its work itself, or did none."""
     FAILED = auto()

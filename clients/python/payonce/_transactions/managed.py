@@ -123,7 +123,7 @@ class ManagedTransaction(Transaction):
                 if provided.is_in_test and key.may_lock:
                     row = await key.lock_inside(provided.fetch)
                 else:
-                    await self._leave(RollbackError())  # the handler's transaction must begin after the claim
+                    await self._leave(RollbackError())  # end this transaction, because the handler's must begin after the claim
                     row = await key.claim_apart()
             return row
         finally:

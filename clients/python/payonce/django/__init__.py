@@ -135,7 +135,7 @@ class Middleware:
                 exchange.guard.close()  # otherwise the test runner could not drop its database
 
     def process_exception(self, request: HttpRequest, exception: Exception) -> HttpResponseBase | None:
-        """Sees what fails after the view: rendering, outer decorators, and the commit of ATOMIC_REQUESTS."""
+        """Handles errors raised after the view has returned: in rendering, outer decorators, or the commit of ATOMIC_REQUESTS."""
         exchange: _Exchange | None = getattr(request, "_payonce", None)
         if exchange and exchange.answer:
             log.warning("the application raised %r after the guard had answered a request; the client gets that answer", exception)
@@ -357,7 +357,7 @@ def _find_request(args: Iterable[Any]) -> Any:
     for arg in args:
         if isinstance(unwrap_rest_request(arg), HttpRequest):
             return arg
-    if switch.is_on:  # the test may have passed a mock
+    if switch.is_on:  # under the stand-in, the request may be a mock
         return None
     raise TypeError(f"a guarded view must be given Django's or REST framework's request; for a mock, {switch.HINT}")
 

@@ -25,7 +25,7 @@ def has_tenants(connection: object) -> bool:
 
 
 class SnapshotWatch:
-    """An execute wrapper that notes whether the block of ATOMIC_REQUESTS has read anything, such as the user, before the guard."""
+    """An execute wrapper that notes whether the ATOMIC_REQUESTS transaction ran a query, such as the login, before the guard."""
 
     has_snapshot: bool | None = None
 
@@ -74,7 +74,7 @@ class AtomicTransaction(Transaction):
         connection, self._key = self._connection, key
         require_postgresql(connection.vendor)
         if connection.connection is None or has_tenants(connection):
-            connection.cursor().close()  # django-tenants sets the search path only when a cursor opens
+            connection.cursor().close()  # open a cursor, because django-tenants sets the search path only then
         if self._is_nested and any(list_django_blocks(connection)):
             await read_surroundings(key, self._fetch, "", may_query=True)
             self._is_key_inside = key.may_lock
@@ -160,7 +160,7 @@ class AtomicTransaction(Transaction):
             transaction.set_rollback(True, self._using)
         if not self._is_nested:
             self._restart_outer_blocks()
-        if has_tenants(self._connection):  # the rollback may have undone a SET that django-tenants would not repeat
+        if has_tenants(self._connection):  # set the tenant again: the rollback may have undone django-tenants' SET
             tenants: Any = self._connection
             tenants.set_tenant(tenants.tenant, tenants.include_public_schema)
 

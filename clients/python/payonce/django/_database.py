@@ -50,7 +50,7 @@ class DjangoDatabase(Database):
         options, given = database.settings_dict["OPTIONS"], database.get_connection_params()
         parameters = {name: value for name, value in given.items() if name not in _DRIVER_OPTIONS}
         link = await connect_with(parameters, options.get("prepare_threshold", 0) is not None)
-        if role := options.get("assume_role"):  # not as a startup parameter, which poolers refuse
+        if role := options.get("assume_role"):  # use SET ROLE and not a startup parameter, which poolers refuse
             if await check_direct(link):
                 await link.execute("SET ROLE " + quote_name(role))
             else:
@@ -58,7 +58,7 @@ class DjangoDatabase(Database):
         return link
 
     async def _fetch_alone(self, statement: str) -> Row:
-        """Uses Django's own connection class, which may know more than libpq's parameters."""
+        """Runs a statement on a new connection of Django's own backend class, which may need more than libpq's parameters."""
 
         def fetch() -> Row:
             database = self._create_connection()

@@ -37,7 +37,7 @@ class CommitTest(Retries, TransactionTestCase):
 
 
 class ClientsTest(LiveServerTestCase):
-    """A connection that one of these leaves would block DROP DATABASE."""
+    """If one of these test clients left a connection open, it would block DROP DATABASE."""
 
     host = "127.0.0.1"
 

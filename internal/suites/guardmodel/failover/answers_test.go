@@ -14,8 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// TestAnswersWaitForTheStandby: an answer by rows that somebody else wrote, and that
-// only this server has, is no answer before the standby has them (FF-34).
+// TestAnswersWaitForTheStandby checks that a result based on another session's rows is not returned until the standby
+// has those rows too (FF-34).
 func TestAnswersWaitForTheStandby(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable(), pgtest.WithSetting("shared_preload_libraries", ""))
@@ -44,7 +44,7 @@ func TestAnswersWaitForTheStandby(t *testing.T) {
 		VALUES ('paid', 'paid', 's', 'k', 1, 'alipay', '', 100, 'CNY', 1, 'succeeded', now(), now());
 		SELECT payments.operator_resolve_case(case_id, 'me', 'seen') FROM payments.cases`)
 	db.LoseStandby(t)
-	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // the database is dropped without it
+	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // turn the standby wait off, so that the database can be dropped
 
 	asking, err := postgres.Connect(t.Context(), db.URL)
 	require.NoError(t, err)
@@ -69,12 +69,12 @@ func TestAnswersWaitForTheStandby(t *testing.T) {
 		require.ErrorContains(t, <-failed, "SQLSTATE 01000", sql)
 		require.Equal(t, expected, answer, sql)
 	}
-	// Nothing is done yet, so there is nothing to wait for.
+	// This order is still open, so reading it need not wait for the standby.
 	var status string
 	require.NoError(t, asking.QueryRow(t.Context(), "SELECT status FROM payments.get_order('s', 'open')").Scan(&status))
 }
 
-// cancelWait has one session wait no longer for the standby, once it does.
+// cancelWait waits until a session is waiting for the standby, and then cancels that wait.
 func cancelWait(t *testing.T, owner *pgx.Conn, doing string) {
 	t.Helper()
 	require.Eventually(t, func() bool {

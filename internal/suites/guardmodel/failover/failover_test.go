@@ -1,7 +1,7 @@
 //go:build slow
 
-// Package failover_test runs payonce's programs on a primary whose synchronous
-// standby goes away, comes back, and takes over.
+// Package failover_test runs payonce's programs on a primary whose synchronous standby stops, restarts, and is then
+// promoted.
 package failover_test
 
 import (
@@ -44,7 +44,7 @@ type world struct {
 	simURL    string
 
 	mu sync.Mutex
-	// worked counts how often the proxied service did each request.
+	// worked counts how often the proxied service executed each request.
 	worked map[string]int
 }
 
@@ -64,7 +64,7 @@ func newWorld(t *testing.T) *world {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = w.standby.Stop(context.Background()) })
 	require.NoError(t, w.primary.Await(t.Context(), "standby"))
-	t.Cleanup(func() { _ = w.primary.Await(context.Background(), "") }) // the databases are dropped without it
+	t.Cleanup(func() { _ = w.primary.Await(context.Background(), "") }) // turn the standby wait off, so that the databases can be dropped
 
 	address, err := freeport.Address(t.Context())
 	require.NoError(t, err)
@@ -78,8 +78,8 @@ func newWorld(t *testing.T) *world {
 	}))
 	t.Cleanup(service.Close)
 
-	// Both hosts, and connections enough for all requests at once: each has to wait
-	// for the standby, and none for a connection.
+	// List both hosts, and allow enough connections for all requests at once, so that each request waits for the
+	// standby and not for a connection.
 	at, err := url.Parse(db.AppURL)
 	require.NoError(t, err)
 	at.Host += "," + w.standby.Address()
@@ -111,7 +111,7 @@ func (w *world) post(to, key, body string) (status int, read string) {
 	return got.Status, got.Body
 }
 
-// notify tells of a payment once, and what the server answered.
+// notify sends a payment's webhook once, and returns the server's response.
 func (w *world) notify(order string) (status int, read string) {
 	_, body := w.post(w.simURL+"/notify", "", fmt.Sprintf(
 		`{"provider":"alipay","out_trade_no":%q,"event":"paid","times":1}`, order))
@@ -135,13 +135,13 @@ func (w *world) moved(order, kind string) int {
 	return n
 }
 
-// request is one that is sent until it succeeds.
+// request is a test request that is retried until it succeeds.
 type request struct {
 	name string
 	send func() (int, string)
-	// done is how often its work was done.
+	// done returns how many times the request's work was done.
 	done func() int
-	// before is what done says before the standby goes away.
+	// before is the value of done before the standby stops.
 	before int
 }
 
@@ -153,7 +153,7 @@ func charge(order, provider string) string {
 	return fmt.Sprintf(`{"order_id":%q,"provider":%q,%s"amount":1000,"currency":"CNY","subject":"Tea"}`, order, provider, method)
 }
 
-// requests makes some of each kind, with the orders that they need.
+// requests creates a few requests of each kind, with the orders that they need.
 func (w *world) requests(series string) []request {
 	w.t.Helper()
 	charges := w.server.URL() + "/v1/charges"
@@ -200,7 +200,7 @@ func together(all []request, step func(request)) {
 	running.Wait()
 }
 
-// refused sends each request twice while the standby is away.
+// refused sends each request twice while the standby is down, and checks that it is refused.
 func (w *world) refused(all []request) {
 	w.t.Helper()
 	for _, try := range []string{"first", "second"} {
@@ -213,7 +213,7 @@ func (w *world) refused(all []request) {
 	require.False(w.t, w.t.Failed())
 }
 
-// succeed sends each request until it has its answer: it was done once.
+// succeed retries each request until it succeeds, and checks that its work was done once.
 func (w *world) succeed(all []request) {
 	w.t.Helper()
 	together(all, func(r request) {
@@ -227,9 +227,9 @@ func (w *world) succeed(all []request) {
 	})
 }
 
-// FF-33, FF-34: while the synchronous standby is away nothing is charged, refunded,
-// acknowledged, replayed or passed on, however often it is asked; afterwards, also
-// when the standby has taken over, each is done once.
+// FF-33, FF-34: while the synchronous standby is down, nothing is charged, refunded, acknowledged, replayed or
+// forwarded, however often it is retried. Afterwards each request takes effect once, even if the standby has been
+// promoted.
 func TestNothingRestsOnWhatTheStandbyDoesNotHave(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

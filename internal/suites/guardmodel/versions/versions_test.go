@@ -17,8 +17,8 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// TestVersions asks each server for its version after it ran the suite, so
-// that none of them can stand in for another.
+// TestVersions also checks each server's version after the suite, so that one version cannot accidentally be tested in
+// place of another.
 func TestVersions(t *testing.T) {
 	t.Parallel()
 	for major := 15; major <= 18; major++ {
@@ -26,7 +26,7 @@ func TestVersions(t *testing.T) {
 			t.Parallel()
 			programs := pgtest.Programs(t, major)
 			server := pgtest.Server(t, pgtest.WithBinDir(programs))
-			// Run first: it makes copies of a database that nobody uses.
+			// This must run first, because it copies the database, which requires that nobody is connected.
 			t.Run("interleavings", func(t *testing.T) { guardmodel.Interleave(t, targetOf(t, server.New(t))) })
 			target := targetOf(t, server.New(t))
 			t.Run("suite", func(t *testing.T) { guardmodel.Run(t, target) })

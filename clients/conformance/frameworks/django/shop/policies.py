@@ -27,7 +27,7 @@ class IsActive(BasePermission):
 
 
 def handle_exception(error: Exception, context: dict[str, Any]) -> Response:
-    from rest_framework.views import exception_handler  # that module imports this one
+    from rest_framework.views import exception_handler  # imported here to avoid a circular import
 
     if response := exception_handler(error, context):
         return response

@@ -1,4 +1,4 @@
-"""The work behind both APIs."""
+"""The business logic that both APIs share."""
 
 import os
 from contextlib import closing

@@ -36,7 +36,7 @@ type Event struct {
 	Then string `json:"then"`
 }
 
-// Interrupted is an error for which the provider's state decides the status.
+// Interrupted is an error whose value is the HTTP status to respond with after a provider call has failed.
 type Interrupted int
 
 func (i Interrupted) Error() string { return http.StatusText(int(i)) }
@@ -105,7 +105,7 @@ func DescribePurchase(r *http.Request, id int64) (status int, body map[string]an
 	return http.StatusCreated, map[string]any{"id": id}
 }
 
-// Enveloped returns the options of a route whose key and result are in the bodies.
+// Enveloped returns the options of a route whose key is in the request body, and whose result is in the response body.
 func Enveloped(join guard.Option) []guard.Option {
 	findKey := func(_ *http.Request, body []byte) string {
 		var fields struct {

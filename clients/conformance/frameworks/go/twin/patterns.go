@@ -53,7 +53,7 @@ func (c *call) strictTx(steps ...step) step {
 	return func(db store) error { return db.transact(c.ctx, true, inOrder(steps...)) }
 }
 
-// onPool runs a step as another service would, which does not get the caller's transaction.
+// onPool runs a step on the pool, like a separate service that is not passed the caller's transaction.
 func (c *call) onPool(inner step) step { return func(store) error { return inner(c.db) } }
 
 func decline(store) error { return shop.ErrDeclined }

@@ -18,7 +18,7 @@ type store interface {
 	exec(ctx context.Context, text string) error
 	// each calls visit with the only column of each row, while the result is open.
 	each(ctx context.Context, text string, visit func(string) error) error
-	// transact has the default isolation level unless it is strict.
+	// transact runs work in a transaction. It uses the default isolation level unless isStrict is true.
 	transact(ctx context.Context, isStrict bool, work func(store) error) error
 	outside(ctx context.Context) context.Context
 }

@@ -32,7 +32,7 @@ import org.springframework.test.context.DynamicPropertySource;
 import org.springframework.test.context.TestPropertySource;
 import org.springframework.web.context.WebApplicationContext;
 
-/** What the claim of a route with transaction must leave to the handler, in each data layer. A charge is a call to a provider. */
+/** Tests what a handler must still be able to do on a route with a transaction, in each data layer. A "charge" is a call to a provider. */
 @SpringBootTest(classes = Application.class, properties = "spring.datasource.hikari.maximum-pool-size=" + ClaimTest.POOL_SIZE)
 @Import(Scripted.class)
 @DirtiesContext
@@ -147,7 +147,7 @@ abstract class ClaimTest {
         assertThat(charges).hasValue(1);
     }
 
-    /** To the database, a crash is a closed connection and a lease that ends. */
+    /** Simulates a crash as the database sees it: the connection closes and the lease expires. */
     @ParameterizedTest
     @MethodSource("listLayers")
     void tellsTheRetryOfACrash(Layer layer) throws Exception {
@@ -266,7 +266,8 @@ abstract class ClaimTest {
         @MethodSource("listLayers")
         void letsTheHandlerSetItsIsolationLevel(Layer layer) throws Exception {
             useAtRepeatableRead(layer, (sql, claim) -> 201);
-            route.send("earlier", "{}"); // What the guard has learned from another request must not change the result.
+            // Send another request first, because state that the guard keeps from it must not change the result.
+            route.send("earlier", "{}");
             reset();
             use(layer, (sql, claim) -> {
                 sql.run("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE");
@@ -278,7 +279,7 @@ abstract class ClaimTest {
         }
     }
 
-    /** Hibernate has its connection before the guard can watch it. These tests use the remedies that docs/spring.md gives. */
+    /** Hibernate takes its connection before the guard can wrap it, so these tests use the workarounds from docs/spring.md. */
     @TestPropertySource(properties = "spring.autoconfigure.exclude=")
     static class WithJpa extends ClaimTest {
         @Override

@@ -21,7 +21,7 @@ import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.test.util.ReflectionTestUtils;
 import org.springframework.web.context.WebApplicationContext;
 
-/** Connections that the driver or the application prepares in its own way. Each pool has one. */
+/** Tests connections that the driver or the application sets up in an unusual way. Each pool has one connection. */
 class ConnectionsTest {
     private static final List<Layer> WITHOUT_JPA = List.of(Layer.FILTER, Layer.JDBC, Layer.MYBATIS);
 
@@ -65,7 +65,7 @@ class ConnectionsTest {
         }
     }
 
-    /** Open-in-view keeps the connection, so its transaction cannot begin again. Only there is the claim a lock. */
+    /** Open-in-view keeps the connection, so its transaction cannot be restarted. This is the only case in which the claim is a lock. */
     @Test
     void withAnOpenSnapshotInView() {
         Database database = Database.createWithGuard();

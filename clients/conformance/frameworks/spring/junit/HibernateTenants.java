@@ -32,7 +32,7 @@ import org.springframework.web.bind.annotation.RestController;
 @Configuration(proxyBeanMethods = false)
 @Import({HibernateTenants.Rows.class, HibernateTenants.Renaming.class})
 class HibernateTenants {
-    /** Where the tenant globex is, if it is not in the application's database. */
+    /** The database of the tenant globex, if that is not the application's database. */
     record OtherDatabase(DataSource source) { }
 
     @Bean

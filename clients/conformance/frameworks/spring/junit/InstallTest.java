@@ -168,7 +168,8 @@ class InstallTest {
 
     /** Applies the change log, or rolls back the given number of change sets. */
     private static void runLiquibase(DataSource database, Path folder, int rollbacks) throws Exception {
-        Scope.getCurrentScope().getSingleton(FastCheckService.class).clearCache(); // It assumes that a change log never changes in one process.
+        // Liquibase's cache assumes that a change log never changes within one process.
+        Scope.getCurrentScope().getSingleton(FastCheckService.class).clearCache();
         try (Liquibase liquibase = new Liquibase("changelog.yaml", new DirectoryResourceAccessor(folder), new JdbcConnection(database.getConnection()))) {
             if (rollbacks == 0) {
                 liquibase.update("");

@@ -33,7 +33,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What the shared scenarios cannot reach of run in plain Java. */
+/** Tests of Jobs.run in plain Java that the shared scenarios do not cover. */
 class JobsTest {
     private static final Database DATABASE = Database.createWithGuard();
     private static final RunOptions DEFAULTS = RunOptions.defaults();
@@ -48,7 +48,7 @@ class JobsTest {
 
     record Receipt(String id, LocalDate day) { }
 
-    /** JSON would show every instance as the same object. */
+    /** Its field is private, so every instance would encode to the same JSON. */
     static class Hidden {
         private final int amount = 5;
 

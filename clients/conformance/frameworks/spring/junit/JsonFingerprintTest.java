@@ -87,7 +87,7 @@ class JsonFingerprintTest {
         return value instanceof Number ? new BigDecimal(value.toString()).stripTrailingZeros() : Optional.ofNullable(value);
     }
 
-    /** Writes the value that meaning chooses, with the order, spaces and escapes that spelling chooses. */
+    /** Writes a random JSON value. The generator meaning chooses the value, and spelling chooses the order, spaces and escapes. */
     private static String write(Random meaning, Random spelling, int depth) {
         int kind = meaning.nextInt(depth == 0 ? 3 : 6);
         String space = " \n".substring(spelling.nextInt(3));

@@ -69,7 +69,7 @@ class Scripted {
     private Client withLongLease;
     private String path;
 
-    /** Prepares the route with transaction for a layer. The filter uses claims as its own pool. */
+    /** Prepares the transactional route for a data layer. The servlet filter uses the DataSource claims as the guard's pool. */
     Scripted use(WebApplicationContext context, Layer chosen, DataSource claims, Script handler) throws Exception {
         DataSource pool = context.getBean(DataSource.class);
         Sql shared = switch (chosen) {
@@ -138,7 +138,7 @@ class Scripted {
         return run(claim);
     }
 
-    /** Only one test uses this route, because the guard checks a route's first success. */
+    /** Only one test may use this route, because the guard runs its check only on a route's first success. */
     @PostMapping("/locking")
     @Idempotent(transaction = true)
     public ResponseEntity<Void> runWithLock(Claim claim) {

@@ -16,7 +16,7 @@ import org.springframework.boot.test.context.runner.WebApplicationContextRunner;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 
-/** The tenants acme and globex each have a user admin, and these send the same keys and bodies. */
+/** The tenants acme and globex each have a user admin, and both users send the same keys and bodies. */
 class TenantsTest {
     private static final List<String> TRANSACTIONAL = List.of("/orders", "/orders/durable", "/orders/recovering");
     private static final List<String> DOCUMENTED = List.of("/tenant/orders", "/tenant/orders/durable", "/tenant/charges");
@@ -49,7 +49,7 @@ class TenantsTest {
             checkSchemas(new Client(context), database, DOCUMENTED);
             assertThat(Logs.take()).doesNotContain("has one part");
 
-            // Reading the schema neither detaches nor writes an entity that open-in-view has loaded before the claim.
+            // The guard's query for the schema must neither detach nor flush an entity that open-in-view loaded before the claim.
             Client client = new Client(context).as("acme");
             client.expect("/rename?to=decline", "rename-1", "", "402");
             assertThat(database.count("acme.orders WHERE item = 'decline'")).isZero();

@@ -51,7 +51,7 @@ class WaitTest {
             });
     }
 
-    /** The waiter holds one of four connections, and takes over when the first request releases the key. */
+    /** The waiting duplicate holds one of four connections, and takes over when the first request releases the key. */
     @Test
     void keepsTheEntitiesOfAWaiterInView() {
         Database database = Database.createWithGuard();
@@ -82,7 +82,7 @@ class WaitTest {
         Awaitility.await().atMost(Duration.ofMinutes(1)).until(() -> duplicates.stream().filter(CompletableFuture::isDone).count() >= count);
     }
 
-    /** Each rendering of a form has another CSRF token. */
+    /** Each rendering of a form has a different CSRF token. */
     private static CompletableFuture<String> submit(Client client, String path, String amount) {
         return CompletableFuture.supplyAsync(() -> {
             try {

@@ -149,7 +149,10 @@ class CasesController {
         }
     }
 
-    /** The servlet filter, whose transaction Spring knows nothing about. One request at a time can share the application's pool. */
+    /**
+     * Registers the servlet filter, whose transaction Spring does not know about. It can share the application's pool here, because the tests send
+     * one request at a time.
+     */
     @Configuration
     static class Filters {
         @Bean

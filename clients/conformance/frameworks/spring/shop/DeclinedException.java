@@ -1,5 +1,5 @@
 package shop;
 
-/** A checked exception, after which Spring's own rule is to commit. */
+/** A checked exception. By default, Spring commits the transaction after a checked exception. */
 class DeclinedException extends Exception {
 }

@@ -41,7 +41,7 @@ class RollbackTestController {
                 manager.afterTestMethod(test, PurchaseTest.class.getMethod("buy"), null);
             }
         });
-        new Thread(task).start(); // This request's thread has an EntityManager already.
+        new Thread(task).start(); // Use a new thread, because this request's thread already has an EntityManager.
         return task.get();
     }
 

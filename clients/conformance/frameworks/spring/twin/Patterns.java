@@ -22,7 +22,7 @@ import org.springframework.stereotype.Component;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** What real services do. A pattern gets an order's ID, and returns a status or the body of a 201. */
+/** Code patterns from real services. Each pattern takes an order ID, and returns either a status or the body of a 201. */
 @Component
 class Patterns {
     private final Map<String, Function<String, Object>> patterns = new LinkedHashMap<>();

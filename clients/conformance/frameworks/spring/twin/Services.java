@@ -29,7 +29,7 @@ class Services {
         work.run();
     }
 
-    /** The log names each method only once. */
+    /** A second serializable method, because the guard logs its warning only once for each method. */
     @Transactional(isolation = Isolation.SERIALIZABLE)
     public void serializeToo(Runnable work) {
         work.run();

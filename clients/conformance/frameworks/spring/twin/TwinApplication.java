@@ -46,7 +46,7 @@ public class TwinApplication {
         @PostMapping("/drain")
         @ResponseStatus(HttpStatus.NO_CONTENT)
         public void drain() {
-            // Every pattern waits for its background work.
+            // Nothing to do, because every pattern waits for its own background work.
         }
 
         @PostMapping("/plain/{name:(?!controller|session|upload).*}")

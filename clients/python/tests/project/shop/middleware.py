@@ -3,7 +3,7 @@ from typing import Any
 
 
 def choose_tenant(get_response: Any) -> Any:
-    """Stands for django-tenants in the variants that lack it."""
+    """A replacement for django-tenants, in the variants that do not have it."""
 
     def respond(request: Any) -> Any:
         request.tenant = SimpleNamespace(pk=1)

@@ -5,7 +5,7 @@ import java.lang.annotation.RetentionPolicy;
 import org.springframework.boot.test.autoconfigure.web.servlet.WebMvcTest;
 import org.springframework.context.annotation.Import;
 
-/** Hides that Spring Boot 4 has moved WebMvcTest to another package. */
+/** An alias for WebMvcTest, which Spring Boot 4 has moved to another package. */
 @Retention(RetentionPolicy.RUNTIME)
 @WebMvcTest
 @Import({OrdersController.class, OrdersInMemory.class})

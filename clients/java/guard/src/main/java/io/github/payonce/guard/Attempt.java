@@ -44,7 +44,7 @@ abstract class Attempt {
         this.id = id;
     }
 
-    /** Claims a key, or waits for the attempt that has it. The handler may run if the returned attempt {@link #isClaimed}. */
+    /** Claims a key, or waits for the attempt that has it. The handler may run only if {@link #isClaimed} is true for the result. */
     static Attempt start(Guard guard, Route route, Transaction transaction, Identity id, Waiting waiting) {
         return waiting.open(() -> {
             Attempt attempt = GuardTesting.isStandInActive() ? new StandInAttempt(guard, transaction, id.key())
@@ -85,7 +85,7 @@ abstract class Attempt {
         return () -> { };
     }
 
-    /** Ends the attempt, and returns what to send. */
+    /** Ends the attempt, and returns the outcome, which says whether to send the handler's response or a substitute. */
     final Row close(Ending ending) {
         // Clear the flag for now, because a pool refuses connections to an interrupted thread.
         boolean wasInterrupted = Thread.interrupted();

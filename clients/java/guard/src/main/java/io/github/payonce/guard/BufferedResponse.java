@@ -43,7 +43,7 @@ final class BufferedResponse extends HttpServletResponseWrapper {
         return error == null ? body.toByteArray() : error.getBytes(StandardCharsets.UTF_8);
     }
 
-    /** Ignores changes from now on, so that code around a handler that did not run cannot alter the guard's own response. */
+    /** Ignores all further changes. When the guard has responded without running the handler, surrounding code must not alter that response. */
     void detach() {
         Object original = getResponse();
         setResponse((HttpServletResponse) Proxy.newProxyInstance(HttpServletResponse.class.getClassLoader(), new Class<?>[] {HttpServletResponse.class},

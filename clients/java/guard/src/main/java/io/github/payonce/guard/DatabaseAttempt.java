@@ -14,8 +14,8 @@ import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * An attempt whose claim commits as a row before the handler runs. A null key runs without a claim.
- * The claim uses the connection of the route's transaction if that has no statements yet, and otherwise the guard's pool.
+ * An attempt whose claim is committed as a row before the handler runs. With a null key, it runs without a claim. The claim is made on the connection
+ * of the route's transaction if no statement has run there yet, and otherwise on the guard's pool.
  */
 final class DatabaseAttempt extends Attempt {
     /** Claims the key, and also returns the settings of READ_SETTINGS that the next transaction on this connection will have. */

@@ -159,7 +159,7 @@ public final class Exchange {
         }
     }
 
-    /** Ends the attempt without sending anything, because code outside the guard responds to this error. */
+    /** Ends the attempt without sending anything, because code outside the guard will send the response for this error. */
     public void abort(Throwable error) {
         if (running != null) {
             Attempt attempt = running;

@@ -76,7 +76,10 @@ final class HandlerConnection {
         return true;
     }
 
-    /** Returns the statement that removes the seal, which fails if the handler has ended the transaction. No seal is set after this call. */
+    /**
+     * Returns the SQL that removes the seal, the statement that keeps the handler from committing. That SQL fails if the handler has ended the
+     * transaction. The transaction is not sealed again after this call.
+     */
     String formatUnseal() {
         String sql = awaitsSeal ? "" : Contract.UNSEAL + "; ";
         stopWatching();
@@ -104,7 +107,7 @@ final class HandlerConnection {
     private void prepareCall(Method method, String sql) throws SQLException {
         String name = method.getName();
         if (name.equals("commit") && rolledBack) {
-            attempt.recordCommit(target); // The seal is gone, so this commit is real.
+            attempt.recordCommit(target); // The transaction is no longer sealed against commits, so this commit really happens.
         } else if (name.equals("commit")) {
             proxy.rollback();
             throw new SQLException("only payonce may commit this transaction", "2D000");

@@ -69,7 +69,7 @@ public class IdempotencyGuard implements Filter {
     private final AtomicInteger waiters = new AtomicInteger();
     private boolean legacy = true;
 
-    /** Like scoped, but a null scope leaves a request unguarded and a 408 is stored. */
+    /** Like scoped, but a request with a null scope runs unguarded, and a 408 response is stored for replay. */
     public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, ?> scope) {
         this.pool = pool;
         this.scope = Objects.requireNonNull(scope, "scope is required: it keeps one caller's responses from another");

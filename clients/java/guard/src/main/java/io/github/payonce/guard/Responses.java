@@ -18,8 +18,8 @@ import java.util.zip.InflaterInputStream;
 /** The guard's own responses, and the JSON form of stored headers. The JDK has no JSON library. */
 final class Responses {
     /**
-     * Marks a stored sendError, whose body is the message. The container renders the error page only after the guard
-     * has returned, so a replay calls sendError again.
+     * Marks a stored response that came from sendError, and whose body is the error message. The container renders the error page only after the
+     * guard has returned, so a replay calls sendError again.
      */
     static final String ERROR_PAGE = "Payonce-Error-Page";
     /** Matches the comma between two stored cookies. It skips the comma in an Expires date, which is not followed by a name and an equals sign. */

@@ -6,7 +6,7 @@ import java.util.List;
 /** The options of a guarded route, for adapters. {@link IdempotencyGuard} describes them. */
 public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
         Classifier classify, boolean store408, boolean durableClaim) {
-    /** Makes a route with a durable claim, which needs none of the default methods of {@link Transaction}. */
+    /** Creates a route with a durable claim. Such a route works with a {@link Transaction} that overrides none of the default methods. */
     public Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store, Classifier classify, boolean store408) {
         this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
     }

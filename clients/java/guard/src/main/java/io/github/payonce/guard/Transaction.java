@@ -27,12 +27,12 @@ public interface Transaction {
     default void attach(Claim claim) {
     }
 
-    /** Returns whether statements have run in the transaction, so that the claim cannot commit on its connection. */
+    /** Returns whether statements have already run in the transaction. If so, the claim cannot be committed on its connection. */
     default boolean hasEarlierWork(Connection connection) throws SQLException {
         return !PgDriver.readTransactionState(connection).equals("IDLE");
     }
 
-    /** Returns whether {@link #close} and another {@link #begin} would restore everything that the transaction had when it began. */
+    /** Returns whether the transaction can be restarted with {@link #close} and {@link #begin} without losing any state that it began with. */
     default boolean canBeginAgain() {
         return true;
     }

@@ -22,7 +22,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.util.Assert;
 import org.springframework.util.function.SingletonSupplier;
 
-/** Runs jobs once, and makes the guard's calls in the current Spring transaction, whether JdbcTemplate, MyBatis or JPA works in it. */
+/** Runs jobs once per key, and calls the guard inside the current Spring transaction. It works with JdbcTemplate, MyBatis and JPA. */
 public class GuardTemplate implements DisposableBean {
     private static final Duration DEFAULT_TTL = Duration.ofDays(30);
 

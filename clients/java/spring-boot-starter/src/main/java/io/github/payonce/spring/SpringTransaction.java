@@ -25,7 +25,7 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
-/** The outermost Spring transaction of a request or a job. Transactional services, JdbcTemplate, MyBatis and JPA join it. */
+/** The outermost Spring transaction of a request or a job. Transactional services, JdbcTemplate, MyBatis and JPA all join it. */
 class SpringTransaction implements Transaction {
     /** Finds out whether the transaction has read or written any table outside the system catalog, from the locks that it keeps on such tables. */
     private static final String HAS_USED_TABLES = "SELECT EXISTS (SELECT FROM pg_catalog.pg_locks JOIN pg_catalog.pg_class AS c ON c.oid = relation"
@@ -184,7 +184,7 @@ class SpringTransaction implements Transaction {
         try {
             Object result = service.proceed();
             if (!wanted.isReadOnly() && !isRollbackOnly()) {
-                status.flush(); // Without the guard, this method would commit now, and later SQL would see its entities.
+                status.flush(); // Flush now. Without the guard, this method would commit here, and later SQL would see its changes.
             }
             return result;
         } finally {
@@ -315,7 +315,10 @@ class SpringTransaction implements Transaction {
             return Ordered.HIGHEST_PRECEDENCE;
         }
 
-        /** Spring calls this before REQUIRES_NEW, NOT_SUPPORTED or another manager's transaction, whose writes would survive a rollback. */
+        /**
+         * Spring calls this when it suspends the transaction for REQUIRES_NEW, NOT_SUPPORTED or another transaction manager. Writes made then would
+         * survive a rollback, so the request is recorded as having effects.
+         */
         @Override
         public void suspend() {
             if (!ending && !hasEffects) {

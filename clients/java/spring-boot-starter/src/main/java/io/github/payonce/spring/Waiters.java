@@ -10,7 +10,7 @@ import org.springframework.core.env.Environment;
 import org.springframework.util.Assert;
 import org.springframework.util.ClassUtils;
 
-/** Limits the duplicates that wait, so that they leave three quarters of the server's threads and of the application's connections to others. */
+/** Limits how many duplicates may wait, so that three quarters of the server's threads and of the application's connections stay free. */
 final class Waiters {
     private static final Map<String, String> THREAD_SETTINGS = Map.of(
         "org.apache.catalina.startup.Tomcat", "server.tomcat.threads.max", "org.eclipse.jetty.server.Server", "server.jetty.threads.max");
