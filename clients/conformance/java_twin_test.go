@@ -19,6 +19,7 @@ func TestJavaTwins(t *testing.T) {
 		"separate-update":     {logged: "waits for a lock of its own request", guarded: "500 error rows= balance=100"},
 		"separate-child":      {listed: otherConnectionsStayOutside, guarded: "500 error rows= balance=100"},
 		"background-read":     {listed: rowsAppearAtTheEnd, guarded: "201 0 rows=a balance=100"},
+		"fallback":            {logged: "looks like a success", guarded: "200 fallback rows= balance=100"},
 		"failing-hook":        {logged: "has committed, but a hook failed", guarded: "201 ok rows=a balance=100"},
 		"rejecting-listener":  {logged: "could not commit the handler's transaction", guarded: failed},
 	}

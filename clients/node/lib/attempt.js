@@ -224,7 +224,10 @@ class Attempt {
       result = 'unknown'
     }
     // An error handler's page or redirect is never a success.
-    if (raised && (result ? result === 'success' : isSuccessStatus(status))) return { status: 500, headers, body, result: 'by_status' }
+    if (raised && (result ? result === 'success' : isSuccessStatus(status))) {
+      console.warn('payonce: a handler threw, but its response looks like a success; the guard treats it as a 500, and rolls back its transaction')
+      return { status: 500, headers, body, result: 'by_status' }
+    }
     return { status, headers, body, result: result ?? 'by_status' }
   }
 

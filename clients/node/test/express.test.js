@@ -6,18 +6,20 @@ const { test } = require('node:test')
 const express = require('express')
 const { Pool } = require('pg')
 const { Guard } = require('..')
-const { admin, connectionString, countRows, createGate, createKey, guard, serve } = require('./support')
+const { admin, captureLog, connectionString, countRows, createGate, createKey, guard, serve } = require('./support')
 
 const scope = 'shop'
 const INSERT = 'INSERT INTO purchases (order_id) VALUES ($1)'
 const create = (req, res) => res.sendStatus(201)
 
 test("an error handler's 200 is not stored, whatever classify says", async (t) => {
+  const countLines = captureLog(t)
   for (const classify of [undefined, () => 'success']) {
     const send = await serve(t, guard.express({ scope, classify }), () => { throw Object.assign(new Error('failed'), { status: 200 }) })
     const key = createKey()
     assert.deepEqual([await send(key), await send(key)], ['200', '409 outcome_unknown'])
   }
+  assert.equal(countLines(/looks like a success/), 2)
 })
 
 test('classify decides what a retry gets', async (t) => {

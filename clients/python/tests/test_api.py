@@ -107,6 +107,22 @@ class APITest(AppTest):
         await self.expect("500", "409 outcome_unknown")
         self.assertEqual(events, [])
 
+    async def test_task_runs_if_a_dependency_fails_after_the_commit(self) -> None:
+        def open_session() -> Any:
+            with Session(engine) as session:
+                yield session
+            fail()
+
+        def charge(tasks: BackgroundTasks) -> None:
+            tasks.add_task(mails.append, "sent")
+
+        mails, engine = [], create_engine(with_driver("psycopg"))
+        self.addCleanup(engine.dispose)
+        self.route(transaction=Depends(open_session))(charge)
+        with self.assertLogs("payonce", "WARNING"):
+            await self.expect("201", "201 replay")
+        self.assertEqual(mails, ["sent"])
+
     async def test_task_gets_its_upload_and_context(self) -> None:
         async def choose_tenant() -> Any:
             token = tenant.set("acme")
@@ -171,7 +187,9 @@ class APITest(AppTest):
                 self.start()
                 self.app.exception_handler(kind)(lambda request, error: JSONResponse({"code": 500}))
                 self.route(classify=classify)(fail)
-                await self.expect("200", "409 outcome_unknown")
+                with self.assertLogs("payonce", "WARNING") as logs:
+                    await self.expect("200", "409 outcome_unknown")
+                self.assertIn("looks like a success", "".join(logs.output))
 
     async def test_response_of_error_middleware_is_stored(self) -> None:
         @self.app.middleware("http")

@@ -37,7 +37,7 @@ class Exchange:
         """The response must be stored before dependencies with yield close, because one of them has the transaction."""
         self._scope, self._receive, self._send, self._limit, self._engine = scope, receive, send, limit, engine
         self._body = bytearray()
-        self._has_body = self._disconnected = self._has_given_up = False
+        self._has_body = self._disconnected = self._has_given_up = self._has_sent_response = False
         self._unread: deque[Message] = deque()
         self._held: list[Message] = []
         self._answer: http.Response | None = None  # a replay or a refusal
@@ -180,6 +180,11 @@ class Exchange:
         """Runs the app, and then the handler's background tasks."""
         try:
             await self._serve(app, can_respond_early, gate)
+        except Exception:
+            if self.tasks and self._has_sent_response:  # a dependency failed to close, but the handler's work has committed
+                await self.tasks.run()
+            raise
+        else:
             if self.tasks:
                 await self.tasks.run()
         finally:
@@ -285,6 +290,7 @@ class Exchange:
                 self.tasks.discard()
             await _to_starlette(other)(self._scope, self._receive, send)
         else:
+            self._has_sent_response = True
             await send({"type": "http.response.start", "status": start["status"], "headers": start["headers"]})
             await send({"type": "http.response.body", "body": body})
 

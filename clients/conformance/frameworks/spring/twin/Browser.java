@@ -25,6 +25,7 @@ import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.context.request.RequestAttributes;
 import org.springframework.web.context.request.RequestContextHolder;
 import org.springframework.web.multipart.MultipartFile;
+import org.springframework.web.multipart.MultipartHttpServletRequest;
 
 /** The twin test sends only JSON. For a pattern that needs a cookie or a form, this class sends that request to the app, and reports what it got. */
 @RestController
@@ -73,19 +74,26 @@ class Browser {
     }
 
     @PostMapping("/browser/plain/{name}")
-    public ResponseEntity<String> runPlain(@PathVariable String name, @RequestParam String order, @RequestParam List<MultipartFile> file) {
+    public ResponseEntity<String> runPlain(@PathVariable String name, @RequestParam String order, @RequestParam List<MultipartFile> file,
+            HttpServletRequest request) {
         RequestContextHolder.currentRequestAttributes().setAttribute("files", file.toArray(MultipartFile[]::new), RequestAttributes.SCOPE_REQUEST);
+        request.setAttribute("request", request);
         return patterns.run(name, order);
     }
 
     @PostMapping("/browser/guarded/{name}")
     @Idempotent(scope = "'browser'", transaction = true)
-    public ResponseEntity<String> runGuarded(@PathVariable String name, @RequestParam String order, @RequestParam List<MultipartFile> file) {
-        return runPlain(name, order, file);
+    public ResponseEntity<String> runGuarded(@PathVariable String name, @RequestParam String order, @RequestParam List<MultipartFile> file,
+            HttpServletRequest request) {
+        return runPlain(name, order, file, request);
     }
 
     static List<MultipartFile> listFiles(HttpServletRequest request) {
         return List.of((MultipartFile[]) request.getAttribute("files"));
+    }
+
+    static MultipartHttpServletRequest castRequest() {
+        return (MultipartHttpServletRequest) RequestContextHolder.currentRequestAttributes().getAttribute("request", RequestAttributes.SCOPE_REQUEST);
     }
 
     static String describe(MultipartFile file) {

@@ -91,6 +91,10 @@ class Patterns {
             save(order, "declined");
             return 402;
         });
+        add("fallback", order -> {
+            save(order, "a");
+            throw new UnsupportedOperationException();
+        });
         patterns.put("caught-check", order -> catchError(() -> services.run(() -> debit(order, 5000)), 402));
         patterns.put("caught-duplicate", order -> {
             save(order, "a");
@@ -167,6 +171,7 @@ class Patterns {
     private void addUploads(HttpServletRequest request) {
         add("upload-files", order -> Browser.listFiles(request).forEach(file -> save(order, Browser.describe(file))));
         add("upload-field", order -> save(order, request.getParameter("title")));
+        patterns.put("upload-cast", order -> Browser.describe(Browser.castRequest().getFile("file")));
         patterns.put("upload-moved", order -> Browser.listFiles(request).stream().map(Browser::moveAndRead).toList());
     }
 

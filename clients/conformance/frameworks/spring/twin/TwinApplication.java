@@ -86,6 +86,11 @@ public class TwinApplication {
     @RestControllerAdvice
     static class Errors {
         @ExceptionHandler
+        String fallBack(UnsupportedOperationException error) {
+            return "fallback";
+        }
+
+        @ExceptionHandler
         ResponseEntity<String> handle(RuntimeException error) {
             System.err.println(error);
             return ResponseEntity.status(error instanceof IllegalArgumentException ? 400 : 500).body("error");

@@ -187,6 +187,7 @@ public final class Exchange {
         String headers = Responses.encodeHeaders(buffered.listStoredHeaders(route.store()));
         Attempt.Ending ending = new Attempt.Ending(status, headers, body.length > route.limit() ? null : body, result);
         if (threw && ending.mayCommit()) {
+            Guard.LOG.warning("a handler threw, but its response looks like a success; the guard treats it as a 500, and rolls back its transaction");
             ending = new Attempt.Ending(500, headers, ending.body(), null);
         }
         Attempt attempt = running;

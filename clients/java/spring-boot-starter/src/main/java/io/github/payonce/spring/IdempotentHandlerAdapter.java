@@ -14,6 +14,7 @@ import org.springframework.web.context.request.RequestAttributes;
 import org.springframework.web.context.request.RequestContextHolder;
 import org.springframework.web.context.request.ServletRequestAttributes;
 import org.springframework.web.method.HandlerMethod;
+import org.springframework.web.multipart.MultipartHttpServletRequest;
 import org.springframework.web.servlet.HandlerAdapter;
 import org.springframework.web.servlet.HandlerExceptionResolver;
 import org.springframework.web.servlet.HandlerMapping;
@@ -79,7 +80,7 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
         Exchange exchange = new Exchange(null, route.options(), request, response); // GuardedCall chooses the guard.
         exchange.allowWaiting(route.allowWaiting());
         try {
-            ModelAndView errorView = exchange.readBody() ? runHandler(route, exchange, handler) : null;
+            ModelAndView errorView = exchange.readBody() ? runHandler(route, exchange, request, handler) : null;
             if (errorView == null) {
                 exchange.respond();
             }
@@ -91,9 +92,10 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
     }
 
     /** Runs the handler. Returns null, or the view that an exception handler chose, which Spring renders too late for the guard to store. */
-    private ModelAndView runHandler(GuardedRoute route, Exchange exchange, Object handler) throws Exception {
+    private ModelAndView runHandler(GuardedRoute route, Exchange exchange, HttpServletRequest original, Object handler) throws Exception {
         exchange.requireBody();
-        HttpServletRequest request = exchange.request();
+        HttpServletRequest request = original instanceof MultipartHttpServletRequest multipart
+            ? new BufferedMultipartRequest(exchange.request(), multipart) : exchange.request();
         HttpServletResponse response = exchange.response();
         GuardedCall call = new GuardedCall(route, exchange);
         RequestAttributes outer = RequestContextHolder.currentRequestAttributes();
