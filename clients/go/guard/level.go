@@ -76,7 +76,8 @@ func (l *level) use(ctx context.Context, text string, call func() error) error {
 
 func (l *level) refuse(ctx context.Context) error {
 	if l.tx.detached {
-		slog.WarnContext(ctx, "payonce: a statement failed because its request has ended; give background work a context of its own")
+		slog.WarnContext(ctx, "payonce: a statement failed because its request has ended; "+
+			"give background work a context that is not derived from the request's, or one from guardgorm.Outside")
 	}
 	return l.errDone
 }

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"strings"
@@ -47,6 +48,9 @@ func (t *pgxTx) nest(ctx context.Context, isolation string) (pgx.Tx, error) {
 
 func (t *pgxTx) Commit(ctx context.Context) error {
 	if t.level.nested {
+		if err := ctx.Err(); err != nil { // As in pgx, a commit whose context has ended fails, and the writes are lost.
+			return cmp.Or(t.Rollback(context.WithoutCancel(ctx)), err)
+		}
 		return t.level.end(ctx, t.level.keepWrites)
 	}
 	t.level.tx.mu.Lock()

@@ -24,6 +24,8 @@ func querySQL(tx SQLTransaction) queryFunc {
 type SQLTx struct {
 	level *level
 	conn  *sqlConnection
+	// checkContext reports whether the context of BeginTx has ended. It is nil for the route's transaction.
+	checkContext func() error
 }
 
 // DB returns the pool that the transaction belongs to. It is nil with JoinTestSQL.
@@ -98,13 +100,20 @@ func (t *SQLTx) BeginTx(ctx context.Context, options *sql.TxOptions) (*SQLTx, er
 	if err != nil {
 		return nil, err
 	}
-	return &SQLTx{level: inner, conn: t.conn}, nil
+	return &SQLTx{level: inner, conn: t.conn, checkContext: ctx.Err}, nil
 }
 
 // Commit keeps the writes. They become durable when the response is stored, with or without this call.
+// As in database/sql, a nested transaction rolls back instead if the context of its BeginTx has ended.
 func (t *SQLTx) Commit() error {
 	return t.level.end(context.Background(), func(ctx context.Context) error {
-		err := t.level.keepWrites(ctx)
+		var err error
+		if t.checkContext != nil {
+			err = t.checkContext()
+		}
+		if err == nil {
+			err = t.level.keepWrites(ctx)
+		}
 		if err != nil { // As after a failed commit, roll back the nested transaction, but not the outer one.
 			_ = t.level.undoWrites(ctx)
 		}

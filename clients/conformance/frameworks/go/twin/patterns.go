@@ -145,6 +145,12 @@ var patterns = map[string]func(*call) error{
 		<-begun
 		return c.ctx.Err()
 	},
+	"cancelled-before-commit": func(c *call) error {
+		ctx, cancel := context.WithCancel(c.ctx)
+		defer cancel()
+		limited := c.with(ctx)
+		return c.run(c.add("a"), catch(limited.tx(limited.add("b"), func(store) error { cancel(); return nil })))
+	},
 	"audit-outside": func(c *call) error { return c.run(c.with(c.db.outside(c.ctx)).add("audit"), c.tx(c.add("a"), decline)) },
 	"after-the-response": func(c *call) error {
 		late := c.with(context.WithoutCancel(c.ctx))
