@@ -144,7 +144,7 @@ public class IdempotencyGuard implements Filter {
     private final AtomicInteger waiters = new AtomicInteger();
     private boolean legacy = true;
 
-    /** Like scoped, but a null scope leaves a request unguarded and a 408 is stored. */
+    /** Like scoped, but a request with a null scope runs unguarded, and a 408 response is stored for replay. */
     public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, ?> scope) {
         this.pool = pool;
         this.scope = Objects.requireNonNull(scope, "scope is required: it keeps one caller's responses from another");
@@ -349,7 +349,7 @@ public class IdempotencyGuard implements Filter {
             this.id = id;
         }
 
-        /** Claims a key, or waits for the attempt that has it. The handler may run if the returned attempt {@link #isClaimed}. */
+        /** Claims a key, or waits for the attempt that has it. The handler may run only if {@link #isClaimed} is true for the result. */
         static Attempt start(Guard guard, Route route, Transaction transaction, Identity id, Waiting waiting) {
             return waiting.open(() -> {
                 Attempt attempt = GuardTesting.isStandInActive() ? new StandInAttempt(guard, transaction, id.key())
@@ -390,7 +390,7 @@ public class IdempotencyGuard implements Filter {
             return () -> { };
         }
 
-        /** Ends the attempt, and returns what to send. */
+        /** Ends the attempt, and returns the outcome, which says whether to send the handler's response or a substitute. */
         final Row close(Ending ending) {
             // Clear the flag for now, because a pool refuses connections to an interrupted thread.
             boolean wasInterrupted = Thread.interrupted();
@@ -596,7 +596,7 @@ public class IdempotencyGuard implements Filter {
             return error == null ? body.toByteArray() : error.getBytes(StandardCharsets.UTF_8);
         }
 
-        /** Ignores changes from now on, so that code around a handler that did not run cannot alter the guard's own response. */
+        /** Ignores all further changes. When the guard has responded without running the handler, surrounding code must not alter that response. */
         void detach() {
             Object original = getResponse();
             setResponse((HttpServletResponse) Proxy.newProxyInstance(HttpServletResponse.class.getClassLoader(), new Class<?>[] {HttpServletResponse.class},
@@ -1102,8 +1102,8 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * An attempt whose claim commits as a row before the handler runs. A null key runs without a claim.
-     * The claim uses the connection of the route's transaction if that has no statements yet, and otherwise the guard's pool.
+     * An attempt whose claim is committed as a row before the handler runs. With a null key, it runs without a claim. The claim is made on the connection
+     * of the route's transaction if no statement has run there yet, and otherwise on the guard's pool.
      */
     private static final class DatabaseAttempt extends Attempt {
         /** Claims the key, and also returns the settings of READ_SETTINGS that the next transaction on this connection will have. */
@@ -1548,7 +1548,7 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** Ends the attempt without sending anything, because code outside the guard responds to this error. */
+        /** Ends the attempt without sending anything, because code outside the guard will send the response for this error. */
         public void abort(Throwable error) {
             if (running != null) {
                 Attempt attempt = running;
@@ -1576,6 +1576,7 @@ public class IdempotencyGuard implements Filter {
             String headers = Responses.encodeHeaders(buffered.listStoredHeaders(route.store()));
             Attempt.Ending ending = new Attempt.Ending(status, headers, body.length > route.limit() ? null : body, result);
             if (threw && ending.mayCommit()) {
+                Guard.LOG.warning("a handler threw, but its response looks like a success; the guard treats it as a 500, and rolls back its transaction");
                 ending = new Attempt.Ending(500, headers, ending.body(), null);
             }
             Attempt attempt = running;
@@ -2137,7 +2138,10 @@ public class IdempotencyGuard implements Filter {
             return true;
         }
 
-        /** Returns the statement that removes the seal, which fails if the handler has ended the transaction. No seal is set after this call. */
+        /**
+         * Returns the SQL that removes the seal, the statement that keeps the handler from committing. That SQL fails if the handler has ended the
+         * transaction. The transaction is not sealed again after this call.
+         */
         String formatUnseal() {
             String sql = awaitsSeal ? "" : Contract.UNSEAL + "; ";
             stopWatching();
@@ -2165,7 +2169,7 @@ public class IdempotencyGuard implements Filter {
         private void prepareCall(Method method, String sql) throws SQLException {
             String name = method.getName();
             if (name.equals("commit") && rolledBack) {
-                attempt.recordCommit(target); // The seal is gone, so this commit is real.
+                attempt.recordCommit(target); // The transaction is no longer sealed against commits, so this commit really happens.
             } else if (name.equals("commit")) {
                 proxy.rollback();
                 throw new SQLException("only payonce may commit this transaction", "2D000");
@@ -2866,8 +2870,8 @@ public class IdempotencyGuard implements Filter {
     /** The guard's own responses, and the JSON form of stored headers. The JDK has no JSON library. */
     private static final class Responses {
         /**
-         * Marks a stored sendError, whose body is the message. The container renders the error page only after the guard
-         * has returned, so a replay calls sendError again.
+         * Marks a stored response that came from sendError, and whose body is the error message. The container renders the error page only after the
+         * guard has returned, so a replay calls sendError again.
          */
         static final String ERROR_PAGE = "Payonce-Error-Page";
         /** Matches the comma between two stored cookies. It skips the comma in an Expires date, which is not followed by a name and an equals sign. */
@@ -2986,7 +2990,7 @@ public class IdempotencyGuard implements Filter {
     /** The options of a guarded route, for adapters. {@link IdempotencyGuard} describes them. */
     public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
             Classifier classify, boolean store408, boolean durableClaim) {
-        /** Makes a route with a durable claim, which needs none of the default methods of {@link Transaction}. */
+        /** Creates a route with a durable claim. Such a route works with a {@link Transaction} that overrides none of the default methods. */
         public Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store, Classifier classify, boolean store408) {
             this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
         }
@@ -3204,12 +3208,12 @@ public class IdempotencyGuard implements Filter {
         default void attach(Claim claim) {
         }
 
-        /** Returns whether statements have run in the transaction, so that the claim cannot commit on its connection. */
+        /** Returns whether statements have already run in the transaction. If so, the claim cannot be committed on its connection. */
         default boolean hasEarlierWork(Connection connection) throws SQLException {
             return !PgDriver.readTransactionState(connection).equals("IDLE");
         }
 
-        /** Returns whether {@link #close} and another {@link #begin} would restore everything that the transaction had when it began. */
+        /** Returns whether the transaction can be restarted with {@link #close} and {@link #begin} without losing any state that it began with. */
         default boolean canBeginAgain() {
             return true;
         }
