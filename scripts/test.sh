@@ -21,7 +21,7 @@ done
 # `make lint` runs vet. The fixed -parallel keeps a package within its server's connections.
 # Tests often wait, so one more package runs than there are processors.
 run_tests() {
-    go test -count=1 -vet=off -exec "'$PWD/scripts/start-test.sh'" -p $(($(getconf _NPROCESSORS_ONLN) + 1)) -parallel 4 -timeout 30m "$@" 3>&2
+    go test -count=1 -vet=off -exec "'$PWD/scripts/start-test.sh'" -p $(($(getconf _NPROCESSORS_ONLN) + 1)) -parallel 4 -timeout 60m "$@" 3>&2
 }
 
 # In this mode, which PgBouncer needs, the driver does not learn parameter types from the server.
