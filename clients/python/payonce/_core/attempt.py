@@ -163,7 +163,7 @@ class Attempt:
         result = self._classify(response)
         response = response or _ERROR
         if self.raised and self._looks_successful(response, result):
-            log.warning("a handler raised, but its response looks like a success; the guard treats it as a 500, and rolls back its transaction")
+            log.warning("a handler raised, but its response looks like a success; the guard treats it as a 500 and rolls back")
             response, result = _ERROR, "by_status"
         is_success = result == "success" or (result == "by_status" and response.status < 400 and response.status not in (307, 308))
         if self.transaction and self.is_open and is_success and not self.claim._lost:
