@@ -1,7 +1,7 @@
--- Opens the charge that the buyer is asked to pay: a new attempt under the first free reference,
--- or a recent one with the same parameters that the provider never applied.
+-- Opens the charge that the buyer is asked to pay. If the order has a recent attempt with the same parameters that the
+-- provider never applied, that attempt is reopened. Otherwise a new attempt is stored under the first free reference.
 --
--- Locks: stock. The caller holds the key and has locked the order.
+-- Locks: the order's stock rows. The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.add_charge(
     p_order   payments.orders,
     p_request payments.movements,
@@ -31,7 +31,8 @@ BEGIN
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id
-       -- IS TRUE hides these conditions from the planner, which on a small table would pick an index that later holds every charge.
+       -- IS TRUE hides these conditions from the planner. While the table is small, it would otherwise pick an index
+       -- that grows to hold every charge.
        AND (m.kind = 'charge' AND m.failure_kind = 'unsent' AND m.number IS NOT NULL AND m.created_at > v_now - interval '12 hours') IS TRUE
        AND NOT m.spent AND m.updated_at > v_now - interval '1 hour'
        AND (m.provider, m.account, m.method, m.parameter_hash) = (p_request.provider, p_request.account, p_request.method, p_request.parameter_hash)

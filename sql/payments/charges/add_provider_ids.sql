@@ -1,4 +1,5 @@
--- Makes a charge searchable by further IDs of its provider. Repeating it changes nothing.
+-- Stores further IDs that the provider has given to a charge, so that a search for any of them finds the charge.
+-- Repeating the call changes nothing.
 --
 -- Locks: the new rows, in the order of their IDs.
 CREATE OR REPLACE FUNCTION payments.add_provider_ids(p_merchant text, p_charge_id text, p_ids text[])

@@ -1,6 +1,6 @@
 -- Updates the order, its stock, cases and events after a charge's state has changed.
 --
--- Locks: stock. The caller has locked the order.
+-- Locks: the order's stock rows. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.apply_charge_effects(
     p_before      payments.movements,
     p_after       payments.movements,
@@ -23,7 +23,8 @@ BEGIN
             PERFORM payments.settle_order(p_merchant => p_after.merchant, p_order_id => p_after.order_id);
         END IF;
         IF p_before.debiting AND NOT p_after.debiting AND (p_after.direct IS NOT TRUE OR p_before.submitted) THEN
-            -- A bank debit has failed. The buyer may have left days ago and believes that the order is paid, so the shop is told.
+            -- A bank debit has failed. The buyer may have left days ago, believing that the order is paid, so notify
+            -- the shop.
             PERFORM payments.emit_event(p_merchant => p_after.merchant, p_order_id => p_after.order_id, p_kind => 'debit_failed',
                                         p_reference => p_after.movement_id,
                                         p_facts => jsonb_build_object('failure_code', p_evidence.code, 'advice_code', p_evidence.advice));
@@ -31,7 +32,8 @@ BEGIN
         RETURN;
     END IF;
     IF v_moved THEN
-        -- Without a time from the provider, a debit that was unresolved counts as paid when its charge was created.
+        -- If the provider gives no payment time for a direct debit that was unresolved, use the time at which the
+        -- charge was created.
         v_evidence.paid_at := coalesce(
             p_evidence.paid_at, CASE WHEN p_before.direct AND payments.blocks_order(p_charge => p_before) THEN p_before.created_at END);
         PERFORM payments.credit_payment(p_charge => p_after, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
@@ -42,7 +44,7 @@ BEGIN
         PERFORM 1 FROM payments.orders AS o
           WHERE o.merchant = p_after.merchant AND o.order_id = p_after.order_id AND o.paid_charge_id = p_after.movement_id AND o.refunded = 0;
         -- A late cancel may have returned the payment after the shop was told to deliver. After a loss of commits, the
-        -- shop may have been told even if the payment is new to the database.
+        -- shop may have been told to deliver even though the database sees this payment for the first time.
         v_reversed := FOUND AND (p_after.direct AND NOT v_moved
                                  OR payments.may_meet_lost_cancel(p_charge => p_after, p_lost_before => p_after.updated_at));
         IF payments.record_refunded_total(p_charge => p_after, p_total => p_evidence.refunded_total) THEN

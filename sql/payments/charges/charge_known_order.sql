@@ -1,14 +1,15 @@
--- Decides what a claimed key may do with an existing order, and so what prevents a second charge. Before this, start_charge
--- has handled a key that is in use or has a response, and has asked for a look-up if commits may be lost.
--- The first rule that applies decides:
---   1. The order is another merchant's: order_taken.
---   2. The key has an attempt of this amount to continue: resume_request continues it. An unresolved attempt is queried first, and is sent
---      again, under the same reference, only after "not found" and if may_send allows it. A direct debit that may be in flight
---      also needs a provider that has barred it or has the policy ResendCharge (mayResend in internal/payments/attempt.go).
---   3. Otherwise decide_charge decides, and its header has the rules. If it allows a charge, add_charge starts it.
--- If two charges are paid nevertheless, credit_payment handles the second.
+-- Decides what a request that has claimed its key may do with an existing order. These rules prevent a second charge.
+-- start_charge has already handled a key that is in use or has a response. If commits may be lost, it has also had the
+-- order looked up at the providers. The first rule that applies decides:
+--   1. The order belongs to another merchant. The outcome is order_taken.
+--   2. The key already has an attempt for this amount, and resume_request continues it. If the attempt is unresolved,
+--      the server queries the provider first. It resends the same reference only after "not found", and only if
+--      may_send allows it. If a direct debit may be in flight, the provider must also have blocked that request, or
+--      have the policy ResendCharge (see mayResend in internal/payments/attempt.go).
+--   3. Otherwise the rules in the header of decide_charge apply. If they allow a charge, add_charge starts it.
+-- If two charges are paid despite these rules, credit_payment handles the second payment.
 --
--- Locks: the order, its movements, stock. The caller holds the key.
+-- Locks: the order, its movements and its stock rows, in that order. The caller holds the key.
 CREATE OR REPLACE FUNCTION payments.charge_known_order(
     p_request     payments.movements,
     p_recovered   boolean,
@@ -42,8 +43,8 @@ BEGIN
     v_now := clock_timestamp();
     v_is_over := v_order.cancelled_at IS NOT NULL OR (v_order.expires_at <= v_now) IS TRUE;
 
-    -- Look for this key's own attempt first: one without a stored response, or the order's payment if its
-    -- response has expired. The request continues that attempt instead of starting another.
+    -- First look for an attempt that this key started, which the request continues instead of starting another. That is
+    -- either an attempt without a stored response, or the charge that paid the order, whose response has expired.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id AND m.kind = 'charge'
@@ -60,9 +61,9 @@ BEGIN
         RETURN payments.resume_request(p_order => v_order, p_attempt => v_row, p_fence => p_request.fence, p_lease => p_lease);
     END IF;
 
-    -- Choose the charge that paid the order, or else one that blocks it, or else the one that the buyer is asked to
-    -- pay. For a cancelled or expired order, every unfinished charge counts, including those that the buyer has
-    -- abandoned.
+    -- Choose the charge to decide on. In order of preference, that is the charge that paid the order, a charge that
+    -- blocks the order, or the charge that the buyer is asked to pay. For a cancelled or expired order, any unfinished
+    -- charge qualifies, even one that the buyer has abandoned.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id
@@ -97,8 +98,8 @@ BEGIN
     ELSIF v_decision.outcome = 'query_first' THEN
         UPDATE payments.movements AS m SET queried_at = v_now WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id;
     ELSIF v_decision.outcome = 'close_first' THEN
-        -- Keep the stock reserved. The old charge's close commits before the next charge starts, and another buyer must
-        -- not get the items in between.
+        -- Keep the stock reserved. The old charge is closed in one transaction and the new charge starts in a later
+        -- one, and another buyer must not get the items in between.
         UPDATE payments.orders AS o SET reserved_until = v_now + c_switch WHERE o.merchant = v_order.merchant AND o.order_id = v_order.order_id;
     END IF;
     RETURN payments.reject_request(p_request => p_request, p_outcome => v_decision.outcome, p_attempt => v_row);

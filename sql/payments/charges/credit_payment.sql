@@ -1,17 +1,21 @@
--- Credits a charge that has just succeeded to its order. The first rule that applies decides:
---   1. The order is already paid. The payment is an excess, unless both rows are the same payment at the provider.
---   2. The order is cancelled, and the payment was made after the cancel or at an unknown time. It is an excess, and it
---      is never refunded automatically if the time is unknown. A time counts as unknown if it is missing, equals the
---      second of the cancel, or is more than ten minutes before the charge was created. When the provider gives no time
---      for an unresolved direct debit, apply_charge_effects passes the time at which the charge was created.
+-- Credits a charge that has just succeeded to its order, or treats it as an excess payment, which does not pay the
+-- order. The first rule that applies decides:
+--   1. The order is already paid. The payment is an excess, unless both charges are the same payment at the provider.
+--   2. The order is cancelled, and the payment was made after the cancel or at an unknown time. The payment is an
+--      excess. If its time is unknown, it is never refunded automatically. A time counts as unknown if it is missing,
+--      falls in the same second as the cancel, or is more than ten minutes before the charge was created. When the
+--      provider gives no time for an unresolved direct debit, apply_charge_effects passes the time at which the charge
+--      was created.
 --   3. The order has closed without a cancel, and p_auto_refund is true. The payment is an excess.
---   4. Otherwise the payment pays the order, even a cancelled one. If the order had closed, a paid_after_close case opens.
---      Stock that the cancel has released is taken again, and a shortage opens an oversold case.
--- An excess does not pay the order. handle_excess_payment emits payment_not_taken, and stores an automatic refund if
--- p_auto_refund is true (--second-payment refund, which is not the default) and that refund is safe. Otherwise it opens a
--- case: second_payment if the order is paid, paid_after_close if not, or unverified_payment if a payment is not provably ours.
+--   4. Otherwise the payment pays the order, even a cancelled one. If the order had closed, a paid_after_close case
+--      opens. Stock that the cancel has released is taken again, and a shortage opens an oversold case.
 --
--- Locks: stock. The caller has locked the order and the charge.
+-- For an excess, handle_excess_payment emits payment_not_taken. It stores an automatic refund if p_auto_refund is true
+-- and the refund is safe. p_auto_refund comes from --second-payment refund, which is not the default. Without a refund,
+-- a case opens. Its kind is unverified_payment if a payment is not provably ours. Otherwise it is second_payment for a
+-- paid order, and paid_after_close for an unpaid one.
+--
+-- Locks: the order's stock rows. The caller has locked the order and the charge.
 CREATE OR REPLACE FUNCTION payments.credit_payment(
     p_charge      payments.movements,
     p_evidence    payments.evidence,
@@ -37,7 +41,8 @@ BEGIN
     v_paid_at := nullif(v_paid_at, date_trunc('second', v_order.cancelled_at));
     IF v_order.paid_charge_id IS NOT NULL THEN
         SELECT * INTO STRICT v_paid FROM payments.movements AS m WHERE m.merchant = p_charge.merchant AND m.movement_id = v_order.paid_charge_id;
-        -- In schema version 3, two charges could be one payment at their provider. That is no excess, and must not be refunded.
+        -- In schema version 3, two charge rows could describe the same payment at the provider. The second row is then
+        -- no excess payment, and must not be refunded.
         IF v_paid.provider <> p_charge.provider OR v_paid.number IS NOT NULL OR p_charge.number IS NOT NULL
             OR NOT coalesce(nullif(p_charge.trade_no, '') = nullif(v_paid.trade_no, ''), p_charge.attempt = v_paid.attempt)
         THEN

@@ -1,5 +1,5 @@
--- Derives the merchant reference of an order's later charge. It uses nothing random, so a recovery can
--- compute the references again from the order ID after their rows were lost.
+-- Derives the merchant reference for a second or later charge of an order. It uses nothing random, so recovery can
+-- compute these references again from the order ID after their rows were lost.
 CREATE OR REPLACE FUNCTION payments.derive_reference(p_stem text, p_charge_id text, p_ordinal int)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,6 +1,6 @@
--- Finds the merchant whose charge an ID names, without the charge's row. A charge ID is ch_, 12 digits of time, the digit 8, 5 random
--- digits, 6 derived from the idempotency key and 8 owner digits. An older ID has 7 as its 13th digit
--- and no owner digits, so its owner is unknown.
+-- Finds the merchant that owns a charge ID, without reading the charge's row. After ch_, an ID has 12 hexadecimal
+-- digits of time, the digit 8, 5 random digits, 6 digits derived from the idempotency key, and 8 digits that identify
+-- the owner. An ID in the older format has 7 as its 13th digit and no owner digits, so its owner is unknown.
 CREATE OR REPLACE FUNCTION payments.find_charge_owner(p_charge_id text, p_prefix text, p_order_id text)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,7 +1,8 @@
--- Handles a payment that its order cannot take, and emits payment_not_taken. If this payment or the one that paid the
--- order is not provably ours, or if a refund of either may be among lost commits, it opens an unverified_payment case.
--- Otherwise it stores an automatic refund if p_auto_refund is true and the charge has its own reference. In all other
--- situations it opens a second_payment case, or a paid_after_close case if the order is unpaid.
+-- Handles a payment that its order cannot take. It emits payment_not_taken, and then applies the first rule that fits:
+--   1. This payment or the one that paid the order is not provably ours, or lost commits may hide a refund of either.
+--      An unverified_payment case opens.
+--   2. p_auto_refund is true, and the charge has its own reference. An automatic refund is stored.
+--   3. Otherwise a case opens: second_payment if the order is paid, and paid_after_close if it is not.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.handle_excess_payment(

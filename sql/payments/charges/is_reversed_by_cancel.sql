@@ -1,5 +1,5 @@
--- Reports whether a cancel of a charge can return money. Such a cancel refunds whatever is paid under its reference when it
--- arrives, even a later charge that was given the same reference.
+-- Reports whether cancelling a charge at its provider can return money. When such a cancel arrives, it refunds whatever
+-- has been paid under the reference, even by a later charge that reused the reference.
 CREATE OR REPLACE FUNCTION payments.is_reversed_by_cancel(p_charge payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql

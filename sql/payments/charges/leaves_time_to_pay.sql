@@ -1,6 +1,7 @@
--- Reports whether a request may be given an existing charge's code or link: a buyer needs about a minute to use one.
--- Close to the order's expiry, half of the remaining time is enough, because a new link would gain little.
--- A debit needs no link, so it counts until it expires. This function reads and writes no table.
+-- Reports whether an existing charge's code or link stays valid long enough to be returned for a new request. A buyer
+-- needs about a minute to use it. Close to the order's expiry, half of the order's remaining time is enough, because a
+-- new link would gain little. A debit needs no link, so it qualifies until it expires. This function reads and writes
+-- no table.
 CREATE OR REPLACE FUNCTION payments.leaves_time_to_pay(
     p_charge  payments.movements,
     p_order   payments.orders,

@@ -1,9 +1,10 @@
--- Starts a charge in one round trip: claims the key, stores the order and records the attempt.
--- No provider may be asked to charge before it returns claimed. The common case, a new key and
--- a new order, calls no other function, since calls cost more than rows.
+-- Starts a charge in one round trip: claims the key, stores the order and records the attempt. The caller must not ask
+-- a provider to charge until this function returns claimed. For a new key and a new order, which is the common
+-- situation, it calls no other function, because a call costs more than writing a row.
 --
--- Locks, in this order in every function of this schema: the key, the order, its movements,
--- stock. Only claim_due_movement, which never waits, takes the key last. A replay, a conflict and a mismatch lock and write nothing.
+-- Locks: the key, the order, its movements and its stock rows, in that order. Every function of this schema follows
+-- that order, except claim_due_movement, which locks the key last but never waits for a lock. If the outcome is a
+-- replay, a conflict or a mismatch, nothing is locked or written.
 CREATE OR REPLACE FUNCTION payments.start_charge(
     p_merchant     text,
     p_key          text,
@@ -55,7 +56,8 @@ BEGIN
         PERFORM payments.check_order(p_order_id => p_order_id, p_amount => p_amount, p_currency => p_currency);
     END IF;
 
-    -- This inserts the row that guard.claim would, without the cost of the call. A test compares the two rows.
+    -- This inserts the same row as guard.claim, without the cost of the call. A test checks that the two rows are
+    -- equal.
     INSERT INTO guard.idempotency_keys (
         scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
     VALUES (
@@ -71,7 +73,7 @@ BEGIN
         v_fence := v_claim.fence;
     END IF;
 
-    -- This query finds a row unless commits may have been lost.
+    -- This query normally finds a row. If it finds none, commits may have been lost.
     PERFORM 1 FROM guard.continuity AS c WHERE c.only_row AND c.xmin = c.stamp AND c.loss_detected_at IS NULL
                                            AND c.started_at = pg_postmaster_start_time();
     -- If this transaction has no ID, Citus wrote the key on another node. needs_lookup then raises an error.
@@ -88,7 +90,7 @@ BEGIN
         p_order_id, p_merchant, p_account <> '', p_amount, p_currency, 'processing', p_charge_id, true, p_metadata, v_now + p_checkout, v_now, v_now)
     ON CONFLICT DO NOTHING;
     IF FOUND AND p_number IS NOT NULL THEN
-        -- due_at repeats the first wait of schedule_query, to save the call.
+        -- due_at uses the same first wait as schedule_query, which saves a call to that function.
         INSERT INTO payments.movements (
             movement_id, order_id, merchant, idempotency_key, fence, provider, account, method, parameter_hash, number, direct, amount, currency,
             metadata, subject, status, payable_until, due_at, request_state, sent_at, created_at, updated_at)

@@ -1,14 +1,19 @@
--- Decides whether a server may reverse a direct debit that it has just queried, and records the reversal before it is sent.
--- A reversal returns whatever has been paid when it arrives. The order's lock therefore decides between a payment and a
--- reversal: no reversal starts once the charge has succeeded, and weigh_evidence credits no payment once one has started.
--- The first rule that applies decides:
---   1. The charge has a final state: nothing is sent.
---   2. The charge is paid, and no earlier reversal can still arrive: nothing is sent, and the payment can be credited.
---   3. Lost commits may hide that the shop was told of a payment: nothing is sent yet. That holds for a paid charge whose
---      reversal began before the loss, and for an unpaid one whose query may show a state from before the loss.
---   4. Otherwise the reversal is sent, also for a paid charge, because only a confirmed reversal ends the doubt at once.
+-- Decides whether a server may reverse a direct debit that it has just queried, and records the reversal before it is
+-- sent. A reversal returns whatever has been paid by the time it arrives, so payonce must not both credit a payment and
+-- reverse it. The order's lock ensures that only one of the two happens. No reversal starts once the charge has
+-- succeeded, and weigh_evidence credits no payment once a reversal has started.
 --
--- Locks: the order, the attempt.
+-- The first rule that applies decides:
+--   1. The charge has a final state. Nothing is sent.
+--   2. The query shows a payment, and no earlier reversal can still arrive. Nothing is sent, and the payment can be
+--      credited.
+--   3. Lost commits may hide that the shop was told of a payment. Nothing is sent yet. If the query shows a payment,
+--      this rule applies when the earlier reversal began before the loss. If it shows none, the rule applies when the
+--      query's result may date from before the loss.
+--   4. Otherwise the reversal is sent, even if the query shows a payment. Only a confirmed reversal resolves the charge
+--      without a wait.
+--
+-- Locks: the order, then the attempt.
 CREATE OR REPLACE FUNCTION payments.start_reversal(
     p_merchant          text,
     p_order_id          text,
@@ -39,8 +44,8 @@ BEGIN
     SELECT w.lost_at INTO v_lost_at FROM payments.weigh_loss(p_charge => v_row, p_refund => NULL) AS w WHERE w.lost_at >= v_row.created_at;
     v_now := clock_timestamp();
 
-    -- Decide whether an earlier reversal can still arrive. Lost commits may hide repeats of it up to the time of the
-    -- loss. If its in-flight window ended before the status query began, it was never applied.
+    -- Decide whether an earlier reversal can still arrive. Lost commits may hide that it was sent again, as late as the
+    -- time of the loss. If its in-flight window ended before the status query began, the reversal was never applied.
     IF v_row.reversal_sent_at IS NOT NULL AND greatest(v_row.reversal_sent_at, v_lost_at) + p_in_flight_window >= v_now - p_query_age THEN
         earlier_sent_at := greatest(v_row.reversal_sent_at, v_lost_at);
     END IF;

@@ -1,7 +1,7 @@
--- Removes the record of a reversal that the provider has refused, so that a buyer who was just paying keeps the
--- payment. It changes nothing if another reversal has started since.
+-- Removes the record of a reversal that the provider has refused, so that a payment which the buyer was just making can
+-- still be credited. It changes nothing if another reversal has started since.
 --
--- Locks: the order, the attempt.
+-- Locks: the order, then the attempt.
 CREATE OR REPLACE FUNCTION payments.withdraw_reversal(
     p_merchant        text,
     p_order_id        text,

@@ -1,6 +1,6 @@
--- Applies one report of a provider to one attempt: decide_attempt decides, and this function stores the result.
+-- Applies one provider report to one attempt. decide_attempt works out the new state, and this function stores it.
 --
--- Locks: the attempt, stock. The caller has locked the order.
+-- Locks: the attempt, then the order's stock rows. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.apply_evidence(
     p_merchant    text,
     p_movement_id text,
@@ -25,8 +25,9 @@ DECLARE
 BEGIN
     SELECT * INTO STRICT v_old FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id FOR NO KEY UPDATE;
     v_evidence := payments.screen_evidence(p_attempt => v_old, p_evidence => p_evidence);
-    -- A refund that was not applied and has no waiting client stays open if the reconciler may resend it. One that an
-    -- operator releases is never resent, because the operator may repay the buyer in another way.
+    -- If the provider has not applied a refund and no client is waiting to retry it, check whether the reconciler may
+    -- resend it. If so, the refund stays open. A report from an operator never leads to a resend, because the operator
+    -- may repay the buyer in another way.
     IF v_old.kind = 'refund' AND v_evidence.result = 'not_applied' AND v_evidence.source <> 'operator'
         AND (v_evidence.unattended OR v_old.origin = 'automatic')
     THEN
@@ -50,14 +51,14 @@ BEGIN
     END IF;
 
     IF v_decision.reschedule THEN
-        -- An attempt that had already succeeded keeps its due_at, because its key may still lack a response. If the key
-        -- has one, the reconciler only clears due_at.
+        -- Keep the due_at of an attempt that had already succeeded, because its key may still lack a response, which
+        -- the reconciler then stores. If the key already has a response, the reconciler only clears due_at.
         v_row.due_at := coalesce(payments.schedule_query(p_attempt => v_row, p_in_flight_window => v_evidence.in_flight_window),
                                  CASE WHEN v_old.status = 'succeeded' AND p_fence IS NULL THEN v_old.due_at END);
     END IF;
     IF v_row.due_at IS NOT NULL THEN
-        -- While status queries are failing, the next one comes after as long as they have been failing so far (at least
-        -- a minute), even if the regular wait has grown to a day.
+        -- While status queries are failing, wait no longer than they have been failing so far, even if the regular wait
+        -- has grown to a day. This limit is never shorter than a minute.
         IF v_row.stalled_since IS NOT NULL AND v_evidence.source = 'query' AND v_row.status <> 'in_doubt' THEN
             v_row.due_at := least(v_row.due_at, v_now + greatest(v_now - v_row.stalled_since, interval '1 minute'));
         END IF;

@@ -1,5 +1,4 @@
--- Stores a transition that does not go through weigh_evidence: a takeover, a resend, or a
--- dispute's result.
+-- Stores a change of state that does not go through weigh_evidence, such as a takeover, a resend or a dispute's result.
 --
 -- The caller has locked the order and the attempt.
 CREATE OR REPLACE FUNCTION payments.apply_transition(p_attempt payments.movements, p_evidence payments.evidence)

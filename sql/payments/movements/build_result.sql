@@ -1,4 +1,4 @@
--- Builds the result of a function for charges and refunds.
+-- Builds the movement_result that the charge and refund functions return.
 CREATE OR REPLACE FUNCTION payments.build_result(
     p_outcome  text,
     p_attempt  payments.movements,

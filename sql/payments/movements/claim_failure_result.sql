@@ -1,5 +1,5 @@
--- Builds the result of a claim that did not get the key. If the key is held by the caller's own
--- earlier call, whose response was lost, the outcome is claimed instead.
+-- Builds the result for a request that could not claim its key. The caller may be repeating a call that did claim the
+-- key, but whose result was lost. In that situation, the outcome is claimed.
 CREATE OR REPLACE FUNCTION payments.claim_failure_result(
     p_claim    guard.result,
     p_merchant text,
@@ -22,8 +22,8 @@ BEGIN
           FROM payments.movements AS m
          WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND coalesce(m.token, m.movement_id) = p_token
            AND m.idempotency_key = p_key AND m.status = 'processing';
-        -- Extending the lease is a write, so its commit waits for a synchronous standby. No money therefore
-        -- moves on a claim that only the primary has.
+        -- Extending the lease is a write, so its commit waits for a synchronous standby. The caller therefore never
+        -- moves money under a claim that exists only on the primary.
         IF FOUND AND guard.extend(p_scope => p_merchant, p_key => p_key, p_fence => v_row.fence, p_lease => p_lease) THEN
             RETURN payments.build_result(p_outcome => 'claimed', p_fence => v_row.fence, p_attempt => v_row);
         END IF;

@@ -1,5 +1,7 @@
--- Decides what one report of a provider does to one attempt. It reads and writes no table, so it is tested as a
--- table of examples. apply_evidence stores the result and carries out its effects.
+-- Decides how one provider report changes one attempt. apply_evidence stores the result and carries out its effects.
+-- This function reads and writes no table, so its test is a list of inputs and expected results.
+--
+-- The holder is the caller that is processing the attempt under its current fencing token.
 CREATE OR REPLACE FUNCTION payments.decide_attempt(
     p_attempt         payments.movements,
     p_evidence        payments.evidence,
@@ -37,10 +39,11 @@ BEGIN
     END IF;
     evidence := payments.weigh_evidence(p_attempt => attempt, p_evidence => p_evidence, p_now => p_now);
     ignored := CASE
-        -- Only the holder knows whether it is about to send the request, so anybody else's "not found" proves nothing.
+        -- Only the holder knows whether it is about to send the request, so a "not found" that another caller got
+        -- proves nothing.
         WHEN v_unresolved AND NOT v_is_holder AND evidence.result IN ('unknown', 'not_applied') THEN true
-        -- The holder may have cancelled the debit to end its doubt, and the webhook for that cancel must not
-        -- count as a decline. The holder's own result, or a later query, decides.
+        -- The holder may have cancelled the debit because its result was unknown. The webhook about that cancel must
+        -- not count as a decline. The holder's own report, or a later status query, decides the result.
         WHEN evidence.source = 'webhook' AND evidence.result = 'closed' AND p_attempt.status = 'processing' AND p_attempt.direct
             AND p_attempt.earlier_sent_at IS NOT NULL THEN true
         ELSE false END;
@@ -67,14 +70,15 @@ BEGIN
         attempt.needs_buyer := attempt.status = 'failed' AND evidence.needs_buyer IS TRUE;
     END IF;
 
-    -- Only a report that agrees with the attempt's state contributes details, so a late one overwrites nothing.
+    -- Copy details only from a report that agrees with the attempt's state, so that an outdated report overwrites
+    -- nothing.
     IF attempt.status = evidence.result OR v_moved AND evidence.result NOT IN ('unknown', 'not_applied') THEN
         v_trade_no := CASE WHEN attempt.kind = 'charge' THEN evidence.trade_no ELSE evidence.refund_trade_no END;
         attempt.trade_no := CASE WHEN v_moved THEN coalesce(v_trade_no, attempt.trade_no) ELSE coalesce(attempt.trade_no, v_trade_no) END;
         attempt.saved_method := coalesce(attempt.saved_method, evidence.saved_method);
         attempt.next_action := coalesce(nullif(attempt.next_action, '{}'), evidence.next_action, '{}');
-        -- payable_until starts as the order's expiry and only moves earlier, because the charge is closed then
-        -- whatever its provider would allow.
+        -- payable_until starts as the order's expiry and only moves earlier. payonce closes the charge when the order
+        -- expires, even if the provider would accept a later payment.
         attempt.payable_until := least(evidence.payable_until, attempt.payable_until);
         attempt.debiting := attempt.status = 'pending' AND evidence.debiting IS TRUE;
         attempt.unmarked := attempt.unmarked AND evidence.mark IS NULL AND evidence.source <> 'operator';
@@ -90,8 +94,8 @@ BEGIN
     END IF;
     attempt.spent := attempt.spent OR evidence.spent IS TRUE;
 
-    -- If a webhook decided the attempt while its request was unresolved, it is not rescheduled: it stays due until its
-    -- key has a stored response.
+    -- A webhook may decide an attempt while the client's request is still unresolved. Such an attempt is not
+    -- rescheduled, so it stays due until its key has a stored response.
     reschedule := v_moved AND (v_is_holder OR NOT v_unresolved OR p_attempt.origin IN ('automatic', 'external'))
                   OR attempt.debiting AND NOT p_attempt.debiting;
 

@@ -1,6 +1,6 @@
--- Updates an attempt after a status query or a close. If the query could not be made, or the close left an expired
--- charge open, the attempt is marked as stalled and keeps all of its remaining rechecks. This function reads and writes
--- no table.
+-- Updates an attempt after payonce has queried its status or tried to close it. The attempt is stalled if the query
+-- gave no result, or if an expired charge is still open. A stalled attempt keeps its remaining rechecks, which are the
+-- status queries that follow a final state. This function reads and writes no table.
 CREATE OR REPLACE FUNCTION payments.decide_check(
     p_attempt   payments.movements,
     p_evidence  payments.evidence,
@@ -14,7 +14,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    c_give_up CONSTANT interval := interval '30 days'; -- A final state stands once its provider has not responded for so long.
+    c_give_up CONSTANT interval := interval '30 days'; -- Rechecks end once the attempt has been stalled for this long.
     v_row     payments.movements := p_attempt;
 BEGIN
     IF p_evidence.result = 'unknown' AND p_evidence.mismatch IS NOT TRUE
@@ -26,8 +26,8 @@ BEGIN
     END IF;
     IF v_row.stalled_since < p_now - c_give_up THEN
         v_row.rechecks := 0;
-    -- If the attempt is already due again, another query was requested while this one ran. That query
-    -- needs the recheck, so none is used up.
+    -- If the attempt is already due again, another query was requested while this one ran. Leave the count of rechecks
+    -- unchanged, so that one remains for that query.
     ELSIF v_row.stalled_since IS NULL AND p_scheduled AND v_row.due_at > p_now THEN
         v_row.rechecks := greatest(v_row.rechecks - 1, 0);
     END IF;

@@ -1,5 +1,5 @@
--- Looks up an attempt's next state in the transition table. No other function decides a movement's status,
--- except the fast path of finish_attempt, which a test compares with this one. It reads and writes no table.
+-- Looks up an attempt's next state in list_transitions. This function reads and writes no table. The only other code
+-- that decides a movement's status is the fast path of finish_attempt, and a test checks that the two agree.
 CREATE OR REPLACE FUNCTION payments.decide_transition(p_attempt payments.movements, p_evidence payments.evidence, p_now timestamptz)
 RETURNS payments.movements
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Hashes the installation ID with p_parts. IDs that are derived from it are the same after a restore,
--- so a provider recognizes a repeated request.
+-- Hashes the installation ID together with p_parts. An ID that is derived from this hash is the same after a database
+-- restore, so the provider recognizes a repeated request.
 CREATE OR REPLACE FUNCTION payments.derive_digits(p_parts text[])
 RETURNS text
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Returns a request's stored response, and never claims its key. A request that was valid once may fail
--- validation on a retry: its expiry has passed, or its provider is no longer configured.
+-- Returns a request's stored response without claiming its key. The server needs this when a retry fails the validation
+-- that the first request passed, for example because its expiry has passed or its provider is no longer configured.
 --
 -- Locks: none.
 CREATE OR REPLACE FUNCTION payments.find_response(p_merchant text, p_key text, p_request_path text, p_request_hash bytea)
@@ -21,7 +21,8 @@ BEGIN
        AND k.completed_at IS NOT NULL AND k.expires_at > v_now;
     v_result.outcome := CASE WHEN FOUND THEN 'replay' ELSE 'gone' END;
     v_result.recovered := false;
-    -- This write makes the commit wait for a synchronous standby, so that no response is replayed which a failover could lose.
+    -- This write makes the commit wait for a synchronous standby, so that a response is replayed only if it would
+    -- survive a failover.
     IF FOUND AND current_setting('synchronous_standby_names') <> '' THEN
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;

@@ -1,7 +1,8 @@
--- Ends a holder's work on a charge or refund in one round trip: applies the provider's report,
--- then completes, releases or abandons the key, as the attempt's new state requires.
+-- Finishes a request's work on a charge or refund in one round trip. It applies the provider's report, and then
+-- completes, releases or abandons the key, as the attempt's new state requires. With an outdated fencing token, it
+-- changes nothing.
 --
--- Locks: the key, the order, the attempt, stock. A stale fence changes nothing.
+-- Locks: the key, the order, the attempt and the order's stock rows, in that order.
 CREATE OR REPLACE FUNCTION payments.finish_attempt(
     p_merchant         text,
     p_key              text,
@@ -43,8 +44,8 @@ BEGIN
         RAISE EXCEPTION 'p_status must be pending, succeeded or failed, p_response_status 100 to 599, p_response_headers an object'
             USING ERRCODE = 'IK101';
     ELSE
-        -- This stores the row that guard.complete would, without the cost of the call. A test compares the two
-        -- rows. If no row matches, guard.complete finds the reason.
+        -- This makes the same update as guard.complete, without the cost of the call. A test checks that both store the
+        -- same row. If no row matches, guard.complete is called to find the reason.
         UPDATE guard.idempotency_keys AS k
            SET response_status = p_response_status, response_headers = coalesce(p_response_headers, '{}'),
                response_body = coalesce(p_response_body, ''), completed_at = v_now,
@@ -59,7 +60,8 @@ BEGIN
         END IF;
     END IF;
 
-    -- This fast path stores the usual results of a first charge. A test compares it with apply_evidence.
+    -- This fast path stores the two usual results of an order's first charge: succeeded and pending. A test checks that
+    -- it agrees with apply_evidence.
     IF p_status = 'succeeded' AND p_evidence ->> 'mark' = p_movement_id AND NOT p_evidence ? 'refunded' THEN
         UPDATE payments.orders AS o
            SET status = 'paid', paid_charge_id = p_movement_id, open_charge_id = NULL, updated_at = v_now
@@ -97,7 +99,8 @@ BEGIN
                                          p_evidence => p_evidence, p_fence => p_fence, p_auto_refund => p_auto_refund);
     v_row := v_result.movement;
     IF v_row.status = p_status AND v_row.failure_kind IS DISTINCT FROM 'unsent' THEN
-        -- A refund with a response no longer belongs to its key: after the TTL, the same key asks for another refund.
+        -- Once a refund's response is stored, the fencing token 0 detaches the refund from its key. A request that
+        -- reuses the key after its TTL then asks for a new refund.
         IF v_row.fence = p_fence THEN
             v_row.due_at := payments.schedule_query(p_attempt => v_row);
             UPDATE payments.movements AS m
@@ -121,7 +124,8 @@ BEGIN
         PERFORM guard.abandon(p_scope => p_merchant, p_key => p_key, p_fence => p_fence);
         v_result.outcome := 'left_in_doubt';
     ELSE
-        -- If the holder dies before it calls again, the reconciler completes the key.
+        -- The caller must now call again with another response. Make the attempt due, so that the reconciler completes
+        -- the key if the caller dies first.
         UPDATE payments.movements AS m
            SET due_at = v_now + interval '5 seconds'
          WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND m.fence = p_fence AND m.due_at IS NULL;

@@ -13,8 +13,9 @@ DECLARE
 BEGIN
     SELECT * INTO v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND m.kind = p_kind;
     IF NOT FOUND AND p_kind = 'refund' AND starts_with(p_movement_id, 'rf_') THEN
-        -- If a webhook reported a full refund first, the merchant was given an ID made from the charge's ID. Find the
-        -- refund by that ID even after a retry has renamed it to the client's refund ID.
+        -- If a provider webhook reported a full refund before payonce had a row for it, the merchant was given a refund
+        -- ID made from the charge's ID. A client's retry may have renamed the refund since, but the old ID must still
+        -- find it.
         SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = 'ch_' || substr(p_movement_id, 4);
         SELECT * INTO v_row
           FROM payments.movements AS m
@@ -31,7 +32,7 @@ BEGIN
     IF payments.may_have_lost_retry(p_refund => v_row) THEN
         v_row.status := 'in_doubt';
     END IF;
-    IF current_setting('synchronous_standby_names') <> '' AND v_row.status IN ('succeeded', 'failed') THEN -- See guard.claim on standbys.
+    IF current_setting('synchronous_standby_names') <> '' AND v_row.status IN ('succeeded', 'failed') THEN -- Waits for the standby, as guard.claim does.
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
     RETURN payments.build_result(p_outcome => NULL, p_attempt => v_row);

@@ -1,6 +1,6 @@
--- Records in the key's row which request holds the key, so that withdraw_claim can recognize the claim. Only a
--- request that continues another request's attempt needs this, because an attempt that a request stores or reopens
--- already has that request's token.
+-- Records in the key's row which request holds the key, so that withdraw_claim can recognize that request's claim. This
+-- is needed only if the request continues an attempt that an earlier request started. If a request stores or reopens an
+-- attempt, the attempt's own row has the request's token.
 --
 -- The caller holds the key.
 CREATE OR REPLACE FUNCTION payments.mark_claim(p_request payments.movements)

@@ -1,6 +1,6 @@
--- Matches every kind of report: responses, status queries, webhooks and statement lines. It finds the
--- attempt by provider account and reference or provider ID, then checks ownership, amount
--- and currency. An order ID alone matches nothing.
+-- Matches a provider's report to an attempt. The report may be a response, the result of a status query, a webhook or a
+-- statement line. The attempt is looked up within the provider account, by our reference or by the provider's
+-- transaction ID. An order ID alone matches nothing. The function then checks the owner, the amount and the currency.
 CREATE OR REPLACE FUNCTION payments.match_attempt(p_evidence payments.evidence, p_attempt payments.movements)
 RETURNS payments.match
 LANGUAGE plpgsql
@@ -25,15 +25,15 @@ BEGIN
 
     v_match.outcome := CASE
         WHEN v_charge.movement_id IS NULL THEN 'unknown'
-        -- The last eight digits of a charge ID name its owner. A second payment on one payment page has no passback
-        -- metadata (mark) of its own.
+        -- The mark is the charge ID that the provider passes back, and its last eight digits identify the charge's
+        -- owner. A second payment on one payment page has no mark of its own, so it is exempt from this check.
         WHEN right(p_evidence.mark, 8) <> right(v_charge.movement_id, 8) AND v_charge.origin <> 'external'
             AND (v_charge.number IS NOT NULL OR starts_with(p_evidence.mark, 'ch_')) THEN 'foreign'
         WHEN p_evidence.mark IS NULL AND v_charge.failure_code = 'number_in_use' AND right(v_charge.number, char_length(v_charge.order_id)) = v_charge.order_id THEN 'foreign'
         WHEN (p_evidence.amount, p_evidence.currency) <> (v_charge.amount, v_charge.currency)
             AND (p_evidence.other_amount, p_evidence.other_currency) IS DISTINCT FROM (v_charge.amount, v_charge.currency) THEN 'amount_mismatch'
-        -- Without passback metadata (mark), only the payment time can show that a payment under our reference is
-        -- another system's.
+        -- If the provider passes no charge ID back, only the payment time can show that another system made a payment
+        -- under our reference.
         WHEN p_evidence.mark IS NULL AND v_charge.status <> 'succeeded' AND p_evidence.paid_at IS NOT NULL
             AND (p_evidence.paid_at < v_charge.created_at - c_clock_skew OR p_evidence.first_request OR v_charge.failure_code = 'earlier_payment')
             THEN 'earlier_payment'

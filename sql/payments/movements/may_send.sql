@@ -1,26 +1,30 @@
--- Decides whether the order and the reference allow a client's retry to send an unresolved attempt again. A used-up
--- reference (spent) is never allowed. A charge is also refused once closes_at has passed, or while a pending charge of
--- its order is being debited. Only resume_request calls this function.
+-- Decides whether a client's retry may send an unresolved attempt again, as far as the order and the reference are
+-- concerned. It may not if the provider accepts no further try under the reference (the column spent). A charge is also
+-- refused once closes_at has passed, or while a debit is in progress on a pending charge of the same order. Only
+-- resume_request calls this function.
 --
--- It is one of several checks. A refund is sent again in these four situations:
---   1. It is unresolved (processing or in_doubt), and the client repeats the request with the same key. The new holder
---      queries the provider first, and sends the same reference only after "not found". If an earlier request may be in
---      flight, the provider must also have barred that request or have the policy ResendRefund (mayResend in
---      internal/payments/attempt.go). The client is asking, so a dispute or a dashboard refund since then does not stop it.
---   2. It is unresolved or queued, and may_resend_refund allows the reconciler to send it (claim_due_movement), again
---      subject to mayResend. That holds for the reconciler's first 36 claims, whether or not they send, and never once the
---      reference is used up. A client's refund also stops after a dispute, a dashboard refund or a loss (weigh_loss). If the
---      provider has then provably not applied it, or if an operator releases it, it fails (weigh_evidence) and opens a
---      case (settle_refund).
---   3. It has failed, and a client requests it again: under a new key with the same refund ID, or under the same key if
---      it failed as unsent. start_refund requires that the payment has no refund to wait for (awaits_other_refund), no open or lost dispute,
---      and enough money left. It asks for a status query first if the failure is a legacy row's, or if only the end of
---      the in-flight window proved it, and for the provider's list of refunds if commits were lost. add_refund reuses the
---      reference of an unsent or refused attempt unless it is used up, and otherwise stores a new attempt under a new reference.
---   4. It refunds an excess payment, has failed as unsent or refused, and an operator requests it again
+-- This is only one of several checks. Taken together, they let a refund be sent again in four situations:
+--   1. The refund is unresolved (processing or in_doubt), and the client repeats its request with the same key. The
+--      server queries the provider first, and resends the same reference only after "not found". If an earlier request
+--      may be in flight, the provider must also have blocked that request, or have the policy ResendRefund (see
+--      mayResend in internal/payments/attempt.go). A dispute or a dashboard refund in the meantime does not prevent
+--      this resend, because the client has asked for it.
+--   2. The refund is unresolved or queued, and may_resend_refund lets the reconciler send it (claim_due_movement).
+--      mayResend applies here too. The reconciler may send only during its first 36 claims of the refund, including
+--      claims that send nothing. It never sends a reference that is used up. It also stops sending a client's refund
+--      after a dispute, a dashboard refund or a loss of commits (weigh_loss). Once the reconciler has stopped, proof
+--      that the provider did not apply the refund makes it fail (weigh_evidence) and opens a case (settle_refund). The
+--      same happens if an operator declares that the refund was not applied.
+--   3. The refund has failed, and a client requests it again under a new key with the same refund ID. The same key also
+--      works if the refund failed as unsent. start_refund requires that the payment has no refund to wait for
+--      (awaits_other_refund), no open or lost dispute, and enough money left. It first asks for a status query if the
+--      failed row is a legacy row, or if only the end of the in-flight window proved the failure. If commits were lost,
+--      it also asks for the provider's list of refunds. add_refund reuses the reference of an unsent or refused
+--      attempt, unless that reference is used up. Otherwise it stores a new attempt under a new reference.
+--   4. The refund of an excess payment has failed as unsent or refused, and an operator requests it again
 --      (operator_refund_extra). The reconciler sends the same reference, which must not be used up.
--- A refund that the provider has accepted is sent again only if it fails later, as in situation 3. A request without a
--- refund ID whose completed key has expired asks for a new refund.
+-- A refund that the provider has accepted is sent again only if it fails later, as in situation 3. If a completed key
+-- has expired, a request with that key and no refund ID asks for a new refund.
 CREATE OR REPLACE FUNCTION payments.may_send(p_order payments.orders, p_attempt payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -34,7 +38,8 @@ BEGIN
     ELSIF payments.closes_at(p_order => p_order, p_charge => p_attempt) <= clock_timestamp() THEN
         RETURN false;
     END IF;
-    -- The buyer may have started a bank debit on an earlier page since, and would then pay twice.
+    -- In the meantime, the buyer may have started a bank debit on an earlier payment page. A resend would then charge
+    -- the buyer twice.
     PERFORM 1 FROM payments.movements AS m
       WHERE m.merchant = p_attempt.merchant AND m.order_id = p_attempt.order_id AND m.status = 'pending' AND m.debiting;
     RETURN NOT FOUND;

@@ -20,11 +20,13 @@ BEGIN
         -- The provider says that the reference is in use, perhaps by an attempt that a failover lost. The buyer
         -- may still pay on that attempt's page.
         WHEN p_after.status = 'failed' AND p_evidence.in_use THEN true
-        -- A debit that took this long may have a cancel in flight, which would reverse it.
+        -- A direct debit that succeeds more than a minute after its start may have a cancel in flight, which would
+        -- reverse the payment.
         WHEN p_after.status = 'succeeded' AND p_after.kind = 'charge' AND p_before.direct
             AND (p_before.status = 'failed' OR payments.blocks_order(p_charge => p_before))
             AND p_before.created_at < p_now - interval '1 minute' THEN true
-        -- Soon after a loss of commits, a lost cancel may still reverse any payment (may_meet_lost_cancel).
+        -- Soon after a loss of commits, any payment may still be reversed by a cancel whose record was lost
+        -- (may_meet_lost_cancel).
         WHEN p_after.status = 'succeeded' AND p_lost_cancel THEN true
         ELSE false END;
 END;

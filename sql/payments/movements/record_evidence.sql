@@ -1,6 +1,6 @@
 -- Applies the result of a call to a provider, without touching a key.
 --
--- Locks: the order, the attempt, stock.
+-- Locks: the order, the attempt and the order's stock rows, in that order.
 CREATE OR REPLACE FUNCTION payments.record_evidence(
     p_merchant    text,
     p_order_id    text,

@@ -1,4 +1,5 @@
--- Ends a request that the order's state does not allow, or not yet. The caller holds the key.
+-- Rejects a request that the order's state does not allow, or does not allow yet, and releases its key. The caller
+-- holds the key.
 CREATE OR REPLACE FUNCTION payments.reject_request(
     p_request payments.movements,
     p_outcome text,

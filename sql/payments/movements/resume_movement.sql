@@ -1,5 +1,6 @@
--- Hands an attempt to a new holder, which may send the same reference again. sent_at is set before anything is sent,
--- in case the holder crashes. decide_attempt resets it if the holder leaves nothing in flight.
+-- Hands an attempt to a new lease holder, which may send the same reference again. The attempt is recorded as in flight
+-- before anything is sent, in case that holder crashes. If the holder leaves no request in flight, decide_attempt
+-- restores the earlier sent_at.
 --
 -- The caller holds the key, if there is one, and has locked the order.
 CREATE OR REPLACE FUNCTION payments.resume_movement(

@@ -1,5 +1,5 @@
--- Checks that a provider's report is about this attempt. If it is about another payment or refund, none of its
--- facts are applied to the attempt, and a case opens if that money has moved.
+-- Checks that a provider's report is about this attempt. If the report is about another payment or refund, none of its
+-- facts are applied to the attempt. A case opens if that other payment or refund has moved money and needs review.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.screen_evidence(p_attempt payments.movements, p_evidence payments.evidence)

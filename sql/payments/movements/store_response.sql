@@ -1,5 +1,5 @@
--- Claims a key and completes it at once, for a request that only hands out an existing charge. No attempt belongs to such a
--- key, so the reconciler could not complete it if its server died between two calls.
+-- Claims a key and completes it in the same call, for a request that only returns an existing charge. No attempt
+-- belongs to such a key, so the reconciler could not complete the key if the server died between two separate calls.
 --
 -- Locks: the key.
 CREATE OR REPLACE FUNCTION payments.store_response(

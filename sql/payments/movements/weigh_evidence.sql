@@ -1,5 +1,6 @@
--- Decides what a provider's report proves. Only proof ends doubt: while a request may still be in flight,
--- neither "not found" nor the rejection of a later request shows that no money moves. It reads and writes no table.
+-- Decides what a provider's report proves, because only proof may resolve an attempt that is in doubt. While a request
+-- may still be in flight, it can still move money, even after a "not found" or the rejection of a later request. This
+-- function reads and writes no table.
 CREATE OR REPLACE FUNCTION payments.weigh_evidence(p_attempt payments.movements, p_evidence payments.evidence, p_now timestamptz)
 RETURNS payments.evidence
 LANGUAGE plpgsql
@@ -8,12 +9,12 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    c_reversal_time CONSTANT interval := interval '15 minutes'; -- This is a reversal's in-flight window with a margin for the deadlines.
+    c_reversal_time CONSTANT interval := interval '15 minutes'; -- This is a reversal's in-flight window plus a margin for timeouts.
     v_evidence payments.evidence := p_evidence;
 BEGIN
     IF p_evidence.result = 'not_applied' AND p_evidence.source = 'query' AND p_attempt.rejection_holds_at <= p_now THEN
-        -- The provider has rejected the request, so it is not in flight, and enough time has passed for the query to
-        -- show a payment if there were one.
+        -- The provider rejected the request, so it is not in flight. Enough time has passed since then for a status
+        -- query to show any payment, so "not found" now means a decline.
         v_evidence.result := 'declined';
     ELSIF p_evidence.result IN ('declined', 'not_applied') AND p_evidence.conclusive IS NOT TRUE
         AND p_attempt.request_state = 'in_flight' AND p_attempt.sent_at + p_evidence.in_flight_window > p_now
@@ -32,8 +33,8 @@ BEGIN
     ELSIF p_evidence.result = 'succeeded' AND p_attempt.status <> 'succeeded' AND p_attempt.reversal_sent_at IS NOT NULL
         AND (p_evidence.source <> 'operator' OR p_attempt.reversal_sent_at > p_now - c_reversal_time)
     THEN
-        -- A reversal may have returned this payment, or may still return it. The charge is due to be closed, and
-        -- start_reversal then decides between another reversal and the payment.
+        -- A reversal may have returned this payment, or may still return it. Keep the charge pending, and make it due
+        -- to be closed. start_reversal then decides whether to send another reversal or to accept the payment.
         v_evidence.result := 'pending';
         v_evidence.debiting := true;
         v_evidence.payable_until := p_now;

@@ -1,7 +1,8 @@
--- Ends a claim whose server never learned of it, for example because the database stalled before the commit. That server
--- has sent nothing, so neither the key nor the order has to wait for the lease or for an in-flight window.
+-- Withdraws a claim that was committed although its server never got the result, for example because the database
+-- stalled before the commit. That server has sent nothing to the provider. Neither the key nor the order therefore has
+-- to wait for the lease or for an in-flight window.
 --
--- Locks: the key, the order, the attempt, stock.
+-- Locks: the key, the order, the attempt and the order's stock rows, in that order.
 CREATE OR REPLACE FUNCTION payments.withdraw_claim(p_merchant text, p_key text, p_order_id text, p_token text)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -16,8 +16,8 @@ BEGIN
     END IF;
     INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
     VALUES (p_attempt.merchant, p_attempt.order_id, coalesce(p_attempt.of_id, p_attempt.movement_id), p_event, jsonb_strip_nulls(v_detail), v_now);
-    -- A change to an attempt that is older than two minutes is queued for update_summaries, whose header explains
-    -- that age. Only a resumed attempt or a refund has a token, and only those can have new metadata to index.
+    -- If the attempt is older than two minutes, queue the change for update_summaries, whose header explains that age.
+    -- Only a resumed attempt or a refund can have new metadata to index, and only those have a token.
     IF p_attempt.created_at < v_now - interval '2 minutes' THEN
         PERFORM payments.note_late_change(
             p_merchant => p_attempt.merchant, p_order_id => p_attempt.order_id,

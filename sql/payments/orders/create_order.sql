@@ -48,8 +48,9 @@ BEGIN
             p_listed, p_metadata)
     ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
-        -- Recovery has rebuilt this order from its payment, and this request repeats the one that was lost. It must succeed,
-        -- because order_taken would make the shop create another order and the buyer pay again.
+        -- If recovery has rebuilt this order from its payment (adopted), this request repeats the one whose commit was
+        -- lost. The request must succeed, because order_taken would make the shop create another order and the buyer
+        -- pay again.
         UPDATE payments.orders AS o
            SET adopted = false, metadata = p_metadata
          WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.adopted AND o.amount = p_amount AND o.currency = p_currency

@@ -1,5 +1,5 @@
--- Returns an order with its disputed amount, which is not stored. Callers call it in a loop, because Citus refuses a query whose
--- function runs another query.
+-- Returns an order together with its disputed amount, which is computed here. Callers call this function in a loop and
+-- not within a query, because Citus refuses a query that calls a function which runs another query.
 CREATE OR REPLACE FUNCTION payments.describe_order(p_order payments.orders)
 RETURNS payments.order_state
 LANGUAGE plpgsql

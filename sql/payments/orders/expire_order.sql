@@ -1,7 +1,7 @@
 -- Closes an expired order. It also releases the stock of an order whose buyer began to change the payment method but
 -- never started the new charge.
 --
--- Locks: the order, if it is free; stock.
+-- Locks: the order, then its stock rows. If another transaction has locked the order, the function skips it.
 CREATE OR REPLACE FUNCTION payments.expire_order(p_merchant text, p_order_id text)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -18,8 +18,8 @@ BEGIN
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
-    -- The order's timer is cleared once it has expired, even if it cannot close yet. An unresolved charge has its own timer, and
-    -- closes the order when it ends.
+    -- Clear the due_at of an expired order, even if the order cannot close yet. An unresolved charge has its own
+    -- due_at, and the order closes when that charge ends.
     UPDATE payments.orders AS o SET due_at = CASE WHEN o.expires_at > v_now THEN o.expires_at END
      WHERE o.merchant = p_merchant AND o.order_id = p_order_id;
     RETURN payments.settle_order(p_merchant => p_merchant, p_order_id => p_order_id);

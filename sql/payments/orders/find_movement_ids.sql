@@ -1,5 +1,6 @@
--- Finds a merchant's charges, refunds or disputes by what a provider shows: our reference, or one of its own IDs.
--- An earlier attempt of a refund leads to the attempt that represents the refund now.
+-- Finds a merchant's charges, refunds or disputes by an ID that the provider shows: our reference, or an ID that the
+-- provider assigned. If the ID belongs to an earlier attempt of a refund, the result is the attempt that represents
+-- that refund now.
 CREATE OR REPLACE FUNCTION payments.find_movement_ids(p_merchant text, p_kind text, p_number text, p_trade_no text)
 RETURNS text[]
 LANGUAGE plpgsql

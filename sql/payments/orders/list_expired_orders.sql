@@ -1,4 +1,5 @@
--- Lists expired orders that no open charge will close when it ends. Takes no lock.
+-- Lists the orders whose expiry or stock reservation is due, for expire_order. An order with an open charge is not
+-- listed, because it is updated when that charge ends. This function takes no lock.
 CREATE OR REPLACE FUNCTION payments.list_expired_orders(p_batch int DEFAULT 100, p_node text DEFAULT '')
 RETURNS TABLE (merchant text, order_id text)
 LANGUAGE plpgsql
