@@ -1,5 +1,6 @@
--- Builds the outbox reference of a case's event from the case's subject. The case ID is not used: after a
--- restore another case may get the same ID, and the merchant would drop its event as a duplicate.
+-- Builds the outbox reference of a case's event from the case's kind, order and event key. The case ID is not used,
+-- because another case may get the same ID after a restore. The merchant would then drop that case's event as a
+-- duplicate.
 CREATE OR REPLACE FUNCTION payments.case_message(p_kind text, p_order_id text, p_event_key text)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Returns the present facts on which a case's advice depends. operator_refund_extra decides by the same facts, so the console's
--- button and the advice agree.
+-- Returns the current facts on which a case's advice depends. operator_refund_extra uses the same facts, so the advice
+-- agrees with what the console's refund button does.
 CREATE OR REPLACE FUNCTION payments.describe_case_state(p_merchant text, p_case_id bigint)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -42,8 +42,8 @@ BEGIN
          WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND coalesce(m.retry_of, m.movement_id) = v_refund_id
          ORDER BY m.attempt
          LIMIT 1;
-        -- Only a refund sent after the failed one can have replaced it. A refund from the provider's dashboard may be older than
-        -- its row, so every other refund counts then.
+        -- Only a refund that was sent after the failed one can have replaced it. If the failed refund came from the
+        -- provider's dashboard, it may be older than its row, so every other refund counts as later.
         v_since := CASE WHEN v_failed.origin <> 'external' THEN v_failed.created_at ELSE '-infinity' END;
         -- A retry can reopen an older refund's row, so the journal is also searched for refunds that were started since
         -- then.
@@ -64,8 +64,8 @@ BEGIN
     END IF;
     v_id := payments.derive_automatic_refund_id(p_charge => v_charge);
     SELECT bool_or(m.kind = 'refund' AND m.status IN ('processing', 'pending', 'in_doubt')),
-           -- payonce must not refund the payment if some of it has gone back already, or if the only reference for that refund
-           -- cannot be sent again.
+           -- payonce must not refund the payment if some of it has gone back already. It also must not if the reference
+           -- of the automatic refund cannot be sent again, because that refund has no other reference.
            bool_or(m.status <> 'failed' OR m.movement_id = v_id AND (m.spent OR m.failure_kind = 'returned' OR m.origin <> 'automatic')),
            bool_or(r.id = v_refund_id AND m.status IN ('processing', 'in_doubt')), bool_and(m.origin = 'manual') FILTER (WHERE r.id = v_refund_id),
            coalesce(sum(m.amount) FILTER (WHERE r.is_later), 0)::bigint, array_agg(r.id ORDER BY m.created_at) FILTER (WHERE r.is_later),

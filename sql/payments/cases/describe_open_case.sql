@@ -1,6 +1,7 @@
--- Returns the facts of describe_case_state, plus whether lost commits may hide what an operator already did about the
--- case. No provider can report a bank transfer or a resolved case, so without this the advice would ask for the same
--- money to be paid again. Recovery may also have opened the case again after the loss.
+-- Returns the facts of describe_case_state, and adds whether lost commits may hide what an operator has already done
+-- about the case. No provider can report that an operator made a bank transfer or resolved a case. Without this fact,
+-- the advice would ask for the same money to be paid again. A case that is newer than the loss can be affected too,
+-- because recovery may have opened it a second time.
 CREATE OR REPLACE FUNCTION payments.describe_open_case(p_merchant text, p_case_id bigint)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -16,8 +17,9 @@ DECLARE
     v_charge   payments.movements;
     v_window   payments.recovery;
 BEGIN
-    -- Call get_recovery, because an operator may read a case before any server has noticed the loss, or while the
-    -- recovery window is provisional, which list_recoveries omits.
+    -- Call get_recovery, because an operator may read a case before any server has noticed the loss. The recovery
+    -- window may also be provisional, because servers are still checking for their commits after a crash.
+    -- list_recoveries omits such a window.
     IF current_setting('transaction_read_only') = 'off' THEN -- The console may read from a replica.
         v_window := payments.get_recovery();
     END IF;

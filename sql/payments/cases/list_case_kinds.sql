@@ -1,16 +1,17 @@
--- Has one row for each kind of case, with its traits. Other functions ask for a trait instead of listing kinds.
--- internal/casetext has the text of each kind, and docs/contributing.md says how to add one.
---   extra             It may be about a payment that its order did not take.
---   refundable_extra  payonce may refund that payment, because it is provably ours.
---   second            It is always about a second payment.
---   offers_refund     Its advice is to deliver the order or to refund it.
---   warning           The bank has warned of a dispute. That dispute, or the end of the warning, resolves the case.
---   ends_with_refund  review_cases resolves it once the whole payment has gone back.
---   ends_for_good     It stays resolved if that is reversed.
---   holds_charge      Its charge waits for an operator, and not for its provider.
---   unproven          Its payment may be the buyer's, so no direct debit follows it after lost commits.
---   awaits_charge     It is resolved once its payment has a charge.
---   stuck             It is resolved once its attempt moves again.
+-- Lists each kind of case with its traits. Other functions ask for a trait instead of listing kinds.
+-- internal/casetext has the text of each kind, and docs/contributing.md says how to add a kind. The traits are:
+--   extra             The case may be about an excess payment, which is one that its order did not take.
+--   refundable_extra  payonce may refund that excess payment, because it is provably ours.
+--   second            The case is always about a second payment.
+--   offers_refund     The advice is to deliver the order or to refund it.
+--   warning           The bank has warned of a dispute. The case is resolved when the dispute opens or the warning ends.
+--   ends_with_refund  review_cases resolves the case once the whole payment has gone back to the buyer.
+--   ends_for_good     review_cases does not reopen the case if that repayment is reversed.
+--   holds_charge      The charge is waiting for an operator, and not for its provider.
+--   unproven          The payment is not provably ours, but may be the buyer's. In a recovery window, the open case can
+--                     block a direct debit for the order (may_repeat_lost_debit).
+--   awaits_charge     The case is resolved once a charge exists for its payment.
+--   stuck             The case is resolved once its attempt is no longer stalled.
 CREATE OR REPLACE FUNCTION payments.list_case_kinds(p_trait text)
 RETURNS text[]
 LANGUAGE plpgsql
@@ -23,7 +24,7 @@ BEGIN
         SELECT k.kind FROM (VALUES
             -- A second payment arrived for a paid order.
             ('second_payment', '{extra, refundable_extra, second, ends_with_refund}'),
-            -- A payment has another amount than its order, and was not applied.
+            -- A payment's amount differs from its order's, so the payment was not applied.
             ('amount_mismatch', '{holds_charge}'),
             -- A payment names an order that does not exist here.
             ('unknown_order', '{awaits_charge}'),
@@ -31,19 +32,20 @@ BEGIN
             ('unknown_charge', '{awaits_charge}'),
             -- A payment is older than its charge, so it is probably another system's and was not applied.
             ('earlier_payment', '{holds_charge, unproven}'),
-            -- An order was paid after its released stock had been sold.
+            -- An order was paid after its stock had been released and sold to another buyer.
             ('oversold', '{offers_refund, ends_with_refund}'),
             -- A payment arrived after its order had closed.
             ('paid_after_close', '{extra, refundable_extra, offers_refund, ends_with_refund}'),
-            -- A provider has neither reported nor closed a charge for a day.
+            -- For a day, a provider has neither reported a charge's result nor closed the charge.
             ('charge_stuck', '{stuck}'),
-            -- A provider has not reported a refund for a day.
+            -- For a day, a provider has not reported a refund's result.
             ('refund_stuck', '{stuck}'),
             -- The buyer did not get a refund that had been promised.
             ('refund_failed', '{ends_with_refund}'),
-            -- A refund's money waits at the provider for another destination.
+            -- A refund cannot reach the buyer, so its money waits at the provider for another destination.
             ('refund_undelivered', '{}'),
-            -- A refund succeeded twice, after it had been replaced, or besides a lost dispute.
+            -- The buyer may have been repaid twice. Either one refund succeeded twice, or a refund succeeded after
+            -- another repayment had replaced it, or refunds and a lost dispute together exceed the payment.
             ('refunded_twice', '{}'),
             -- A payment was already refunded when it was reported.
             ('refunded_at_provider', '{ends_with_refund, ends_for_good}'),
@@ -53,7 +55,7 @@ BEGIN
             ('dispute', '{}'),
             -- The bank suspects fraud, and a refund now can prevent a dispute.
             ('fraud_warning', '{warning, offers_refund, ends_with_refund, ends_for_good}'),
-            -- The bank asks about a payment, and may dispute it without a response.
+            -- The bank asks about a payment, and may dispute it if the merchant does not respond.
             ('bank_inquiry', '{warning, ends_with_refund, ends_for_good}'),
 
             -- Discrepancies with a provider's statement:
@@ -75,13 +77,13 @@ BEGIN
             ('payment_reversed', '{}'),
             -- One file lists a transaction twice.
             ('duplicate_line', '{}'),
-            -- The provider kept more than was agreed.
+            -- The provider kept a higher fee than was agreed.
             ('unexpected_fee', '{}'),
 
             -- Discrepancies within a provider's own reports:
-            -- Only the funds report has a transaction.
+            -- A transaction is in the funds report, but not in the payments report.
             ('unknown_funds', '{}'),
-            -- Only the payments report has a transaction.
+            -- A transaction is in the payments report, but not in the funds report.
             ('missing_funds', '{}'),
             -- The two reports have different amounts.
             ('funds_mismatch', '{}'),

@@ -54,8 +54,7 @@ BEGIN
                 AND (m.kind = 'refund' AND m.origin = 'external') IS TRUE;
             v_is_gone := FOUND;
         ELSIF v_case.kind = 'refunded_at_provider' THEN
-            -- The case stays open if the shop was told to deliver the order, or if lost commits may hide that it was
-            -- told.
+            -- Keep the case open if the shop was told to deliver the order, or if lost commits may hide such an event.
             PERFORM 1 FROM payments.outbox AS e WHERE e.merchant = p_merchant AND e.order_id = v_charge.order_id AND e.kind = 'order_confirmation';
             CONTINUE WHEN FOUND;
             PERFORM 1 FROM payments.recoveries AS r
@@ -64,8 +63,8 @@ BEGIN
         END IF;
 
         IF v_case.resolved_at IS NULL AND v_is_gone THEN
-            -- repaid_by marks a case that must open again if the repayment is reversed. The other cases do not need it, because
-            -- settle_refund opens a case when their refund fails.
+            -- Set repaid_by on a case that must reopen here if the repayment is reversed. The other cases that can
+            -- apply again do not need it, because settle_refund opens a new case when their refund fails.
             v_repaid := jsonb_strip_nulls(jsonb_build_object('repaid_by', CASE
                 WHEN v_case.kind = ANY (payments.list_case_kinds(p_trait => 'ends_for_good')) THEN NULL
                 WHEN v_sums.lost > 0 THEN 'dispute' WHEN v_case.kind = 'refund_failed' THEN 'refunds' END));

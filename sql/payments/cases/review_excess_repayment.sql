@@ -1,6 +1,6 @@
--- Keeps a refunded_twice case open while a lost dispute and the successful refunds add up to more than the payment,
--- whichever came first. If the excess changes, a new case replaces the old one. An excess that a person has settled
--- opens no second case.
+-- Keeps a refunded_twice case open while a lost dispute and the successful refunds add up to more than the payment. It
+-- does not matter whether the dispute or the refunds came first. If the excess changes, a new case replaces the old
+-- one. Once an operator has resolved such a case, only a larger excess opens another.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.review_excess_repayment(p_charge payments.movements)

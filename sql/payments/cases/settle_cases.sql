@@ -1,6 +1,7 @@
--- Resolves the cases about a payment whose order or charge was unknown and now exists, for example after a
--- failover had lost it.
--- Locks: the cases.
+-- Resolves the cases about payments whose order or charge was unknown, once that charge exists. This happens, for
+-- example, when recovery restores a charge that a failover had lost.
+--
+-- Locks: the cases that it resolves.
 CREATE OR REPLACE FUNCTION payments.settle_cases(p_node text DEFAULT '')
 RETURNS int
 LANGUAGE plpgsql

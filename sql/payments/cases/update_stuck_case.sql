@@ -1,4 +1,5 @@
--- Opens a case for a charge or refund that has been stalled for a day, and resolves it once the attempt moves again.
+-- Opens a case for a charge or refund that has been stalled for a day, and resolves the case once the attempt is no
+-- longer stalled. decide_check decides when an attempt is stalled.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.update_stuck_case(p_attempt payments.movements)
@@ -21,8 +22,8 @@ BEGIN
     ELSIF p_attempt.stalled_since >= v_now - interval '1 day' OR p_attempt.status NOT IN ('pending', 'in_doubt') THEN
         RETURN;
     ELSIF p_attempt.kind = 'charge' THEN
-        -- A charge with one of these cases waits for an operator and not for its provider, so it gets no second case. See
-        -- screen_evidence.
+        -- If screen_evidence has opened a case that holds this charge, the charge is waiting for an operator and not
+        -- for its provider. It then gets no charge_stuck case.
         PERFORM 1 FROM payments.cases AS c
           WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id AND c.charge_id = p_attempt.movement_id
             AND c.kind = ANY (c_holding) AND c.resolved_at IS NULL;

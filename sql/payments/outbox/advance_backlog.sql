@@ -1,9 +1,11 @@
--- Makes a merchant's backed-off events due, because its endpoint has just accepted another one. A call reads one page
--- of the backlog. It advances whole orders, so that their events stay in sequence.
+-- Retries a merchant's failed events early, because the merchant's endpoint has just accepted another event. Each call
+-- reads one page of the backlog. It makes the events of an order due together, so that they stay in sequence.
 --
--- These early retries have a backoff of their own, which doubles until it is longer than the regular one. An event
--- that the endpoint always rejects thus gets at most nine of them, however many others succeed.
--- Locks: the advanced events. It skips locked ones.
+-- These early retries have their own backoff, which doubles until it is longer than the regular backoff. If the
+-- endpoint always rejects one event, that event therefore gets at most nine early retries, however many other events
+-- succeed.
+--
+-- Locks: the events that it makes due. It skips events that are already locked.
 CREATE OR REPLACE FUNCTION payments.advance_backlog(p_merchant text, p_after timestamptz, p_limit int)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -16,8 +18,8 @@ AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
     v_now      timestamptz := clock_timestamp();
-    -- Events that are due within one lease are skipped. That includes every first attempt in progress, so this query reads nothing
-    -- for a healthy endpoint.
+    -- Skip events that will be due within one lease. Every first delivery in progress is such an event, so the query
+    -- below reads nothing for a healthy endpoint.
     v_after    timestamptz := greatest(p_after, v_now + c_lease);
     v_orders   text[];
     v_last     timestamptz;

@@ -1,5 +1,7 @@
--- Claims a merchant's due events for delivery, in order within each order.
--- Locks: the claimed rows. It skips locked ones, so several servers can deliver at once.
+-- Claims a merchant's due events for delivery. The events of one order are claimed in the sequence in which they were
+-- created.
+--
+-- Locks: the claimed rows. It skips rows that are already locked, so several servers can deliver concurrently.
 CREATE OR REPLACE FUNCTION payments.claim_events(p_merchant text, p_listed boolean, p_limit int)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -11,8 +13,8 @@ SET jit = off
 AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
-    -- How long a failing event holds back the later events of its order. Together with the polling interval,
-    -- this stays under a minute. After that time, the event still goes first whenever it is due or in flight,
+    -- A failing event holds back the later events of its order for this long. Even with the polling interval added, the
+    -- delay stays under a minute. After that time, the failing event still goes first whenever it is due or in flight,
     -- which keeps a backlog in sequence.
     c_hold  CONSTANT interval := interval '55 seconds';
     v_now    timestamptz := clock_timestamp();

@@ -28,9 +28,9 @@ BEGIN
                 'state', payments.describe_open_case(p_merchant => p_event.merchant, p_case_id => (v_payload ->> 'case_id')::bigint));
         END IF;
         IF v_payload ->> 'kind' = 'refunded_at_provider' AND v_status = 'paid' THEN
-            -- The status "paid" ignores a refund that is not recorded here. The shop may already have that refund's event from
-            -- commits that were lost. This event therefore gets the lowest possible sequence, so that it cannot overwrite the
-            -- shop's newer status.
+            -- The status "paid" does not reflect the refund, because the refund is not recorded in this database. The
+            -- shop may already have received that refund's event before commits were lost. Give this event the lowest
+            -- possible sequence number, so that it cannot overwrite the shop's newer status.
             SELECT least(v_as_of, greatest(max(e.created_at) + interval '1 microsecond', (
                        SELECT m.created_at FROM payments.movements AS m WHERE m.merchant = p_event.merchant AND m.movement_id = v_order.paid_charge_id)))
               INTO v_as_of

@@ -25,8 +25,9 @@ BEGIN
       INTO v_created_at, v_earlier, v_last_kind
       FROM payments.outbox AS e
      WHERE e.merchant = p_merchant AND e.order_id = p_order_id;
-    -- An event is recorded once, unless it reverses the previous one. debit_failed may repeat, because a buyer can start one bank
-    -- debit after another on the same charge.
+    -- Each event is recorded only once, with two exceptions. A refund or dispute event may repeat if the opposite
+    -- result came in between. debit_failed may repeat because a buyer can start one bank debit after another on the
+    -- same charge.
     IF v_earlier > 0 AND p_kind <> 'debit_failed' AND (v_last_kind = p_kind OR p_kind <> ALL (c_reversible)) THEN
         RETURN;
     END IF;

@@ -1,6 +1,7 @@
--- Reports whether an event must be held back because it reports a refund's failure that is not final after lost
--- commits. A shop that received it could refund again under a new ID. Webhook delivery and the feed both check this
--- just before they send the event, because the event may be older than the loss.
+-- Reports whether an event about a refund's failure must be held back. After lost commits, the failure may not be
+-- final, because a retry may be among those commits. A shop that received the event could refund again under a new ID.
+-- The event may be older than the loss, so webhook delivery and the event feed both make this check just before they
+-- send it.
 CREATE OR REPLACE FUNCTION payments.is_event_in_doubt(p_event payments.outbox)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,12 +1,14 @@
 -- Reads a merchant's event feed.
 --
--- Writers assign no position, because they commit in any order. Readers number the committed events,
--- one reader at a time, so a late commit gets a position after every cursor issued so far. Positions
--- follow the clock and use no sequence or transaction ID, so a restore or a move does not reuse them.
+-- Writers give an event no position in the feed, because their transactions commit in any order. Instead, readers
+-- number the committed events, one reader at a time. An event that commits late therefore gets a position after every
+-- cursor issued so far. Positions come from the clock and not from a sequence or transaction ID, so they are not reused
+-- after the database is restored or moved.
 --
--- COLLATE "POSIX" selects the index outbox_feed; the plain comparison lets Citus route the query.
+-- The queries compare the merchant twice. COLLATE "POSIX" selects the index outbox_feed, and the plain comparison lets
+-- Citus route the query.
 --
--- Locks: the merchant's feed (advisory), then the events that it numbers.
+-- Locks: an advisory lock on the merchant's feed, then the events that it numbers.
 CREATE OR REPLACE FUNCTION payments.list_events(p_merchant text, p_after bigint, p_limit int)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -1,4 +1,4 @@
--- Stores the full refund of an excess payment. It is due at once, and the reconciler sends it.
+-- Stores the full refund of an excess payment. The refund is due immediately, and the reconciler sends it.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.add_automatic_refund(p_charge payments.movements, p_now timestamptz)

@@ -21,9 +21,9 @@ DECLARE
     v_failed payments.movements;
     v_row    payments.movements;
 BEGIN
-    -- If no other refund has that ID, the provider's reference becomes the refund ID, so that start_refund knows that
-    -- this refund exists. A full refund without a reference gets an ID made from its charge's ID. get_movement finds it
-    -- by that ID even after adopt_refund has renamed it.
+    -- Use the refund's reference at the provider as its refund ID, unless another refund has that ID. start_refund then
+    -- recognizes that this refund exists. A full refund without a reference gets an ID made from its charge's ID.
+    -- get_movement finds the refund by that ID even after adopt_refund has renamed it.
     FOREACH v_ref IN ARRAY ARRAY[p_number, CASE WHEN p_amount = p_charge.amount THEN 'rf_' || substr(p_charge.movement_id, 4) END,
                                  'rf_' || replace(gen_random_uuid()::text, '-', '')] LOOP
         CONTINUE WHEN (char_length(v_ref) <= 64) IS NOT TRUE;

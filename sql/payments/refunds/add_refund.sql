@@ -1,6 +1,7 @@
--- Stores a refund attempt. An attempt that failed as unsent or refused is reopened under the same reference, because
--- a new reference could refund twice. If the provider has used that reference up (spent), or the refund was
--- returned, a new attempt with a new reference supersedes the failed one.
+-- Stores a refund attempt. An attempt that failed as unsent or refused is reopened under the same reference, because a
+-- new reference could refund twice. There are two exceptions: the provider accepts no further try under that reference
+-- (spent), or the refund's money came back (returned). A new attempt with a new reference then supersedes the failed
+-- one.
 --
 -- The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.add_refund(

@@ -15,8 +15,8 @@ BEGIN
         IF p_before.status = 'failed' AND p_after.status <> 'failed' AND p_before.origin IN ('client', 'automatic')
             AND p_before.request_state = 'settled'
         THEN
-            -- The failed refund had no request in flight. If commits were lost since it failed, this result is
-            -- from the client's own lost retry, and is not a late success.
+            -- The refund had failed with no request in flight. If commits were lost after that failure, the new result
+            -- comes from a client's retry whose record was lost. It is then not treated as a late success.
             v_before := CASE WHEN (payments.weigh_loss(p_charge => NULL, p_refund => p_before)).lost_at > p_before.updated_at
                              THEN 'processing' ELSE 'failed' END;
         END IF;

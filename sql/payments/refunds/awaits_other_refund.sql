@@ -1,7 +1,9 @@
--- Decides whether a new refund must wait for a refund of the same payment that has no result. It usually must, because
--- the new request may be the same refund under another key. The exception is a refund in doubt whose reference is used
--- up, as after a 500 that Stripe has stored: no request can end that doubt, which can last a day. Its amount stays
--- reserved (sum_repayments), and it delays only refunds of the same amount.
+-- Decides whether a new refund must wait because another refund of the same payment has no result yet. It usually must
+-- wait, because the new request may be the same refund under another key.
+--
+-- The exception is a refund in doubt whose reference cannot be sent again, for example after Stripe has stored a 500
+-- for it. No request can resolve such a refund, and it may stay in doubt for a day. It therefore delays only refunds of
+-- the same amount. Its own amount stays reserved (sum_repayments).
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.awaits_other_refund(p_charge payments.movements, p_amount bigint)

@@ -1,5 +1,5 @@
--- Some providers require an interval between two refunds of one payment. This returns when that interval is over.
--- A refund that the provider accepted counts even if it has failed since.
+-- Returns the earliest time for the next refund of a payment, because some providers require an interval between two
+-- refunds. A refund that the provider accepted starts such an interval even if it has failed since.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.find_refund_turn(p_charge payments.movements, p_gaps jsonb, p_after_queue boolean)

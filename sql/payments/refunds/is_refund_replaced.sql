@@ -1,8 +1,11 @@
--- Reports whether other money has taken the place of a failed refund, so that its retry would repay the buyer twice.
--- A manual repayment is stored as an attempt of the refund that it replaces only if that refund had already failed and
--- has the same amount. This function covers the two other situations:
---   - separate repayments that were recorded since the refund was first requested add up to its amount;
---   - the failed refund is itself a reversed repayment, and another refund of the same amount has not failed.
+-- Reports whether the buyer has received the money of a failed refund in another way, so that retrying the refund would
+-- repay the buyer twice.
+--
+-- An operator can record a manual repayment, which is one made outside the provider. If a refund of the same amount has
+-- already failed, the repayment is stored as an attempt of that refund. This function covers the two other situations:
+--   - Since the refund was first requested, separate manual repayments were recorded that add up to its amount.
+--   - The failed refund is itself a manual repayment that was reversed, and another refund of the same amount has not
+--     failed.
 CREATE OR REPLACE FUNCTION payments.is_refund_replaced(p_merchant text, p_order_id text, p_refund_id text)
 RETURNS boolean
 LANGUAGE plpgsql

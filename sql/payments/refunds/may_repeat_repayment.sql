@@ -1,12 +1,18 @@
--- Reports whether a refund that has just succeeded and a repayment outside the provider may have paid the same debt. No
--- provider knows of such a repayment, so only a case can reveal this.
+-- Reports whether a refund and a manual repayment may have paid the same debt. A manual repayment is one that an
+-- operator made outside the provider and then recorded. No provider knows of it, so only a case can reveal the
+-- duplicate. p_refund has just succeeded, and may be either of the two.
 --
--- A refund may duplicate a repayment of the same amount. It may also duplicate a repayment that was recorded after the
--- refund was first requested, unless that repayment completed another refund.
+-- If p_refund is a refund through the provider, it may duplicate:
+--   - a repayment of the same amount;
+--   - a repayment that was recorded after the refund was first requested, unless that repayment replaced a failed
+--     refund.
 --
--- A repayment that completes no refund may duplicate a refund of the same amount, which may have succeeded between the
--- transfer and its recording. A repayment that completes a failed refund may duplicate a later refund of the same
--- amount. The retry of a reversed repayment counts as that repayment.
+-- If p_refund is a repayment, it may duplicate a refund of the same amount:
+--   - If the repayment replaces no failed refund, any such refund counts, because it may have succeeded between the
+--     operator's transfer and its recording.
+--   - If the repayment replaces a failed refund, only a refund that is newer than the failed one counts.
+--
+-- If a repayment was reversed and then retried as a refund, the retry counts as that repayment.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.may_repeat_repayment(p_refund payments.movements)

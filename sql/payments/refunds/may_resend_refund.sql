@@ -9,7 +9,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    c_max_sends CONSTANT int := 36; -- With the waits of schedule_query, this is about a day.
+    c_max_sends CONSTANT int := 36; -- With the waits of schedule_query, this many claims take about a day.
 BEGIN
     IF p_refund.spent OR p_refund.inquiries >= c_max_sends OR p_refund.origin NOT IN ('client', 'automatic') THEN
         RETURN false;

@@ -1,5 +1,5 @@
--- Accepts a refund that its provider would not take yet. Its status is pending, and the reconciler sends it at
--- p_turn.
+-- Queues a refund that its provider would not accept yet. The refund becomes pending, and the reconciler sends it at
+-- the time p_turn.
 --
 -- The caller has locked the order, and has sent nothing.
 CREATE OR REPLACE FUNCTION payments.queue_refund(p_refund payments.movements, p_turn timestamptz)
@@ -20,7 +20,8 @@ BEGIN
     RETURNING m.* INTO v_row;
     v_row := payments.apply_transition(p_attempt => v_row, p_evidence => v_evidence);
     PERFORM payments.write_journal(p_attempt => v_row, p_event => 'refund_queued');
-    -- This resolves the case of an earlier failure, so that nobody refunds again in the meantime.
+    -- If an earlier failure of this refund opened a case, this resolves it, so that nobody refunds again while the
+    -- refund is queued.
     PERFORM payments.settle_refund(p_refund => v_row, p_before => 'processing');
     RETURN v_row;
 END;

@@ -1,7 +1,8 @@
--- A webhook can fail a refund while its request is still running. That opens no case, because the client is about to get 402.
--- This function opens refund_failed if the request has ended without that response, because nobody would learn of the failure otherwise.
+-- Opens a refund_failed case for a failure that the client never saw. If a webhook reports a refund as failed while its
+-- request is still running, no case opens, because the client is about to get 402. If the request then ends without
+-- that response, nobody would learn of the failure without this case.
 --
--- The caller has locked the order, and is ending the refund's claim in the client's absence.
+-- The caller has locked the order, and is ending the refund's claim while no client is waiting.
 CREATE OR REPLACE FUNCTION payments.report_unseen_failure(p_refund payments.movements)
 RETURNS void
 LANGUAGE plpgsql

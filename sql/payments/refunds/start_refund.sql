@@ -1,8 +1,9 @@
--- Starts a refund in one round trip: claims the key, checks the amount against the payment and
--- records the attempt. No provider may be asked to refund before it returns claimed.
--- The header of may_send lists the situations in which a refund is sent again.
+-- Starts a refund in one round trip: claims the key, checks the amount against the payment and records the attempt. The
+-- caller must not ask a provider to refund until this function returns claimed. The header of may_send lists the
+-- situations in which a refund is sent again.
 --
--- Locks: the key, the order, its movements. A replay, a conflict and a mismatch lock and write nothing.
+-- Locks: the key, the order and its movements, in that order. If the outcome is a replay, a conflict or a mismatch,
+-- nothing is locked or written.
 CREATE OR REPLACE FUNCTION payments.start_refund(
     p_merchant     text,
     p_key          text,
@@ -76,8 +77,8 @@ BEGIN
         RETURN payments.reject_request(p_request => v_request, p_outcome => 'order_unknown', p_attempt => NULL);
     END IF;
 
-    -- Find the attempt that represents this refund. Without a refund_id, that is one which this key started
-    -- and stored no response for, even if the key has expired or been released since.
+    -- Find the attempt that represents this refund. If the request has no refund_id, look for an attempt that this key
+    -- started and that never got a stored response. It counts even if the key has expired or been released since.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.kind = 'refund' AND NOT m.superseded
@@ -114,15 +115,16 @@ BEGIN
     THEN
         v_outcome := 'refund_in_progress';
     ELSIF v_loss.ask_first AND (c_listed IS NULL OR c_listed = 'applied' AND v_in_flight > interval '0') THEN
-        -- A declined attempt may leave no trace at the provider, so a query of the next reference can miss a later, lost attempt.
+        -- Lost commits may hide refunds, so ask for the provider's list. Querying only the next reference is not
+        -- enough: a declined attempt may leave no trace at the provider, and a lost attempt after it would be missed.
         v_result := payments.reject_request(p_request => v_request, p_outcome => 'list_first', p_attempt => v_charge);
         v_result.retry_after_ms := ceil(extract(epoch FROM v_in_flight) * 1000)::int;
         RETURN v_result;
     ELSIF v_row.status = 'failed' AND (v_row.origin = 'legacy' OR v_row.request_state = 'in_flight')
         AND v_row.movement_id IS DISTINCT FROM c_queried
     THEN
-        -- The failure is a legacy row's, or only the end of the in-flight window proved it. The provider may have
-        -- applied the refund after all, so it is queried before the refund is sent again.
+        -- Either a legacy row recorded this failure, or only the end of the in-flight window proved it. The provider
+        -- may have applied the refund after all, so the caller must query it before the refund is sent again.
         v_outcome := 'query_first';
     ELSIF v_sums.disputed > 0 THEN
         v_outcome := 'charge_disputed';
@@ -133,7 +135,8 @@ BEGIN
         RETURN payments.reject_request(p_request => v_request, p_outcome => v_outcome, p_attempt => v_row);
     END IF;
 
-    -- If little is left of the provider's interval between refunds, the request waits. Otherwise the refund is queued for the reconciler.
+    -- The provider may require an interval between refunds. If at most c_patience of it remains, the request waits. If
+    -- more remains, the refund is queued for the reconciler.
     v_turn := payments.find_refund_turn(p_charge => v_charge, p_gaps => p_gaps, p_after_queue => true);
     v_wait := v_turn - clock_timestamp();
     IF v_wait > interval '0' AND v_wait <= c_patience THEN
@@ -144,8 +147,8 @@ BEGIN
     v_result := payments.add_refund(p_order => v_order, p_charge => v_charge, p_request => v_request, p_failed => v_row, p_lease => p_lease,
                                     p_prefix => v_prefix, p_lost_at => CASE WHEN v_in_flight > interval '0' THEN v_loss.lost_at END);
     v_result.recovered := v_result.outcome = 'claimed' AND v_loss.ask_first;
-    -- A refund is not queued if an earlier request under its reference may be in flight. Queueing would
-    -- mark it as unsent, and it needs a status query now.
+    -- Do not queue a refund if an earlier request under its reference may be in flight. Queueing would record the
+    -- refund as unsent, although it needs a status query now.
     IF v_wait > interval '0' AND v_result.outcome = 'claimed' AND (v_result.movement).earlier_sent_at IS NULL THEN
         v_result.movement := payments.queue_refund(p_refund => v_result.movement, p_turn => v_turn);
         v_result.recovered := false;

@@ -1,5 +1,6 @@
--- Adds up how much of a payment has been repaid, and how much is left to refund. No other function does. Every repayment counts,
--- finished or not: payonce's own refunds, those from the provider's dashboard, those that an operator recorded, and disputes.
+-- Adds up how much of a payment has been repaid, and how much is left to refund. This is the only function that
+-- computes those sums. It counts payonce's own refunds, refunds from the provider's dashboard, repayments that an
+-- operator recorded, and disputes, even if they are not final yet.
 CREATE OR REPLACE FUNCTION payments.sum_repayments(
     p_charge       payments.movements,
     OUT refunded   bigint,
@@ -28,8 +29,9 @@ BEGIN
       FROM payments.movements AS m
      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id;
 
-    -- Some repayments are known only from a statement, as a case. They still count after an operator has resolved the
-    -- case. A repayment's line has a negative amount, and a line that reverses it has a positive amount.
+    -- Some repayments appear only on a statement, and are stored only as a case. They still count after an operator has
+    -- resolved that case. A repayment's statement line has a negative amount, and a line that reverses it has a
+    -- positive amount.
     SELECT greatest(-sum(l.amount) FILTER (WHERE c.kind = 'unknown_refund'), 0)::bigint,
            greatest(-sum(l.amount) FILTER (WHERE c.kind = 'disputed' AND NOT v_has_dispute), 0)::bigint
       INTO unrecorded, v_charged
@@ -38,7 +40,8 @@ BEGIN
        AND (c.resolved_at IS NULL OR c.resolved_by IS NOT NULL)
        AND (c.detail ->> 'provider', c.detail ->> 'currency') = (p_charge.provider, p_charge.currency)
        AND (c.detail ->> 'trade_no' = p_charge.trade_no OR c.detail ->> 'number' = p_charge.number)
-       -- The line's refund may have been recorded since, while the case waits for the next review of the statements.
+       -- Skip a line whose refund has been recorded since. Its case stays open until the next review of the statements,
+       -- and would count the refund twice.
        AND NOT EXISTS (SELECT 1 FROM payments.movements AS m
                         WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
                           AND (c.kind = 'unknown_refund' AND m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual'
