@@ -60,7 +60,7 @@ func (p *purchase) expectActions(want ...string) (texts string) {
 	return texts
 }
 
-// actAndReport has the bank take each step, and delivers its webhooks.
+// actAndReport performs each action in the simulator, and delivers the resulting webhooks.
 func (p *purchase) actAndReport(steps string) {
 	p.t.Helper()
 	for step := range strings.FieldsSeq(steps) {
@@ -298,7 +298,8 @@ func TestReplacedRefundThatLostCommitsHadSentOpensACase(t *testing.T) {
 	p.expectCases("refunded_twice")
 }
 
-// Alipay reports only the total that it has refunded, which does not include the repayment.
+// Alipay reports only the total that it has refunded itself. That total does not include a repayment made outside
+// Alipay, so the two must be added.
 func TestRecordedRepaymentHidesNoRefundAtTheProvider(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, alipayQR)

@@ -31,7 +31,7 @@ func TestNoDebitIsSentBesideAReplacedPageThatIsStillOpen(t *testing.T) {
 		p.expect(p.chargeBy("k1", wechatQR), http.StatusCreated)
 		for _, direct := range []payMethod{alipayCode, stripeVisa} {
 			p.expect(p.chargeBy(direct.provider, direct), http.StatusConflict, "code", "charge_in_progress")
-			p.simulator.Disarm() // The second one's close finds the debit.
+			p.simulator.Disarm() // With the fault gone, the second charge finds the bank debit when it closes the page.
 		}
 		p.expectLedger()
 	})

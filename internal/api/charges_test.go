@@ -288,8 +288,8 @@ func leftInDoubt(t *testing.T, h *harness) (chargeID string) {
 	return got.field(t, "charge_id").(string)
 }
 
-// Once a charge in doubt has succeeded, its response must not keep the failure code from the doubt. That
-// holds whether a retry resolves it, or the reconciler does after the key is gone.
+// Once a charge in doubt has succeeded, its response must not keep the failure code that it had while in doubt. That
+// holds whether a retry resolves the charge, or the reconciler does so after the key is gone.
 func TestSuccessAfterADoubtHasNoFailureCode(t *testing.T) {
 	t.Parallel()
 	for _, lostKey := range []bool{false, true} {

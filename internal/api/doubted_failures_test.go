@@ -63,7 +63,7 @@ func (p *purchase) deliverEvents() (kinds []string) {
 	}
 }
 
-// endDoubt lets the time pass for which a lost refund may be in flight, and ends the window.
+// endDoubt ends the recovery window, and advances time until no lost refund can still be in flight.
 func (p *purchase) endDoubt() {
 	p.t.Helper()
 	p.exec("SELECT payments.end_recovery()")

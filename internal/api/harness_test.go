@@ -333,7 +333,8 @@ func (h *harness) timePasses() {
 	h.exec("UPDATE payments.movements SET " + pgtest.Backdate("25 hours", "sent_at"))
 }
 
-// stopResends leaves the refunds as they are after a day of resends, when the reconciler only queries them.
+// stopResends puts the refunds into the state that they reach after a day of resends. The reconciler then only queries
+// them.
 func (h *harness) stopResends() {
 	h.t.Helper()
 	h.exec("UPDATE payments.movements SET inquiries = 36 WHERE kind = 'refund'")

@@ -12,7 +12,7 @@ import (
 var (
 	wechatH5 = payMethod{"wechat h5", "wechat", "h5", `,"payer_client_ip":"203.0.113.7","h5_type":"Wap"`}
 
-	// linkMethods are all that give the buyer a code, a link or a form.
+	// linkMethods are the payment methods that give the buyer a code, a link or a form.
 	linkMethods = []payMethod{
 		alipayQR, alipayLink, {"alipay wap", "alipay", "wap", ""}, {"alipay app", "alipay", "app", ""},
 		{"alipay short link", "alipay", "page", `,"timeout_express":"5m"`},
@@ -138,7 +138,7 @@ func TestInvoiceWithAFarExpiryCanBePaidWeeksLater(t *testing.T) {
 	})
 }
 
-// Without a paymentExpiry, the page ends before its token does.
+// If the request has no paymentExpiry, 2C2P's payment page expires earlier than its payment token.
 func TestPageWithoutAnExpiryAt2C2P(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, twoctwopHosted, func(o *setupOptions) { o.config.Checkout = 0 })

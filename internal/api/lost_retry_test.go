@@ -11,7 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// loseRetry runs a retry of refund R1, puts the database back to where it was before, and looks the order up.
+// loseRetry runs a retry of refund R1, restores the database to its state before that retry, and then looks the order
+// up at the providers.
 func (p *purchase) loseRetry(retry func()) {
 	p.t.Helper()
 	p.deliver(p.takeWebhooks())
@@ -134,7 +135,8 @@ func TestLostRetryIsFoundBehindALostFailure(t *testing.T) {
 	}
 }
 
-// loseRefundsUnnoticed loses all refunds in a recovery that ends without finding them, and passes a day.
+// loseRefundsUnnoticed deletes all refunds, as lost commits would. It then opens and ends a recovery window without
+// finding them, and advances time by a day.
 func (p *purchase) loseRefundsUnnoticed() {
 	p.t.Helper()
 	p.exec("DELETE FROM payments.movements WHERE kind = 'refund'")
@@ -145,7 +147,7 @@ func (p *purchase) loseRefundsUnnoticed() {
 	p.ageLoss(25 * time.Hour)
 }
 
-// ageLoss is age, and also moves the loss of commits into the past.
+// ageLoss advances time as age does, and also moves the loss of commits into the past.
 func (p *purchase) ageLoss(d time.Duration) {
 	p.t.Helper()
 	p.age(d)
@@ -190,8 +192,8 @@ func TestHeldRefundListsOnceAndSaysWhenToRetry(t *testing.T) {
 	})
 }
 
-// The order was paid twice. After the loss, the payment that was not refunded pays the order. The other payment must be
-// returned in full, and the lost refund counts towards that.
+// The order was paid twice. After the database loses both payments, the payment that has no refund is credited to the
+// order. The other payment must be returned in full, and its lost refund counts towards that amount.
 func TestLostRefundOfAnOrderPaidTwiceGoesToTheOtherPayment(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)

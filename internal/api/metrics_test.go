@@ -133,7 +133,8 @@ func TestMetricsOfOrdersRefundsAndWebhooks(t *testing.T) {
 		FROM (VALUES ('over', interval '-1 hour'), ('next', '1 hour'), ('later', '1 day')) AS e (key, wait)`)
 	h.exec("UPDATE guard.idempotency_keys SET created_at = now() - interval '2 days', expires_at = now() - interval '1 day' WHERE key = 'ok1'")
 
-	// Alipay's trade bills of two days are missing, and the newest is not late yet; 2C2P is not used any more.
+	// Two of Alipay's daily statements are missing, and its newest statement is not overdue yet. 2C2P is no longer
+	// used.
 	h.exec(`INSERT INTO payments.statements (provider, day, funds, imported_at)
 		SELECT k.provider, (now() AT TIME ZONE 'UTC')::date - k.ago, k.funds, now()
 		  FROM (VALUES ('alipay', 5, false), ('alipay', 3, false), ('wechat', 2, false), ('wechat', 2, true), ('2c2p', 90, false))

@@ -378,9 +378,8 @@ func (c providerCase) refundReconciled(t *testing.T, provider string) {
 // never is a delay so long that it ends only when the test ends it.
 const never = 600_000
 
-// late checks a charge request that takes effect after payonce timed out, and after the
-// provider reported it as not found. Meanwhile nothing is charged again, and the rejection
-// of another request does not resolve it.
+// late checks a charge request that takes effect only after payonce has timed out and the provider has reported it as
+// not found. Until then, nothing may be charged again. The rejection of another request must not resolve the charge.
 func (c providerCase) late(t *testing.T, provider string) {
 	h := setup(t, withLimits(shortLease))
 	h.armWith(map[string]any{"provider": provider, "op": "charge", "fault": "delay", "delay_ms": never})
@@ -484,9 +483,9 @@ func (c providerCase) refundLateRefused(t *testing.T, provider string) {
 	require.Equal(t, 300, total)
 }
 
-// anotherTab charges an order with a second key before its payment is known. If the
-// provider treats both as the same payment, both keys' charges succeed, and no case asks
-// for a second payment to be refunded.
+// anotherTab charges an order again with a second key, before payonce knows that the first charge was paid. If the
+// provider treats both as the same payment, both keys' charges succeed, and no case asks for a second payment to be
+// refunded.
 func (c providerCase) anotherTab(t *testing.T, provider string) {
 	h := setup(t)
 	body := c.body(t, provider, "order1", 1000)

@@ -34,7 +34,7 @@ var (
 )
 
 // purchase is the order "order1" in a setup where nothing happens by itself: the test makes the buyer pay, delivers
-// webhooks, runs the provider's late work and passes time.
+// webhooks, runs the provider's late work and advances time.
 type purchase struct {
 	*harness
 	payMethod
@@ -104,7 +104,7 @@ func (p *purchase) deliver(webhooks []pspsim.Webhook) {
 	}
 }
 
-// age passes time for the database and the provider.
+// age advances time for the database and the provider.
 func (p *purchase) age(d time.Duration) {
 	p.t.Helper()
 	p.simulator.Pass(d)

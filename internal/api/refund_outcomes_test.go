@@ -163,7 +163,8 @@ func TestRefundThatAnOperatorReleasedIsNotResent(t *testing.T) {
 	})
 }
 
-// A queued refund has no key any more, so two reconcilers hold it under the same fencing token.
+// A queued refund no longer has an idempotency key, so a takeover does not change its fencing token. A late reconciler
+// and its successor therefore hold the same token.
 func TestLateReconcilerDoesNotHideTheRequestOfItsSuccessor(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)
@@ -255,7 +256,8 @@ func TestQueuedRefundThatIsDeclinedHasAnEventAndACase(t *testing.T) {
 	p.expectLedger("charge 1000", "refund 300", "refund 300")
 }
 
-// A declined refund keeps its reference, so its retries are the same attempt.
+// A declined refund keeps its reference, so a retry reuses the same attempt. Each failure of that attempt must still
+// produce a new event and open a case.
 func TestQueuedRefundThatFailsAgainHasAnotherEventAndCase(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// These are each provider's codes for a refund that it cannot make now, that it no longer makes, and whose money has gone back
-// already. WeChat Pay has no code of its own for the last.
+// These are each provider's codes for three refusals of a refund: the balance is too low, the refund period is over,
+// and the money has already been returned. WeChat Pay has no code of its own for the third.
 var (
 	lowBalanceCodes = map[string]string{"alipay": "ACQ.SELLER_BALANCE_NOT_ENOUGH", "wechat": "NOT_ENOUGH", "stripe": "balance_insufficient", "2c2p": "46"}
 	lateRefundCodes = map[string]string{"alipay": "ACQ.TRADE_HAS_FINISHED", "wechat": "TRADE_OVERDUE", "stripe": "charge_not_refundable", "2c2p": "54"}
@@ -62,7 +62,8 @@ func (p *purchase) sumReturned() int {
 	return total
 }
 
-// Each row brings a paid order into one state, at each method that can reach it, in which refund r1 of 600 is refused.
+// Each row brings a paid order into a state in which refund r1 of 600 is refused. It runs for every payment method that
+// can reach that state.
 func TestObeyingARefusalNeverRefundsTwice(t *testing.T) {
 	t.Parallel()
 	checkRefundRefusals(t, firstOfEachProvider)

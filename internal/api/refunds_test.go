@@ -664,8 +664,8 @@ func (l lostRefunds) QueryRefund(context.Context, psp.RefundRequest) psp.Result 
 	return psp.Result{}
 }
 
-// Alipay's webhook reports our own refund as a total before our request has its response.
-// The webhook waits for that response and is then acknowledged.
+// Alipay's webhook for our own refund arrives before the response to our refund request, and reports only a refunded
+// total. The webhook handler waits for that response and then acknowledges the webhook.
 func TestTotalOfARefundThatIsOnItsWay(t *testing.T) {
 	t.Parallel()
 	var h *harness

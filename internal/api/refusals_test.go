@@ -20,7 +20,8 @@ var (
 	// debitMethods debit the buyer without a page.
 	debitMethods = []payMethod{stripeVisa, alipayCode, codeWithoutPassword}
 	everyMethod  = slices.Concat(linkMethods, []payMethod{stripeVisa, alipayCode, codeWithPassword})
-	// providerMethods has each provider's page and direct debit, which is all that a refund or a case can depend on.
+	// providerMethods has one payment page and one direct debit for each provider that offers them. Refunds and cases
+	// do not depend on any finer difference between payment methods.
 	providerMethods = slices.Concat(buyerMethods, []payMethod{stripeVisa, alipayCode, codeWithPassword})
 )
 
@@ -34,7 +35,8 @@ func firstOfEachProvider(methods []payMethod) []payMethod {
 	})
 }
 
-// startAndOpen is start, after which the buyer opens a signed link of Alipay. Only that creates its trade.
+// startAndOpen calls start. If the charge has a signed Alipay link, the buyer then opens it, because Alipay creates the
+// trade only at that point.
 func (p *purchase) startAndOpen() {
 	p.t.Helper()
 	next, _ := p.start().field(p.t, "next_action").(map[string]any)
@@ -86,8 +88,9 @@ func (p *purchase) obey(refusal answer) {
 	p.expect(p.chargeAmount("replacement", "order2", 1000), http.StatusCreated, "status", "succeeded")
 }
 
-// Each row leaves the order in one state, at each method that can reach it. The shop then makes every request that could be
-// refused, by that method and by card, and obeys each refusal. In the end the buyer pays whatever can still be paid.
+// Each row brings the order into one state, and runs for every payment method that can reach that state. The shop then
+// makes every request that could be refused, by that method and by card, and obeys each refusal. In the end the buyer
+// pays whatever can still be paid.
 func TestObeyingARefusalNeverChargesTwice(t *testing.T) {
 	t.Parallel()
 	checkChargeRefusals(t, firstOfEachProvider)
@@ -128,7 +131,8 @@ func checkChargeRefusals(t *testing.T, filter methodFilter) {
 	for state, test := range map[string]struct {
 		methods []payMethod
 		reach   func(*purchase)
-		// These are the codes for a charge of the order's amount, and of another. Without a code, that charge is not refused.
+		// same is the expected problem code for a charge of the order's amount, and other is the code for a different
+		// amount. An empty code means that the charge is not refused.
 		same, other string
 	}{
 		"new":                           {everyMethod, create, "", mismatch},
@@ -213,8 +217,8 @@ func TestDeclineEndsItsChargeAndNotItsOrder(t *testing.T) {
 	})
 }
 
-// The buyer's browser has the client secret of such a charge and can still pay it, so it must not be reported as
-// finally declined.
+// After a failed authentication, the buyer's browser still has the client secret and can pay the charge. The charge
+// must therefore not be reported as finally declined.
 func TestFailedAuthenticationIsNoDeclineWhileItCanBePaid(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, payMethod{"", "stripe", "", `,"payment_method":"pm_card_threeDSecure2Required","return_url":"https://shop.example/"`})
@@ -262,7 +266,7 @@ func TestObeyingAProvidersFailureNeverChargesTwice(t *testing.T) {
 	}
 }
 
-// completeByAnyMethod is complete for methods without a webhook too.
+// completeByAnyMethod is like complete, but also works for payment methods that send no webhook.
 func (p *purchase) completeByAnyMethod() {
 	p.t.Helper()
 	p.startAndOpen()

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// applyRetention passes time, and does what a server with --erase-after 24h does then.
+// applyRetention advances time, and then erases old orders as a server with --erase-after 24h does.
 func (p *purchase) applyRetention(after time.Duration) {
 	p.t.Helper()
 	p.age(after)

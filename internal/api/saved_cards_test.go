@@ -230,7 +230,8 @@ func TestTokenThatWasNotMadeForSavingBlamesTheField(t *testing.T) {
 	require.NotNil(t, p.expect(pay("off_session"), http.StatusCreated, "status", "succeeded").field(t, "saved_payment_method"))
 }
 
-// Released clients expect new_key, after which the buyer enters another card.
+// If the buyer is present, a decline must advise new_key even if Stripe advises against a retry. Released clients
+// expect that advice, and then let the buyer enter another card.
 func TestAdviceDoesNotStopABuyerWhoIsPresent(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, payMethod{"", "stripe", "", `,"payment_method":"pm_card_chargeDeclinedStolenCard","off_session":false`})

@@ -29,9 +29,9 @@ func TestQueryEndsTheDoubtAfterAStoredError(t *testing.T) {
 	p.expectCases()
 }
 
-// Stripe has stored an error for the first request, but may still complete it at any time. If a full refund under
-// another Stripe key failed and the buyer was repaid in another way, the first request could then repay the buyer
-// again.
+// Stripe has stored an error for the first refund request, but may still complete that request at any time. The refund
+// must therefore not be sent under another Stripe idempotency key. If that second request failed and the shop repaid
+// the buyer in another way, the first request could still repay the buyer again.
 func TestFullRefundIsNotSentPastAStoredError(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, stripeElement)

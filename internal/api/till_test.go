@@ -27,7 +27,7 @@ var (
 	passwordCodes       = []payMethod{codeWithPassword, scanned(pspsim.WeChatCodePasswordError, 3)}
 )
 
-// pastDeadline is longer than the buyer has for the password.
+// pastDeadline is longer than the time that the buyer has to enter the password.
 const pastDeadline = 50 * time.Second
 
 func (p *purchase) expectPaidOnce() {
@@ -330,7 +330,7 @@ func TestReportOfAPaymentThatLosesTheRaceConfirmsNothing(t *testing.T) {
 	}
 }
 
-// loseCommitsSince returns a function that puts the order back into its present state, as a failover does.
+// loseCommitsSince returns a function that puts the order back into the state that it has now, as a failover does.
 func (p *purchase) loseCommitsSince() func() {
 	p.t.Helper()
 	var backup, chargeID string
@@ -380,7 +380,8 @@ func TestLostConfirmationIsNotReversed(t *testing.T) {
 	})
 }
 
-// The database cannot know of this reversal, so an operator is told when it returns the payment.
+// The database has lost its record of this reversal. When the reversal refunds the payment, a case must tell an
+// operator.
 func TestLostReversalThatReturnsAPaymentOpensACase(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, codeWithPassword)
@@ -424,8 +425,9 @@ func TestPaymentCodeNeverHasTheOrderIDAsItsReference(t *testing.T) {
 	require.Regexp(t, "^order1-[a-z2-7]{6}$", p.start().field(t, "number"))
 }
 
-// The lost charge was the order's second, so a new first charge would get another reference, which the provider would
-// not refuse as a duplicate.
+// The lost charge was the order's second, and is still waiting for the buyer's password. After the loss, a new charge
+// would use the first charge's reference, so the provider would not refuse it as a duplicate. payonce must hold it back
+// itself.
 func TestSecondCodeWaitsForTheLostPasswordPrompt(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, codeWithPassword)

@@ -262,7 +262,7 @@ func TestCancelOrder(t *testing.T) {
 	require.Equal(t, "order_paid", cancel("order-2").field(t, "code"))
 }
 
-// An order closes at the expiry that its merchant set, whether or not it has a charge.
+// An order closes at the expiry that its merchant set, even if it never had a charge.
 func TestOrderExpires(t *testing.T) {
 	t.Parallel()
 	h := waiting(t)

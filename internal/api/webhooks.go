@@ -87,8 +87,8 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 	acknowledge(w, provider)
 }
 
-// applyWebhook retries briefly while another request, such as a refund in flight, works on the order, because providers
-// count unacknowledged webhooks as failures.
+// applyWebhook applies a webhook. If another request, such as a refund in flight, is working on the order, it retries
+// briefly, because providers count an unacknowledged webhook as a failure.
 func (api *API) applyWebhook(ctx context.Context, account, provider string, n psp.Notification) (payments.Effect, error) {
 	var effect payments.Effect
 	var err error

@@ -491,8 +491,8 @@ func TestUnpaidTradeIsNoCase(t *testing.T) {
 	require.Equal(t, 3, h.sum("SELECT count(*) FROM payments.cases"))
 }
 
-// A failover lost the order or its charge, so the webhook opened a case. The client's retry
-// then finds the payment, and the case no longer asks for it to be refunded.
+// A failover lost the order or its charge, so the webhook opened a case. The client's retry then finds the payment,
+// after which the case no longer advises refunding that payment.
 func TestPaymentOfALostOrderIsFoundAgain(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"unknown_order", "unknown_charge"} {

@@ -24,7 +24,7 @@ type accounts struct {
 	providers []string
 	// bankDebits and refundGaps pass the providers' policies to SQL, as p_bank_debits and p_gaps.
 	bankDebits, refundGaps string
-	// lostRefundWaits is p_lost_waits.
+	// lostRefundWaits passes each provider's psp.Policy.LostRefundWait to SQL, as p_lost_waits.
 	lostRefundWaits string
 	numberPrefixes  string
 }
@@ -75,7 +75,8 @@ func (s *Service) Provider(account, name string) (psp.Provider, bool) {
 	return provider, ok
 }
 
-// Adapter returns a provider without throttling and metrics, for its optional interfaces. It is nil if the account lacks it.
+// Adapter returns a provider without throttling and metrics, for its optional interfaces. It returns nil if the account
+// has no such provider.
 func (s *Service) Adapter(account, name string) psp.Provider {
 	provider, _ := s.account(account).Providers[name].(instrumented)
 	return provider.Provider
@@ -107,8 +108,8 @@ func (s *Service) policyOf(m Movement) psp.Policy {
 	return psp.Policy{ChargeWindow: maxTTL, RefundWindow: maxTTL} // Without the provider's policy, doubt must never time out.
 }
 
-// absent stands for a provider that is no longer configured: nothing reaches it, and no status
-// query has a result.
+// absent replaces a provider that is no longer configured. It sends no requests, and its status queries never have a
+// result.
 type absent struct{ psp.Provider }
 
 var errAbsent = errors.New("the provider is no longer configured")

@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
-// attempt is one holder's work on a claimed charge or refund.
+// attempt is the work on a charge or refund by the request or reconciler that holds its claim (the holder).
 type attempt struct {
 	*Service
 
@@ -52,7 +52,7 @@ func (s *Service) runClaim(ctx context.Context, work metrics.Work, row resultRow
 	return result
 }
 
-// run calls the provider and ends the claim. It continues when the client hangs up.
+// run calls the provider and ends the claim. It continues even if the client disconnects.
 func (a *attempt) run(ctx context.Context, recovered bool) Result {
 	ctx = context.WithoutCancel(ctx)
 	a.lease = guard.KeepLease(ctx, a.settling, a.holder, a.config.Lease, a.log)
@@ -73,8 +73,8 @@ func (a *attempt) run(ctx context.Context, recovered bool) Result {
 	return result
 }
 
-// callProvider sends the request, after a status query if an earlier holder may have sent it,
-// and queries again if the result is unknown.
+// callProvider sends the request to the provider. If an earlier holder may have sent it already, it queries the status
+// first. If the request's result is unknown, it queries the status afterwards.
 func (a *attempt) callProvider(ctx context.Context, queryFirst bool) report {
 	ctx, cancel := context.WithTimeout(ctx, a.config.Deadline)
 	defer cancel()
@@ -98,8 +98,8 @@ func (a *attempt) callProvider(ctx context.Context, queryFirst bool) report {
 	if sent.Verdict != psp.InDoubt {
 		return sent
 	}
-	// A replayed error starts nothing new at the provider. But if no earlier request is recorded, the error
-	// belongs to one that the database has lost, and that request may still take effect.
+	// If the provider only replayed a stored error, this request started nothing new. But if we have no record of an
+	// earlier request, the error belongs to a request that the database has lost, which may still take effect.
 	a.inFlight = !sent.Replayed || !a.movement.sentBefore
 	a.journalStatusQuery(ctx, sent.Code)
 	found := a.queryStatus(ctx, a.movement)
@@ -127,8 +127,8 @@ func (a *attempt) mayResend(found report) bool {
 	}
 }
 
-// cancelOverdue cancels a direct debit that has had no result for too long, where the provider
-// asks for that. Otherwise it returns the undecided query.
+// cancelOverdue cancels a direct debit that has had no result for longer than the provider's CancelAfter. If no cancel
+// is due, or the cancel has no result either, it returns the inconclusive status query.
 func (a *attempt) cancelOverdue(ctx context.Context, found report) report {
 	m := a.movement
 	if after := a.policyOf(m).CancelAfter; m.Kind == Charge && m.Trade().Direct && after > 0 && clock.Now().Sub(m.CreatedAt) > after {

@@ -18,7 +18,8 @@ const (
 	callTime = 2 * time.Second
 	// settleTime bounds all tries to store an attempt's result. It outlasts a restart or a failover, and the lease covers it.
 	settleTime = 10 * time.Second
-	// busyWait bounds the wait for a connection, and for an order, before a request has started.
+	// busyWait bounds how long a request that has not started yet waits for a connection, and for its turn on the
+	// order.
 	busyWait = time.Second
 	// beginTime bounds all tries to start an attempt.
 	beginTime = 5 * time.Second
@@ -45,8 +46,8 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 		return call(ctx, s.finishing(claim.OrderID, busyWait), true).Scan(row.targets()...)
 	})
 	// The first call, whose response was lost, may have claimed the key, which would then stay held until its lease
-	// ends. Withdraw that claim later if the retries failed too, or if they got a conflict. A conflict may be with our
-	// own claim, because a retry recognizes its own claim only if that claim started a new attempt.
+	// ends. If the retries failed too, that claim is withdrawn later. The same applies if they got a conflict, which
+	// may be with our own claim: a retry recognizes its own claim only if that claim started a new attempt.
 	if postgres.IsRetryable(err) || err == nil && row.guard.Result().Outcome == guard.Conflict {
 		s.withdrawLater(claim)
 	}

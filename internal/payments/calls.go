@@ -9,11 +9,11 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// checkTime bounds the status query or close that precedes a new attempt, so that a provider
-// that hangs does not keep a buyer from paying with another.
+// checkTime bounds the status query or close that precedes a new attempt, so that a provider that hangs does not keep a
+// buyer from paying with a different provider.
 const checkTime = 5 * time.Second
 
-// queryStatus asks the provider where an attempt stands.
+// queryStatus asks the provider for the status of an attempt.
 func (s *Service) queryStatus(ctx context.Context, m Movement) report {
 	provider := s.providerOf(ctx, m)
 	if m.Kind == Refund {
@@ -70,8 +70,8 @@ func (s *Service) checkFirst(ctx context.Context, asked Result) (report, Movemen
 	return r, m, err
 }
 
-// recordEvidence applies evidence without a key, and returns the updated attempt. Only the
-// holder of the attempt passes its fencing token.
+// recordEvidence applies a provider's report without completing an idempotency key, and returns the updated attempt.
+// Only the holder of the attempt passes its fencing token.
 func (s *Service) recordEvidence(ctx context.Context, m Movement, e *evidence, fence *int64) (Movement, error) {
 	encoded, err := e.encode()
 	if err != nil {

@@ -63,7 +63,8 @@ func (s *Service) ChargeOrder(ctx context.Context, request ChargeRequest, respon
 	return result, err
 }
 
-// maxReferences bounds how many references one request tries. Attempts whose commits were lost may have used the first ones.
+// maxReferences bounds how many references one request tries. The first references may already have been used by
+// attempts that the database has lost.
 const maxReferences = 4
 
 func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, fallback string, respond Respond) (Result, error) {

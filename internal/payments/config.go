@@ -45,15 +45,17 @@ type Config struct {
 
 	// BatchSize is the most database calls that share a transaction.
 	BatchSize int
-	// ListedOnly refuses charges of unlisted merchants, whose references a distributed database cannot keep apart.
+	// ListedOnly refuses the charges of merchants that are not in the merchants file. Such merchants share provider
+	// accounts, and a distributed database cannot keep their references apart.
 	ListedOnly bool
 	// Tracer traces background work. Nil turns that off.
 	Tracer trace.Tracer
 	// OnEvent, if set, is called after a commit that may have stored a merchant event. It must not block.
 	OnEvent func()
 
-	// LookUp queries the providers about an order whose commits may be lost. price is zero if it is unknown. A command leaves
-	// it nil: it may lack some of the servers' provider accounts, and would record the order as checked without them.
+	// LookUp queries the providers about an order whose commits may be lost. price is zero if it is unknown. A CLI
+	// command leaves LookUp nil. The command may lack some of the servers' provider accounts, and would record the
+	// order as checked without having queried them.
 	LookUp func(ctx context.Context, merchant, orderID string, price money.Money) error
 	// Witness, if set, is told of each committed write, so that it can detect a later loss of commits.
 	Witness Witness
@@ -143,8 +145,8 @@ func RecordPolicy(ctx context.Context, db guard.DB, policy Policy) error {
 	return nil
 }
 
-// NewForCommand creates a Service for a command. It follows the servers' policy, and leaves recovery to them.
-// Each adjustment changes the policy for this command alone, as a flag does.
+// NewForCommand creates a Service for a CLI command. It follows the servers' policy, and leaves recovery to them. Each
+// adjustment changes the policy for this command alone, as a flag does.
 func NewForCommand(ctx context.Context, pool *pgxpool.Pool, providers []psp.Provider, log *slog.Logger, adjustments ...func(*Policy)) (*Service, error) {
 	stored, err := ReadPolicy(ctx, pool)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The final state is the same for every order of the events, including a
-// duplicate payment webhook, and the status never moves backward.
+// The final state is the same for every ordering of the events, including a duplicate payment webhook, and the status
+// never moves backward.
 func TestEveryOrderOfEventsEndsTheSame(t *testing.T) {
 	t.Parallel()
 	_, pool := setup(t)

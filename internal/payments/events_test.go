@@ -44,10 +44,9 @@ var twoctwopEvents = map[string]string{
 	"closed":  `SELECT test.notify('2c2p', 'webhook:2c2p:' || $1 || ':1:0003', 'closed', $1, '1', 1000, 'CNY', NULL, NULL, NULL, '0003')`,
 }
 
-// stripeEvents are the events of Stripe. Each has an event ID, and a refund is
-// reported when it is created and when it ends, possibly twice. Events about an intent
-// that is waiting, failed or cancelled have no effect; they appear here as the events
-// that they could be mistaken for.
+// stripeEvents are the events of Stripe. Each has an event ID, and a refund is reported when it is created and when it
+// ends, possibly twice. Events about an intent that is waiting, failed or cancelled have no effect. This table lists
+// them as the events that they could be mistaken for.
 var stripeEvents = map[string]string{
 	"answer":     `SELECT test.answer($1)`,
 	"paid":       `SELECT test.notify('stripe', 'webhook:stripe:evt_' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
@@ -93,8 +92,7 @@ const begin = `WITH o AS (
 	VALUES ($1, 'm', 1000, 'CNY', 'pending', now(), now()) RETURNING order_id
 ) INSERT INTO payments.order_items (merchant, order_id, sku, quantity) SELECT 'm', order_id, $2, 1 FROM o`
 
-// permutations calls do with every order of the names; equal names are not
-// told apart.
+// permutations calls do with every distinct ordering of the names.
 func permutations(names []string, do func([]string)) {
 	var rest func(order []string, left map[string]int)
 	rest = func(order []string, left map[string]int) {

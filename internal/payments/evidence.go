@@ -150,7 +150,7 @@ func (r report) evidence(m Movement) *evidence {
 	}
 	if r.invalidField() != nil {
 		e.Spent = true
-		if m.Kind == Refund || r.Code == "" { // start_refund lets a refund's retry change the amount after this code
+		if m.Kind == Refund || r.Code == "" { // After this code, start_refund lets a retry of the refund change its amount.
 			e.Code = "field_invalid"
 		}
 	}
@@ -177,7 +177,7 @@ func (r report) evidence(m Movement) *evidence {
 	return e
 }
 
-// classify names a verdict as the transition table does.
+// classify converts a verdict to its name in the SQL transition table.
 func (r report) classify(m Movement) (result string, conclusive bool) {
 	switch r.Verdict {
 	case psp.Succeeded:

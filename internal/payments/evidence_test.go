@@ -40,8 +40,8 @@ func TestEvidenceStays(t *testing.T) {
 	require.EqualValues(t, 1, removed.RowsAffected(), "one that nobody charged may go")
 }
 
-// The operator's list of attempts in doubt has only unresolved ones. It omits those
-// that a webhook has decided, although the reconciler still visits them once.
+// The operator's list of attempts in doubt omits the attempts that a webhook has resolved, although the reconciler
+// still visits each of them once.
 func TestWhatANotificationDecidedIsNotInDoubt(t *testing.T) {
 	t.Parallel()
 	owner := pgtest.New(t).Conn(t)

@@ -17,7 +17,7 @@ type Result struct {
 	RetryAfter time.Duration
 	// Movement is the charge or refund once there is one, and for OrderPaid and RefundExists.
 	Movement Movement
-	// Code is the provider's code behind Released, Rejected and LeftInDoubt.
+	// Code is the provider's error code, for the outcomes Released, Rejected and LeftInDoubt.
 	Code string
 	// Invalid is a field of the request that the provider can never accept. It is set only with Released.
 	Invalid *psp.FieldError
@@ -27,7 +27,7 @@ type Result struct {
 	// inUse says that the reference belongs to another payment, so the charge needs the next one. spent says that the
 	// provider accepts no further request under the reference. Both are set only with Released.
 	inUse, spent bool
-	// fallback goes with inUse, as in psp.Result.
+	// fallback is psp.Result.Fallback. It applies only with inUse.
 	fallback string
 	// err is the database's error if a refund failed at the provider and storing that failure was not confirmed. RefundOrder
 	// returns it, so that the client retries instead of waiting for a webhook that may never come.

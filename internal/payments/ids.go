@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// NewChargeID makes an ID that grows with time and says whose charge it is. The SQL function
-// payments.find_charge_owner describes and reads it.
+// NewChargeID makes a charge ID that sorts by time and identifies the charge's installation, merchant and order. The
+// SQL function payments.find_charge_owner documents and parses the format.
 func NewChargeID(installation, prefix, merchant, orderID, key string) string {
 	var random [3]byte
 	_, _ = rand.Read(random[:]) // never fails

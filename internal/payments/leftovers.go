@@ -11,19 +11,19 @@ import (
 )
 
 const (
-	// leftoverLife and maxLeftovers limit how long and how many unconfirmed writes a server keeps during an outage.
-	// The reconciler resolves the other attempts after their leases expire, by querying the providers.
+	// leftoverLife and maxLeftovers limit how long a server keeps unconfirmed writes during an outage, and how many. If
+	// a write is dropped, the reconciler resolves its attempt after the lease expires, by querying the providers.
 	leftoverLife = time.Hour
 	maxLeftovers = 10_000
-	// withdrawals is how often a server tries to withdraw a claim whose response was lost. Once is not
-	// enough, because a stalled database may make the claim after the first try.
+	// withdrawals is how many times a server tries to withdraw a claim whose response was lost. Once is not enough,
+	// because a stalled database may make the claim after the first try.
 	withdrawals = 3
 )
 
 // leftover is a write that the database did not confirm before its request had to respond.
 type leftover struct {
 	write func(context.Context) error
-	// times is how often the write still has to succeed.
+	// times is how many more times the write still has to succeed.
 	times int
 	until time.Time
 }
@@ -51,8 +51,8 @@ func (s *Service) writeLater(times int, write func(context.Context) error) {
 	s.leftovers.keep(leftover{write: write, times: times, until: clock.Now().Add(leftoverLife)})
 }
 
-// withdrawLater queues the withdrawal of a claim that a database call with an unknown result may have made. The
-// request has sent nothing to the provider.
+// withdrawLater queues the withdrawal of a claim. It is used after a database call with an unknown result, which may
+// have made that claim. The request has sent nothing to the provider.
 func (s *Service) withdrawLater(claim claimant) {
 	s.writeLater(withdrawals, func(ctx context.Context) error {
 		return s.finishing(claim.OrderID, busyWait).QueryRow(ctx, withdrawClaim.SQL, withdrawClaim.Args(claim)...).Scan(new(bool))

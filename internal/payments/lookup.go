@@ -11,7 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// LookupTime is the most that a look-up after lost commits adds to a request. Package recovery does the rest in the background.
+// LookupTime is the longest that a request waits while the providers are queried about its order, after the database
+// has lost commits. Package recovery does the rest in the background.
 const LookupTime = 2 * time.Second
 
 const (
@@ -24,7 +25,8 @@ const (
 type Witness interface {
 	// Note remembers a write. It is called after the commit, and before a provider or a client learns of the write.
 	Note(Receipt)
-	// CheckInIfOverdue looks for those writes if the server has been out of contact with the database.
+	// CheckInIfOverdue verifies that the database still has those writes, if the server has been out of contact with
+	// the database.
 	CheckInIfOverdue(context.Context) error
 }
 
@@ -91,8 +93,11 @@ func (s *Service) QueryStatus(ctx context.Context, m Movement) psp.Result {
 	return s.queryStatus(ctx, m).Result
 }
 
-// StopDebit closes a direct debit, which may have no row. Without an error, the debit has succeeded, is in progress, or can
-// never move money. The caller records the first two. A failed charge is marked so that no retry reuses its reference.
+// StopDebit closes a direct debit at its provider. The debit need not have a database row.
+//
+// If the error is nil, the debit has succeeded, is in progress, or can never move money. The caller must record a debit
+// that has succeeded or is in progress. If m had already failed, StopDebit records that its reference is used up, so
+// that no retry reuses it.
 func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.Result, error) {
 	closed := s.closeCharge(ctx, m, "closed").Result
 	switch {
@@ -108,13 +113,13 @@ func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.Result, error)
 	return closed, err
 }
 
-// AdoptPayment applies a payment, or a debit in progress, that was found under the reference of m, which may have no row.
-// It returns the charge, without an ID if the payment is not provably ours.
+// AdoptPayment records a payment, or a debit in progress, that the provider has under the reference of m. The charge m
+// need not have a database row. The returned charge has no ID if nothing proves that the payment is ours.
 func (s *Service) AdoptPayment(ctx context.Context, m Movement, paid psp.Result) (Movement, error) {
 	e := report{paid, queryCall}.evidence(m)
 	e.Provider, e.Account, e.Prefix = m.Provider, m.Account, s.account(m.Account).NumberPrefix
 	e.Number, e.OrderID = text(m.Number), text(cmp.Or(paid.Mark.OrderID, m.OrderID))
-	if paid.Debiting { // Only the report of a success has the amount that restores the order.
+	if paid.Debiting { // Restoring the order needs an amount, which the provider reports only for a success.
 		e.Amount, e.Currency = &m.Money.Amount, text(m.Money.Currency)
 	}
 	encoded, err := e.encode()

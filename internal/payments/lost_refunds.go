@@ -11,15 +11,17 @@ import (
 
 const planRetryLookupSQL = `SELECT payments.plan_retry_lookup(p_merchant => $1::text, p_order_id => $2::text, p_refund_id => $3::text, p_prefix => $4::text)`
 
-// The values of p_listed.
+// These are the values of start_refund's parameter p_listed: the provider's list of refunds was applied, or the
+// provider has no such list.
 const (
 	listApplied = "applied"
 	noList      = "no_list"
 )
 
-// applyListedRefunds records the refunds of a payment that its provider lists, and returns p_listed of start_refund.
-// The result is empty if the list may be incomplete, for example while a lost request may still be in flight. inFlight
-// is how much longer that is possible.
+// applyListedRefunds records the refunds that the provider lists for a payment, and returns the value for
+// start_refund's parameter p_listed. That value is empty if the list may be incomplete, for example while a refund
+// request that the database has lost may still reach the provider. inFlight is how much longer such a request can
+// arrive.
 func (s *Service) applyListedRefunds(ctx context.Context, request RefundRequest, charge Movement, inFlight time.Duration) (listed string, err error) {
 	ctx = context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))
@@ -78,8 +80,9 @@ func (s *Service) findLostRetries(ctx context.Context, request RefundRequest, ch
 	return refunds, responded, nil
 }
 
-// SearchAttempts follows a refund from one attempt to the next, each with its possible references. It returns what the
-// provider knows of them, and whether the provider responded. If refund has a reference, that attempt is queried first.
+// SearchAttempts queries the provider for each attempt of a refund in turn. Each element of attempts lists the
+// references that one attempt may have used. It returns the refunds that the provider reports, and whether the provider
+// responded. If refund has a reference, that attempt is queried first.
 func SearchAttempts(
 	ctx context.Context, refund Movement, attempts [][]string, query func(context.Context, Movement) (psp.Result, bool),
 ) (refunds []psp.Notification, responded bool) {

@@ -147,8 +147,8 @@ func (m Movement) refund(reason string) psp.RefundRequest {
 	return request
 }
 
-// movesMoney reports whether our request alone can move the money. A legacy attempt did not record this, so the safe
-// answer for it is true.
+// movesMoney reports whether our request alone can move the money. Legacy attempts did not record this, so it returns
+// true for them, which is the safe assumption.
 func (m Movement) movesMoney() bool { return m.direct || m.origin == legacy }
 
 // anticipate sets the state that a provider's result usually leads to, so that the response can be built before SQL decides.

@@ -11,7 +11,8 @@ import (
 // Effect is what a provider webhook did.
 type Effect string
 
-// The effects of payments.apply_webhook. Only the first four are acknowledged, so the provider resends all others.
+// The effects of payments.apply_webhook. A webhook is acknowledged only after one of the first four. After any other
+// effect, the provider resends it.
 const (
 	Applied   Effect = "applied"
 	Duplicate Effect = "duplicate"

@@ -20,7 +20,7 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
-// The outcomes of schema payments, beside those of package guard.
+// These are the outcomes of schema payments, in addition to those of package guard.
 const (
 	OrderTaken       guard.Outcome = "order_taken"
 	OrderMismatch    guard.Outcome = "order_mismatch"

@@ -123,7 +123,7 @@ type slowlyQueried struct{ *counting }
 
 func (slowlyQueried) Policy() psp.Policy { return psp.Policy{QueriesPerSecond: 8} }
 
-// Seven of eight workers hang. The last one works through more than a page.
+// Seven of the eight workers hang in a status query. The remaining worker must still process the other due attempts.
 func TestReconcilerRefillsAroundHangingQueries(t *testing.T) {
 	t.Parallel()
 	const orders, hanging = 20, 7
@@ -177,7 +177,8 @@ func TestUnknownResultsAreQueriedFirst(t *testing.T) {
 	require.Equal(t, []string{"unknown", "expired"}, []string{due[0].OrderID, due[1].OrderID})
 }
 
-// A connection keeps the plans that it made while the tables were empty.
+// A connection keeps the query plans that it made while the tables were empty, so those plans must also suit large
+// tables.
 func TestPurchasesReadNoMoreRowsAsTheShopGrows(t *testing.T) {
 	t.Parallel()
 	tx, err := pgtest.New(t).Conn(t).Begin(t.Context())

@@ -23,12 +23,12 @@ import (
 type Inquiry struct {
 	// Movement is the attempt after the provider's report was applied.
 	Movement Movement
-	// Outcome is Completed or Replay if its key has a response, Released if no money moved,
-	// LeftInDoubt if that is still unknown, and empty if there was no key to complete.
+	// Outcome is Completed or Replay if the attempt's key has a stored response. It is Released if no money moved, and
+	// LeftInDoubt if that is still unknown. It is empty if there was no key to complete.
 	Outcome guard.Outcome
 }
 
-// The tasks of payments.claim_due_movement, beside the plain status query.
+// These are the tasks that payments.claim_due_movement returns, in addition to the plain status query.
 const (
 	closeTask  = "close"
 	sendTask   = "send"
@@ -42,8 +42,8 @@ const dueAtOnce = 20
 // Due identifies an attempt or an order that background work has to process.
 type Due struct{ Merchant, OrderID, MovementID string }
 
-// Inquire claims the attempt that is next in line at one of the providers, or the merchant's
-// attempt with id if that is not empty, and does its task. It returns false if none is due.
+// Inquire claims the next due attempt at one of the providers, and does its task. If id is not empty, it considers only
+// the merchant's attempt with that ID. It returns false if no attempt is due.
 func (s *Service) Inquire(ctx context.Context, providers []string, merchant, id string, respond Respond) (Inquiry, bool, error) {
 	var failed error
 	for progress := true; progress; {
@@ -75,8 +75,8 @@ func (s *Service) CheckWorkers() error { return s.layout.CheckWorkers() }
 // Task makes the provider call for a claimed attempt and records the result.
 type Task func(context.Context, Respond) (Inquiry, error)
 
-// ClaimDue claims a listed attempt. taken is false if another worker has it. The task is nil
-// then, and also if the attempt was only rescheduled.
+// ClaimDue claims a listed attempt. taken is false if another worker has it. The task is nil in that case, and also if
+// the attempt was only rescheduled.
 func (s *Service) ClaimDue(ctx context.Context, due Due) (task Task, taken bool, err error) {
 	if err := s.checkInIfOverdue(ctx); err != nil {
 		return nil, false, err
@@ -182,9 +182,9 @@ func (s *Service) Expire(ctx context.Context, workers int) (int, error) {
 	return int(closed.Load()), failed
 }
 
-// SettleCases resolves the cases whose cause is gone. On Citus, a case of the shared account reads all workers, so a
-// healthy worker fails here when another is down. SettleCases tracks its failures in a separate citus.Layout, so that
-// the healthy worker's other background work continues.
+// SettleCases resolves the cases whose cause is gone. On Citus, checking a case of the shared account reads from all
+// workers, so the call to a healthy worker fails when another worker is down. SettleCases tracks its failures in a
+// separate citus.Layout, so that the healthy worker's other background work continues.
 func (s *Service) SettleCases(ctx context.Context) error {
 	_, err := citus.Collect(ctx, s.caseLayout, func(ctx context.Context, node string) ([]int, error) {
 		return nil, s.db.QueryRow(ctx, settleCasesSQL, node).Scan(new(int))

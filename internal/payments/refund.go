@@ -16,7 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
-// maxListInterval is the longest Retry-After while a lost refund may be in flight. The provider may list it at any moment.
+// maxListInterval is the longest Retry-After that a client gets while a lost refund request may still be in flight. It
+// is short, because the provider may list that refund at any moment.
 const maxListInterval = 30 * time.Second
 
 // RefundRequest is a client's request for a refund, validated.
@@ -104,8 +105,8 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 	}
 }
 
-// describeAccounts returns p_accounts of start_refund for the accounts that a payment of this
-// merchant may have used.
+// describeAccounts returns the value for start_refund's parameter p_accounts. It describes the provider accounts that a
+// payment of this merchant may have used.
 func (s *Service) describeAccounts(merchant string) (string, error) {
 	type rules struct {
 		Prefix string `json:"prefix"`

@@ -57,8 +57,8 @@ func (s *Service) reverseCharge(ctx context.Context, m Movement, status psp.Resu
 		unapplied = result.ReversalRefused
 	}
 	if unapplied {
-		// Withdraw the record of the refused reversal. If that fails, a later reversal returns a payment that could
-		// have been kept, which is safe.
+		// Withdraw the record of the refused reversal. If the withdrawal fails, a later reversal may refund a payment
+		// that could have been kept, which is the safe direction.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTime)
 		defer cancel()
 		err := s.finishing(m.OrderID, busyWait).QueryRow(ctx, withdrawReversalSQL, m.Merchant, m.OrderID, m.attemptID, sentAt, earlierSentAt).Scan(new(bool))

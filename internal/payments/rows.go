@@ -82,7 +82,8 @@ func (r *MovementRow) Movement() Movement {
 	}
 }
 
-// numberOf returns the merchant reference. Schema version 3 stored none: it used the order ID, at Stripe with the attempt's number.
+// numberOf returns the merchant reference. Schema version 3 stored no reference. It used the order ID, and at Stripe it
+// appended the attempt's number.
 func numberOf(number *string, provider, orderID string, attempt *int32) string {
 	switch {
 	case number != nil:
@@ -126,7 +127,7 @@ func (r *resultRow) newCharge(p startChargeParams, metadata map[string]string) M
 	return charge
 }
 
-// taskRow is one row of payments.task. task is empty if another transaction has the attempt.
+// taskRow is one row of payments.task. task is empty if another transaction has locked the attempt.
 type taskRow struct {
 	task     string
 	fence    *int64

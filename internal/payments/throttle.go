@@ -12,7 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// maxPause bounds a provider's Retry-After, so that a wrong value cannot stop an operation for longer.
+// maxPause bounds a provider's Retry-After, so that a wrong value cannot block an operation indefinitely.
 const maxPause = time.Hour
 
 // defaultQueriesPerSecond is for a provider that publishes no limit.
@@ -45,8 +45,8 @@ func newLimiter(perSecond int) *rate.Limiter {
 	return rate.NewLimiter(rate.Limit(perSecond), perSecond)
 }
 
-// call makes a call, unless the provider has asked for a pause in this operation: then the
-// result is the rejection that the provider would send.
+// call makes a call, unless the provider has asked for a pause in this kind of operation. During such a pause, it
+// returns the rejection that the provider would send.
 func (t *throttle) call(operation string, call func() psp.Result) psp.Result {
 	if operation == "close" {
 		operation = "query" // A close may include a status query, so the two share one pause.

@@ -34,7 +34,7 @@ func TestWhatALossMeansForARefund(t *testing.T) {
 	const lost = "ask_first 00:07:00 needs_client"
 	refunding := then(orderPaid, step{`test.refund('o', 'k1', 'r')`, "claimed"})
 	opened := step{`count(*) FROM payments.open_recovery(now())`, "1"}
-	// A charge ID has the time at which it was made.
+	// A charge ID encodes its creation time, so this one is built from now().
 	adopted := step{`test.event('paid', jsonb_build_object('order_id', 'o', 'mark',
 		'ch_' || lpad(to_hex((extract(epoch FROM now()) * 1000)::bigint), 12, '0') || substr(` + ownMark + `, 16)))`, "applied"}
 	timeIsOver := step{`payments.end_recovery()`, "true"}

@@ -47,8 +47,8 @@ func (r *Reconciler) poll(ctx context.Context, pools map[string]*pool, running *
 	}
 }
 
-// fill hands one page of due attempts to the workers as they become free. It waits for the
-// claims, but not for the provider, and reports whether another page is worth listing.
+// fill hands one page of due attempts to the workers as they become free. It waits until the attempts are claimed, but
+// not for their provider calls. It reports whether another page is worth listing.
 func (r *Reconciler) fill(ctx context.Context, p *pool, running *sync.WaitGroup) bool {
 	size := 2 * cap(p.workers)
 	page, err := r.service.ListDue(ctx, []string{p.provider}, size)

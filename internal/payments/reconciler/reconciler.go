@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// expiryWorkers is how many orders are closed at a time: enough to share commits.
+	// expiryWorkers is how many orders are closed at a time. It is large enough for their database calls to be batched.
 	expiryWorkers = 16
-	// pollEvery is how often a server looks for due attempts, in one call for all providers.
-	// It varies by half, so that servers that started together do not look together.
+	// pollEvery is how often a server looks for due attempts, in one call for all providers. The interval varies
+	// randomly by up to half, so that servers that started together do not poll at the same moment.
 	pollEvery = time.Second
 	// expireEvery is how often expired orders are closed.
 	expireEvery = 2 * time.Second
@@ -34,8 +34,8 @@ type Reconciler struct {
 	log     *slog.Logger
 }
 
-// New creates a Reconciler. respond builds the responses that the API would have stored.
-// A command passes nil for lost, and so leaves recovery to the servers.
+// New creates a Reconciler. respond builds the responses that the API would have stored. A CLI command passes nil for
+// lost, and so leaves recovery to the servers.
 func New(service *payments.Service, lost *recovery.Recovery, respond payments.Respond, log *slog.Logger) *Reconciler {
 	return &Reconciler{service: service, lost: lost, respond: respond, log: log}
 }

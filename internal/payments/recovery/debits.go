@@ -9,15 +9,17 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// A direct debit that was sent before a loss can take effect minutes later. Where the provider allows it, recovery closes
-// every such debit before its order takes another. The provider's list finds those that have no row, and the
-// look-up of an order finds those whose row does not show that they were sent again.
+// A direct debit that was sent before the database lost commits can take effect minutes later. Where the provider
+// allows it, recovery closes every such debit before its order accepts another debit. Debits without a database row are
+// found in the provider's list of debits. Debits that have a row, but whose resend was lost, are found by the look-up
+// of their order.
 
 const isChargeLostSQL = `SELECT payments.is_charge_lost(p_charge_id => $1::text, p_order_id => $2::text, p_account => $3::text,
        p_prefix => $4::text, p_detected_at => $5::timestamptz)`
 
-// stopLostDebits closes the account's direct debits that have no row, and adopts those that are paid or in progress.
-// A card that needs a pre-debit notice stays in progress for a day, and its row then blocks only its own order.
+// stopLostDebits closes the account's direct debits that have no database row. If a debit is already paid or in
+// progress, it records the debit instead. A card that needs a pre-debit notice stays in progress for a day; once it is
+// recorded, it blocks only its own order.
 func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list eventList, since time.Time) error {
 	debits, err := list.debits.ListDebits(ctx, since)
 	if err != nil {
@@ -70,9 +72,12 @@ func (o *orderSearch) mayHaveLostResend(m payments.Movement) bool {
 	return !o.dryRun && lostAt != nil && !m.CreatedAt.After(*lostAt) && m.Trade().Direct && m.Status != payments.Pending
 }
 
-// stopLostResend closes a failed charge that a lost request may have sent again, and reports whether no lost request
-// can still pay it. An unresolved charge that the provider has not tried is not closed, because that would look like a
-// decline. It stays unchecked until the reconciler has failed it.
+// stopLostResend handles a charge that a lost request may have sent again, and reports whether it is certain that no
+// lost request can still pay it.
+//
+// A failed charge is closed at the provider. An unresolved charge is only queried, because closing one that the
+// provider has not tried would look like a decline. In that case the provider stays unchecked for this order until the
+// reconciler has marked the charge as failed.
 func (o *orderSearch) stopLostResend(ctx context.Context, m payments.Movement) bool {
 	if m.Status != payments.Failed {
 		verdict := o.query(ctx, m, false)

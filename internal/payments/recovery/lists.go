@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	// listMargin is how long before the loss the reading of an event list starts. It allows for clocks that differ, and
-	// for webhooks that arrived late and were then lost.
+	// listMargin extends the period that is read from an event list back to this long before the loss. It allows for
+	// clocks that differ, and for webhooks that arrived late and were then lost.
 	listMargin = 10 * time.Minute
 	// listLease is how soon another server takes over reading a list after its reader has died.
 	listLease = 30 * time.Second
-	// listRetries is how often one call is repeated before the failure is recorded for operators.
+	// listRetries is how many times one call is repeated before the failure is recorded for operators.
 	listRetries = 4
 	// listConcurrency is the number of concurrent list calls. It is enough to reach Stripe's rate limit even if each
 	// call takes a second.
@@ -47,7 +47,8 @@ type eventList struct {
 	// required means that the provider's references cannot be derived from an order ID, so only the list can find its
 	// lost payments.
 	required bool
-	// lag is how long after a loss a reading must begin to be final.
+	// lag is how long after a loss the list may still lack events. Only a reading that begins at least this long after
+	// the loss is final.
 	lag time.Duration
 }
 
@@ -91,7 +92,8 @@ type eventLists struct {
 	finished sync.Map
 }
 
-// awaitList starts a reading if one is due, and reports whether the final reading has been applied in time for a look-up.
+// awaitList starts to read the list if that is due, and waits for at most payments.LookupTime. It reports whether the
+// final reading (see eventList.lag) has been applied.
 func (r *Recovery) awaitList(ctx context.Context, window lossWindow, list eventList) bool {
 	if window.DetectedAt == nil || slices.Contains(window.Listed, list.name()) {
 		return true
@@ -110,8 +112,8 @@ func awaitReading(ctx context.Context, done <-chan singleflight.Result) bool {
 	}
 }
 
-// startList reads a list in the background, if it is due and no other server has it. The result says whether
-// its final reading has been applied.
+// startList reads a list in the background, if it is due and no other server is reading it. The result says whether its
+// final reading has been applied.
 func (r *Recovery) startList(window lossWindow, list eventList) <-chan singleflight.Result {
 	key := fmt.Sprint(window.DetectedAt.UnixMicro(), list.name())
 	return r.lists.running.DoChan(key, func() (any, error) {
@@ -204,8 +206,9 @@ func (r *Recovery) readList(ctx context.Context, list eventList, since time.Time
 }
 
 // applyEvents applies a list's events in order, except for payments that payonce refunded automatically. Such a payment
-// was an excess, so the order's real payment is looked up and credited first. The refund is then applied before its own
-// payment, so that this payment does not confirm an order.
+// was an extra one that its order did not accept, so it is applied last, after the order's real payment has been looked
+// up and credited. The extra payment's refund is applied before the payment itself, so that the payment does not
+// confirm an order.
 func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp.Notification) error {
 	installation, err := r.service.InstallationID(ctx)
 	if err != nil {
@@ -242,9 +245,9 @@ func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp
 	return nil
 }
 
-// applyListed applies one event of a list. A payment with neither passback metadata nor our reference prefix is applied
-// like a query result, not like a webhook. It is most likely another program's, so it opens a case only if it was made
-// in the lost period.
+// applyListed applies one event of a list. If the account has no reference prefix and a payment has no passback
+// metadata, the payment most likely belongs to another program. It is then applied like a query result instead of a
+// webhook, so that it opens a case only if it was made in the period whose commits were lost.
 func (r *Recovery) applyListed(ctx context.Context, list eventList, n psp.Notification) error {
 	if n.Event != psp.EventPaid || n.Mark.ChargeID != "" || n.More != nil || r.service.NumberPrefixes()[list.account] != "" {
 		return r.applyFound(ctx, list.account, list.provider, n)

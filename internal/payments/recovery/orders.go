@@ -28,9 +28,9 @@ const (
 
 // Lookup is what the providers know about an order.
 type Lookup struct {
-	// Payments are those that the database did not have as paid.
+	// Payments are the payments that the providers reported and that the database had not recorded as paid.
 	Payments []FoundPayment
-	// Unchecked are the providers that did not respond. The sweep asks them again.
+	// Unchecked are the providers that did not respond. The background sweep queries them again.
 	Unchecked []string
 }
 
@@ -77,8 +77,8 @@ type lookupPlan struct {
 	Refunds   []retriableRefund
 }
 
-// LookUp asks the providers about an order, which the database need not know, and adopts its
-// payments and refunds. With dryRun it records none, and reads no account-wide list.
+// LookUp queries the providers about an order, which need not exist in the database, and records the payments and
+// refunds that they report. With dryRun it records nothing, and reads no account-wide list.
 func (r *Recovery) LookUp(ctx context.Context, merchant, orderID string, dryRun bool) (Lookup, error) {
 	return r.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, within: r.service.Policy().Deadline, again: true, dryRun: dryRun})
 }
@@ -89,7 +89,8 @@ func (r *Recovery) LookUpForRequest(ctx context.Context, merchant, orderID strin
 	return err
 }
 
-// LookUpForDueWork makes an order's first look-up in a window, so that the reconciler does not wait for the sweep to reach it.
+// LookUpForDueWork makes an order's first look-up in a recovery window, so that the reconciler does not have to wait
+// until the background sweep reaches that order.
 func (r *Recovery) LookUpForDueWork(ctx context.Context, merchant, orderID string) error {
 	if !r.isActive() {
 		return nil
@@ -98,7 +99,8 @@ func (r *Recovery) LookUpForDueWork(ctx context.Context, merchant, orderID strin
 	return err
 }
 
-// prepare reads what a look-up needs. Right after a crash it first gives the servers time to prove that none is needed.
+// prepare reads what a look-up needs. Right after a crash it first gives the servers time to prove that no commits were
+// lost, which makes the look-up unnecessary.
 func (r *Recovery) prepare(ctx context.Context, order orderLookup) (lookupPlan, error) {
 	var hold time.Duration
 	if order.isAwaited() {

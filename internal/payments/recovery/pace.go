@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// requestShare is the rate of the look-ups that buyers wait for, as a multiple of the background rate. Each order
-	// has three references, so this allows slightly more new orders per second than the background rate.
+	// requestShare is the rate of the look-ups that buyers wait for, as a multiple of the background rate. Each look-up
+	// queries three references, so this allows slightly more new orders per second than the background rate.
 	requestShare = 4
 	// hangsFor is how long requests skip a provider after a call to it has timed out. The background sweep queries it
 	// instead.

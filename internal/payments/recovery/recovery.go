@@ -51,7 +51,8 @@ type Recovery struct {
 	log     *slog.Logger
 	listLag *time.Duration // nil: each provider's own
 
-	// windowSeenAt is when a call last found a window that is not narrowed.
+	// windowSeenAt is when a call last found an open recovery window. A window that has been narrowed to the accounts
+	// and orders that could not be checked does not count.
 	windowSeenAt atomic.Pointer[time.Time]
 }
 
@@ -91,7 +92,7 @@ func (r *Recovery) noteWindow(seen bool) {
 	}
 }
 
-// isActive reports whether a window was open a moment ago.
+// isActive reports whether a recovery window was seen open within the last five ticks.
 func (r *Recovery) isActive() bool {
 	seenAt := r.windowSeenAt.Load()
 	return seenAt != nil && time.Since(*seenAt) < 5*tick
@@ -129,8 +130,8 @@ func (r *Recovery) Run(ctx context.Context) {
 }
 
 func (r *Recovery) startWork(ctx context.Context, jobs *jobs) error {
-	// Check in first. Tracking writes the heartbeat that later dates the start of a loss, so it must not run on a
-	// database with an undetected loss.
+	// Check in first. Tracking the window writes a heartbeat, whose time is later used as the start of a loss. It must
+	// therefore not run on a database with an undetected loss.
 	if r.witness != nil {
 		if err := r.witness.CheckInIfOverdue(ctx); err != nil {
 			return err
@@ -212,7 +213,8 @@ func (r *Recovery) recoverNode(ctx context.Context, node string) error {
 	return err
 }
 
-// track queues the orders of a node's window, and returns it with the lists that it reads.
+// track queues the orders of a node's recovery window for their look-ups. It returns the window and the event lists
+// that must be read for it.
 func (r *Recovery) track(ctx context.Context, node string) (lossWindow, []eventList, error) {
 	lists, names := r.listEventLists(), map[bool][]string{true: {}, false: {}}
 	for _, list := range lists {

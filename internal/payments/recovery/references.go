@@ -24,7 +24,7 @@ type referenceLookup struct {
 	Charge                    *payments.MovementRow
 }
 
-// lookUpReferences asks the providers about all such lines that are due.
+// lookUpReferences asks the providers about each referenceLookup that is due.
 func (r *Recovery) lookUpReferences(ctx context.Context) error {
 	for done := ""; ; {
 		var claimed string

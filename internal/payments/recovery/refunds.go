@@ -8,7 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// retriableRefund is a refund that has not succeeded, and so may have been retried in the lost period.
+// retriableRefund is a refund that has not succeeded, and so may have been retried in the period whose commits were
+// lost.
 type retriableRefund struct {
 	Row *payments.MovementRow
 	// Retries has the possible references of each later attempt.

@@ -46,8 +46,8 @@ func (o *orderSearch) run(ctx context.Context, installation string) {
 		lost := lost
 		lost.Provider = name
 		group.Go(func() error {
-			// On an order's first look-up, a client's request skips a provider that is hanging. A request waits for
-			// that provider only after an earlier look-up has left the order unchecked.
+			// If this is the order's first look-up, a client's request skips a provider that is hanging. The request
+			// waits for that provider only if an earlier look-up has already left the order unchecked.
 			skipped := name == o.except || o.isAwaited() && o.plan.Unchecked == nil && o.pacerOf(account, name).isHanging()
 			if skipped || !allHold(func() bool { return o.queryKnown(ctx, name) }, func() bool { return o.searchLost(ctx, installation, lost) }) ||
 				o.mayLag(lost, began) {
@@ -78,8 +78,8 @@ func allHold(checks ...func() bool) bool {
 	return !failed.Load()
 }
 
-// mayLag reports whether a search found no payment, but began so soon after the loss that the provider's
-// queries may not show one yet. The provider then stays unchecked.
+// mayLag reports whether a search that found no payment may have missed one, because it began so soon after the loss
+// that the provider's queries may not show the payment yet. The provider then stays unchecked for this order.
 func (o *orderSearch) mayLag(lost payments.Movement, began time.Time) bool {
 	provider, configured := o.service.Provider(lost.Account, lost.Provider)
 	if !configured || o.dryRun || o.plan.Window.DetectedAt == nil {
@@ -120,8 +120,9 @@ func (o *orderSearch) queryKnown(ctx context.Context, provider string) bool {
 	return true
 }
 
-// searchLost looks for charges that have no row, under each reference that the order may have used. It relies on the provider's
-// list only if the references cannot be derived. Alipay's list may lack payments that were settled to a bank account.
+// searchLost looks for charges that have no row, under each reference that the order may have used. It relies on the
+// provider's event list only if the references cannot be derived, because a list may be incomplete: Alipay's may lack
+// payments that were settled to a bank account.
 func (o *orderSearch) searchLost(ctx context.Context, installation string, lost payments.Movement) bool {
 	provider, configured := o.service.Provider(lost.Account, lost.Provider)
 	if !configured {
@@ -144,8 +145,8 @@ func (o *orderSearch) searchLost(ctx context.Context, installation string, lost 
 	}
 	prefix := o.service.NumberPrefixes()[lost.Account]
 	lost.ID = payments.NewChargeID(installation, prefix, o.merchant, o.orderID, "")
-	// Each round queries, concurrently, all the references that the search must try even if the provider knows none of
-	// them.
+	// Each round concurrently queries the next references, up to the point where the search would end if the provider
+	// knew none of them. A reference that the provider does know leads to another round.
 	var recording sync.Mutex
 	for {
 		var round []func() bool

@@ -21,8 +21,8 @@ const (
 	// checkInTime bounds one check-in, so that an unresponsive connection does not use up the time that servers have to
 	// check in after a crash.
 	checkInTime = 3 * time.Second
-	// overdueAfter is how long a server may go without a check-in before it must check in ahead of a claim. It is
-	// shorter than any restore takes, and longer than the pause between check-ins.
+	// overdueAfter is how long a check-in stays valid. After that, the server must check in again before it claims a
+	// key. It is shorter than any restore takes, and longer than the pause between check-ins.
 	overdueAfter = 3 * time.Second
 	// keptReceipts is how many receipts a server keeps, which is far more than the writes that can be in flight at
 	// once. Older receipts are not needed: if the newer writes survived a crash, so did the older ones.
@@ -32,19 +32,21 @@ const (
   FROM payments.check_in(p_server => $1::text, p_confirmed_at => $2::timestamptz, p_receipts => nullif($3::text, '')::jsonb) AS c`
 )
 
-// The states of payments.check_in, beside "clear".
+// These are the states that payments.check_in returns, in addition to "clear".
 const (
 	sendReceipts      = "send_receipts"
 	windowProvisional = "provisional"
 	windowOpen        = "open"
 )
 
-// Witness is one server's memory of what the database has confirmed to it. payments.check_in explains the proof.
+// Witness remembers the writes that the database has confirmed to one server. About once a second, the server calls
+// payments.check_in (a check-in), which detects whether a crash has lost any of them. That function's header explains
+// how.
 type Witness struct {
 	id string
 	db guard.DB
 
-	// regular is set once check-ins run in the background. inContactUntil is nil after one has failed.
+	// regular is set once check-ins run in the background. inContactUntil is nil after a check-in has failed.
 	regular        atomic.Bool
 	inContactUntil atomic.Pointer[time.Time]
 	checking       singleflight.Group
@@ -69,9 +71,9 @@ func (w *Witness) Note(receipt payments.Receipt) {
 	w.noted++
 }
 
-// CheckInIfOverdue implements payments.Witness. It is needed because a database that was restored from a copy taken
-// after a clean shutdown cannot detect the loss itself, and behind a pooler the server does not even see a new
-// connection.
+// CheckInIfOverdue implements payments.Witness. It is needed when the database is restored from a copy that was taken
+// after a clean shutdown. Such a database cannot detect the loss itself, and behind a connection pooler this server
+// does not even see a new connection.
 func (w *Witness) CheckInIfOverdue(ctx context.Context) error {
 	if until := w.inContactUntil.Load(); !w.regular.Load() || until != nil && time.Now().Before(*until) {
 		return nil
