@@ -35,7 +35,7 @@ type Config struct {
 	AppID string
 	// PrivateKey is the application's RSA key, PEM or bare base64.
 	PrivateKey string
-	// AlipayPublicKey verifies Alipay's responses.
+	// AlipayPublicKey verifies Alipay's responses and webhooks.
 	AlipayPublicKey string
 	// AppCert, AlipayCert and RootCert are the PEM files that the platform issues: appCertPublicKey_….crt,
 	// alipayCertPublicKey_RSA2.crt and alipayRootCert.crt.

@@ -133,10 +133,11 @@ func (c *certificates) ensureLoaded(ctx context.Context, number string) error {
 	return nil
 }
 
-// check accepts a downloaded certificate only if it is the requested one and either has the key that is
-// already trusted, or names Alipay and has an issuer that the root certificates signed. The name and the
-// length of the chain are checked because the same roots also cover every merchant's certificate, with which
-// a merchant could sign another certificate.
+// check verifies a downloaded certificate, which must be the requested one. If it has the key that is already trusted,
+// it is accepted. Otherwise it must name Alipay, and a root certificate must have signed its issuer directly.
+//
+// The name and the length of the chain matter because the same roots also cover every merchant's certificate. A
+// merchant could use its own certificate to sign another one.
 func (c *certificates) check(chain []*x509.Certificate, number string, now time.Time) error {
 	switch {
 	case len(chain) == 0 || !isRSA(chain[0]) || certificateSN(chain[0]) != number:

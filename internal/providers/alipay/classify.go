@@ -25,9 +25,9 @@ const (
 	codeTradeNotExist = "ACQ.TRADE_NOT_EXIST"
 )
 
-// outcomes are what an error code means for a charge and for a refund. The zero value, in doubt, applies
-// where the code is not documented for that operation. The field again means that the refund may be resent
-// under the same reference once the merchant has fixed the cause.
+// outcomes holds what an error code means for a charge and for a refund. The zero value, in doubt, applies where the
+// code is not documented for that operation. The field again means that the refund may be resent under the same
+// reference once the merchant has fixed the cause.
 type outcomes struct {
 	charge, refund psp.Verdict
 	again          bool

@@ -82,9 +82,9 @@ func payableUntil(request psp.ChargeRequest, now time.Time, longest time.Duratio
 	return last
 }
 
-// linkExpired reports whether the trade's QR code or link can no longer be opened. trade.ExpiresAt is
-// normally the time that Charge returned, if that response arrived. It can also be an order expiry that is
-// earlier than Alipay allows, so the shortest lifetime of a link must have passed too.
+// linkExpired reports whether the trade's QR code or link can no longer be opened. trade.ExpiresAt is normally the time
+// that Charge returned. If that response never arrived, it can be the order's expiry, which may be earlier than the
+// link's, because Alipay enforces a minimum lifetime. That minimum must therefore have passed too.
 func linkExpired(trade psp.Trade) bool {
 	if trade.ExpiresAt.IsZero() {
 		return clock.Now().Sub(trade.StartedAt) >= qrCodeTTL+psp.CloseGrace

@@ -64,9 +64,9 @@ func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []
 // lookUpTime bounds the query that a refund webhook waits for.
 const lookUpTime = 5 * time.Second
 
-// addRefundAmount queries the amount of the refund that a webhook names. The webhook has only the total
-// refunded so far, and subtracting totals gives wrong amounts when webhooks are lost or reordered. The event
-// keeps just the total if that is the whole payment, or if the query will never find the refund.
+// addRefundAmount queries the amount of the refund that a webhook names. The webhook has only the total refunded so
+// far, and subtracting totals gives wrong amounts when webhooks are lost or reordered. The event keeps the total in two
+// situations: the whole payment has been refunded, or the query still finds no refund after the in-flight window.
 func (p *Provider) addRefundAmount(ctx context.Context, n psp.Notification, refundedAt time.Time) (psp.Notification, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookUpTime)
 	defer cancel()

@@ -169,7 +169,7 @@ func TestPublishedNotification(t *testing.T) {
 	}
 }
 
-// notification builds a webhook form as Alipay posts it, signed with the key platform.
+// notification builds a webhook form as Alipay posts it, signed with the test key that the variable platform holds.
 func notification(t *testing.T, change map[string]string) []byte {
 	t.Helper()
 	made := psptest.Keys(t)

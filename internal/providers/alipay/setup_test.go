@@ -88,7 +88,7 @@ func newRawGateway(t *testing.T, answer func(method string) string) *gateway {
 	return g
 }
 
-// newForPlatform creates an adapter that trusts the key platform.
+// newForPlatform creates an adapter that trusts the test key that the variable platform holds.
 func newForPlatform(t *testing.T, address, sellerID string) *alipay.Provider {
 	t.Helper()
 	made := psptest.Keys(t)
@@ -105,7 +105,7 @@ func newForPlatform(t *testing.T, address, sellerID string) *alipay.Provider {
 	return provider
 }
 
-// signed returns the RSA2 signature of text with the key platform.
+// signed returns the RSA2 signature of text under the test key that the variable platform holds.
 func signed(t *testing.T, text string) string {
 	t.Helper()
 	key, err := platform()
@@ -118,7 +118,8 @@ func signed(t *testing.T, text string) string {
 
 func cny(fen int64) money.Money { return money.Money{Amount: fen, Currency: "CNY"} }
 
-// order is a request for a buyer who is known, so that Alipay makes its trade at once.
+// order returns a charge request that has a buyer_id, so that Alipay creates the trade immediately instead of waiting
+// for a scan.
 func order(id string, fen int64) psp.ChargeRequest {
 	return psp.ChargeRequest{
 		Number: id, Money: cny(fen), Subject: "Tea", Fields: map[string]string{"buyer_id": "2088102146225135"},

@@ -35,8 +35,8 @@ type Trouble struct {
 	// Do describes the fix and where to make it in the provider's console. If it is empty, the kind's default
 	// advice applies.
 	Do string
-	// Affects is the only function that the problem breaks. It is zero if the problem breaks all functions, or
-	// something that is not a Function.
+	// Affects is the only function that the problem breaks. It is zero if the problem breaks all functions, or if it
+	// breaks something that is not a Function.
 	Affects Function
 	// Code and RequestID are the provider's, if it responded.
 	Code, RequestID string

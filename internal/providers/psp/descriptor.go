@@ -33,8 +33,8 @@ type Descriptor struct {
 	// Declines and RefundFailures list the provider's failure codes by their meaning.
 	Declines       map[DeclineReason][]string
 	RefundFailures map[RefundFailure][]string
-	// FinalRefundCodes are the codes of refund failures that no retry can overcome, although their
-	// RefundFailure is not final in general.
+	// FinalRefundCodes lists the refund failure codes that no retry can overcome, although other codes with the same
+	// RefundFailure can be retried.
 	FinalRefundCodes []string
 	// RefundArrival says when a buyer receives a refund. It is optional.
 	RefundArrival i18n.Text

@@ -18,7 +18,7 @@ import (
 // ListEvents makes one provider call at a time and does not retry. Concurrent calls of ListEvents must not share a
 // ListProgress.
 type ListProgress struct {
-	// Retries is how often a failed call is repeated before ListEvents gives up.
+	// Retries is how many times a failed call is repeated before ListEvents gives up.
 	Retries int
 	// Concurrency is how many entries are looked up at a time. Zero means one.
 	Concurrency int

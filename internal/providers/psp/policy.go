@@ -29,8 +29,8 @@ type Policy struct {
 	// QueryLag is how long a status query may miss a completed direct debit. For this long after the database has lost
 	// commits, no direct debit is sent for an order that seems unpaid.
 	QueryLag time.Duration
-	// BankDebits says that a buyer can start a debit on a payment page that stays unpaid for days. No direct debit is
-	// sent for an order with such a page until the provider has confirmed that the page is closed.
+	// BankDebits says that a buyer can use a payment page to start a bank debit, whose money takes days to arrive. No
+	// direct debit is sent for an order with such a page until the provider has confirmed that the page is closed.
 	BankDebits bool
 	// CancelRefunds means that a cancel refunds any payment that exists under its reference when the cancel arrives.
 	// ReportsCancelRefunds means that a webhook reports this as a full refund. `make generate` copies both into the SQL

@@ -103,67 +103,71 @@ type Trade struct {
 // Result is a provider's classified response.
 type Result struct {
 	Verdict Verdict
-	// Barred qualifies NotFound: no request that is still in flight can move the money.
+	// Barred applies only to NotFound. It means that no request that is still in flight can move the money.
 	Barred bool
-	// Underway qualifies InDoubt: the provider is still processing another request for this money, so a
-	// NotFound proves nothing yet.
+	// Underway applies only to InDoubt. It means that the provider is still processing another request for this money,
+	// so a NotFound proves nothing yet.
 	Underway bool
-	// Undelivered qualifies a refund's Pending: the money has left the merchant but cannot reach the buyer.
-	// The provider holds it until the merchant names a destination.
+	// Undelivered applies only to a Pending refund. It means that the money has left the merchant but cannot reach the
+	// buyer. The provider holds it until the merchant names a destination.
 	Undelivered bool
-	// Again qualifies a refund's Terminal: the same reference may be resent later, for example once the
-	// merchant's balance suffices. A new reference could refund twice.
+	// Again applies only to a Terminal refund. It means that the same reference may be resent later, for example once
+	// the merchant's balance suffices. A new reference could refund twice.
 	Again bool
-	// Ended goes with Terminal from Charge or Refund: this is the final state of the payment or refund itself, not a
-	// rejection of one request, so no earlier request can change it. Terminal from a query or from Close is always
-	// final in this sense.
+	// Ended applies only to Terminal from Charge or Refund. It means that the payment or refund itself has ended, not
+	// just that one request was rejected, so no earlier request can change the result. Terminal from a query or from
+	// Close is always final in this sense.
 	Ended bool
-	// Invalid qualifies Terminal from Charge: the provider blames this field of the request, and not the buyer.
+	// Invalid applies only to Terminal from Charge. It names the request field that caused the rejection, which is
+	// then not a decline of the buyer.
 	Invalid *FieldError
 	// Spent says that the reference, or the idempotency key derived from it, cannot be used for another try. Once the
 	// failure is proven, a retry needs a new attempt with a new reference.
 	Spent bool
-	// InUse qualifies Transient from Charge: an unpaid or closed payment with different parameters has this
-	// reference, so the charge needs the next one.
+	// InUse applies only to Transient from Charge. It means that an unpaid or closed payment with different parameters
+	// has this reference, so the charge needs the next reference.
 	InUse bool
-	// Repeated qualifies Spent from Charge: the provider has seen this reference before, perhaps for an attempt whose
-	// database row was lost. The next reference can be tried at once.
+	// Repeated applies only to Spent from Charge. It means that the provider has seen this reference before, perhaps
+	// for an attempt whose database row was lost. The next reference can be tried at once.
 	Repeated bool
-	// Prompting qualifies Pending for a trade that was not known to be a direct debit. It means that the buyer is being
-	// asked to approve a debit.
+	// Prompting applies only to a Pending trade that was not known to be a direct debit. It means that the buyer is
+	// being asked to approve a debit.
 	Prompting bool
-	// Fallback qualifies Repeated: the provider has rejected the adapter's preferred parameters, and Fallback names the
-	// alternative parameters that the next charge should use.
+	// Fallback applies only to Repeated. It is set if the provider has rejected the adapter's preferred parameters. It
+	// names the alternative parameters that the next charge should use.
 	Fallback string
-	// Replayed goes with InDoubt: the provider repeated a stored error, so this request
-	// started nothing and does not extend the in-flight window.
+	// Replayed applies only to InDoubt. It means that the provider repeated a stored error, so this request started
+	// nothing and does not extend the in-flight window.
 	Replayed bool
-	// Debiting goes with a charge's Pending: a debit is in progress, such as a bank debit or a
+	// Debiting applies only to a Pending charge. It means that a debit is in progress, such as a bank debit or a
 	// payment code that awaits the buyer's password. It blocks other charges of the order.
 	Debiting bool
-	// Submitted goes with a charge's Pending: the buyer has chosen a voucher, a bank transfer or a bank debit, and
-	// its money can arrive days after the page has ended.
+	// Submitted applies only to a Pending charge. It means that the buyer has chosen a voucher, a bank transfer or a
+	// bank debit, and its money can arrive days after the page has ended.
 	Submitted bool
-	// Reversed goes with a charge's Terminal: our cancel or reversal has returned whatever was paid.
+	// Reversed applies only to a Terminal charge. It means that our cancel or reversal has returned whatever was paid.
 	Reversed bool
-	// Reversible goes with a result of Close that only reports the charge's status. It means that only a reversal can
-	// end the charge, and a reversal would also refund a payment. The caller records the reversal and then calls Close
-	// again with Trade.Reverse.
+	// Reversible is set by a Close that has only queried the charge's status. It means that only a reversal can end the
+	// charge, and a reversal would also refund a payment. The caller records the reversal and then calls Close again
+	// with Trade.Reverse.
 	Reversible bool
-	// ReversalRefused goes with the result of Close with Trade.Reverse: the reversal was not applied and never will be.
+	// ReversalRefused is set only by a Close with Trade.Reverse. It means that the reversal was not applied and never
+	// will be.
 	ReversalRefused bool
-	// Refunded goes with a charge's Succeeded: some or all of it has been refunded since.
+	// Refunded applies only to a Succeeded charge. It means that some or all of the charge has been refunded since.
 	// RefundedTotal is how much, or zero if the provider does not say.
 	Refunded      bool
 	RefundedTotal money.Money
-	// Rejected goes with a charge's InDoubt: the provider has responded with a client error whose code is unknown. The
-	// request is no longer in flight, so "not found" after Policy.QueryLag proves a decline.
+	// Rejected applies only to an InDoubt charge. It means that the provider has responded with a client error whose
+	// code is unknown. The request is no longer in flight, so "not found" after Policy.QueryLag proves a decline.
 	Rejected bool
-	// SavedMethod goes with a charge's Succeeded: the provider's ID of the payment method that was saved for later charges.
+	// SavedMethod applies only to a Succeeded charge. It is the provider's ID of the payment method that was saved for
+	// later charges.
 	SavedMethod string
-	// Advice goes with a charge's Terminal: the provider's own code for whether to try again.
+	// Advice applies only to a Terminal charge. It is the provider's own code for whether to try again.
 	Advice string
-	// NeedsBuyer goes with the Terminal of an off-session charge: its card must not be tried again without the buyer.
+	// NeedsBuyer applies only to a Terminal off-session charge. It means that the card must not be tried again without
+	// the buyer.
 	NeedsBuyer bool
 	// RetryAfter is how long the provider asked us not to repeat this kind of call.
 	RetryAfter time.Duration
@@ -265,7 +269,8 @@ type Notification struct {
 	OtherIDs []string
 	// SavedMethod is as in Result.
 	SavedMethod string
-	// Warning goes with EventOther: the webhook needs a person's attention, and is logged with this text.
+	// Warning applies only to EventOther. It means that the webhook needs a person's attention, and is logged with
+	// this text.
 	Warning string
 	// Money is the order's amount as the provider has it.
 	Money money.Money
@@ -277,7 +282,7 @@ type Notification struct {
 	// RefundID is set for refund events. It is the merchant's refund reference, or the provider's ID for a
 	// refund made outside payonce.
 	RefundID string
-	// Debiting goes with EventWaiting: a debit has begun, as in Result.
+	// Debiting applies only to EventWaiting. It means that a debit has begun, as in Result.
 	Debiting bool
 	// RefundTradeNo is the provider's id of the refund, as in the TradeNo of its Result.
 	RefundTradeNo string
@@ -329,8 +334,8 @@ type Provider interface {
 	Charge(context.Context, ChargeRequest) Result
 	// Query returns the status of a charge, identified by its merchant reference.
 	Query(context.Context, Trade) Result
-	// Close makes a charge that is waiting for its buyer unpayable. Only Terminal confirms that. A paid
-	// charge returns Succeeded. Any other outcome changes nothing, and Close is called again.
+	// Close makes a charge that is waiting for its buyer unpayable. Only the verdict Terminal confirms the close. A
+	// paid charge returns Succeeded. Any other outcome changes nothing, and Close is called again.
 	Close(context.Context, Trade) Result
 	Refund(context.Context, RefundRequest) Result
 	QueryRefund(context.Context, RefundRequest) Result

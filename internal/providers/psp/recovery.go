@@ -8,9 +8,8 @@ import (
 // EventLister is a Provider that can list what happened on its account, for recovery after
 // the database lost commits.
 type EventLister interface {
-	// ListEvents calls apply for each payment, refund and dispute since a time, oldest first,
-	// in the form and under the Key of its webhook. It stops at the first error. Its calls go
-	// through RetryListCall or ReadListEntry.
+	// ListEvents calls apply for each payment, refund and dispute since a time, oldest first. Each event has the same
+	// form and Key as its webhook. It stops at the first error. Its calls go through RetryListCall or ReadListEntry.
 	ListEvents(ctx context.Context, since time.Time, apply func(Notification) error) error
 	// ListLag is how long an event may take to appear in the list.
 	ListLag() time.Duration

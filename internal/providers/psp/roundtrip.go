@@ -9,7 +9,8 @@ import (
 type Verifiable interface {
 	Provider
 	Checker
-	// PlanRoundTrip describes a test payment by a payment method, or by the most convenient one if it is empty.
+	// PlanRoundTrip describes a test payment by the given payment method. If method is empty, the adapter chooses the
+	// most convenient one.
 	PlanRoundTrip(ctx context.Context, method string) RoundTrip
 }
 
@@ -63,7 +64,7 @@ type RefundedPayment struct {
 // Assumption is provider behavior that an adapter relies on, and that a refunded payment can confirm.
 type Assumption struct {
 	Name, Claim string
-	// Do is the advice if the claim is false and a setting can be the cause.
+	// Do is the advice to show if the assumption turns out to be false and a setting can be the cause.
 	Do string
 	// Test checks the claim without moving money. It also returns the response on which its result is based.
 	Test func(context.Context, Provider, RefundedPayment) (seen Result, holds bool)

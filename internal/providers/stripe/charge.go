@@ -50,9 +50,10 @@ func (p *Provider) offer(ctx context.Context, request psp.ChargeRequest) psp.Res
 // repeatTime is how long after its first request a charge may be repeated.
 const repeatTime = time.Hour
 
-// createOrFind creates the object that the buyer pays on a page. If the idempotency key has a stored 500 response, was
-// used with other parameters or is held by a hanging request, the object may exist anyway. Stripe's list is therefore
-// searched before the next key is used. A duplicate object moves no money, because no buyer ever receives it.
+// createOrFind creates the intent or Checkout Session that the buyer pays on a page. The object may exist even though
+// the call fails: its idempotency key may have a stored 500 response, may have been used with other parameters, or may
+// be held by a hanging request. Stripe's list is therefore searched before the next key is used. A duplicate object
+// moves no money, because no buyer ever receives it.
 func (p *Provider) createOrFind(
 	ctx context.Context, request psp.ChargeRequest, create func(key *string) (psp.Result, error),
 ) psp.Result {
@@ -126,7 +127,7 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 		}
 	}
 	if result.Invalid != nil && (result.Invalid.Field == "amount" || result.Invalid.Field == "currency") {
-		result.Invalid = nil // Stripe accepted both when it created the intent, so another card may work
+		result.Invalid = nil // Stripe accepted the amount and currency when it created the intent, so another card may work
 	}
 	if !result.Replayed && result.Code != codeIdempotency {
 		return result

@@ -138,8 +138,8 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 	n.PaidAt, n.SavedMethod = eventTime(event), savedMethod(&intent)
 	// A bank debit succeeds days after the buyer submitted it, and only Stripe's charge object has the submission time.
 	// If looking that object up fails, the payment is still reported, without a time. The exception is a payment that
-	// saved its payment method: Stripe must redeliver its webhook, because only the charge object shows whether
-	// order_confirmation can name the method.
+	// saved its payment method. Only the charge object shows whether order_confirmation can name that method, so a
+	// failed look-up makes Stripe redeliver the webhook.
 	if !allowsOnlyCards(&intent) {
 		n.PaidAt = time.Time{}
 		if !psp.IsRecorded(ctx, number) {
@@ -164,8 +164,9 @@ func eventTime(event sdk.Event) time.Time {
 }
 
 // parseUnpaidIntent closes the charge of a cancelled intent. Any other status may be out of date, and so only triggers
-// a query. Two kinds of cancellation also trigger only a query: one from schema version 3, where an attempt continued
-// with another intent, and one of a declined off-session intent, whose event lacks the decline's code and advice.
+// a query. Two kinds of cancelled intent also trigger only a query. The first is an intent from schema version 3, whose
+// attempt may have continued with another intent. The second is a declined off-session intent, whose event lacks the
+// decline's code and advice.
 func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	var intent sdk.PaymentIntent
 	if err := json.Unmarshal(object, &intent); err != nil {

@@ -76,8 +76,9 @@ func isPassingError(problem *sdk.Error) bool {
 }
 
 // explainRefusal completes the result of a failed confirm call. If the buyer is present and Stripe rejects the request
-// without a code or a parameter, no bank was involved, so the result blames a request field. Only the error message
-// reveals that the token's Elements had a different setupFutureUsage.
+// without a code or a parameter, no bank was involved, so the result blames a request field. One such cause, a
+// confirmation token whose Stripe Elements had a different setupFutureUsage, can be recognized only by the error
+// message.
 func explainRefusal(result psp.Result, err error, fields map[string]string) psp.Result {
 	var problem *sdk.Error
 	if !errors.As(err, &problem) {
@@ -96,8 +97,9 @@ func explainRefusal(result psp.Result, err error, fields map[string]string) psp.
 }
 
 // addAdvice adds Stripe's advice to a decline (docs.stripe.com/declines/card#retrying-issuer-declines). Only an
-// off-session charge can end with NeedsBuyer, because a buyer who is present can simply enter another card. The advice
-// is optional, so a retry requires both a temporary decline code and no advice against retrying.
+// off-session charge can end with NeedsBuyer, because a buyer who is present can simply enter another card. Stripe does
+// not always send advice, so an off-session charge may be retried only if its decline code is temporary and no advice
+// forbids a retry.
 func addAdvice(result psp.Result, advice string, offSession, isPassing bool) psp.Result {
 	if result.Verdict != psp.Terminal {
 		return result
@@ -122,8 +124,9 @@ func readAdvice(response *sdk.APIResponse) string {
 	return cmp.Or(body.Error.Advice, body.LastError.Advice)
 }
 
-// restoreDecline reads why a cancelled off-session intent was declined. payonce cancels a declined intent, which clears its last
-// error, so after a crash only the intent's expanded charge still says whether the card may be tried again.
+// restoreDecline reads why a cancelled off-session intent was declined. payonce cancels a declined intent, which clears
+// the intent's last error. After a crash, only the intent's expanded charge still says whether the card may be tried
+// again.
 func restoreDecline(result psp.Result, intent *sdk.PaymentIntent) psp.Result {
 	charge := intent.LatestCharge
 	if !wasOffSession(intent) || charge == nil || charge.Status != sdk.ChargeStatusFailed || charge.Outcome == nil {

@@ -10,10 +10,10 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// createWithVariants makes a create call with the first variant of its parameters that its idempotency key accepts. An
-// unused key accepts the first. A used key accepts only the variant of its first request, which an earlier version of
-// payonce may have sent. A retry therefore always ends up with the charge's original parameters, although they are not
-// stored.
+// createWithVariants makes a create call with each variant of its parameters in turn, until Stripe accepts one under
+// the idempotency key. An unused key accepts the first variant. A used key accepts only the variant of its first
+// request, which an earlier version of payonce may have sent. A retry therefore always ends up with the charge's
+// original parameters, although they are not stored.
 func createWithVariants[Variant, Object any](create func(Variant) (Object, error), variants ...Variant) (object Object, err error) {
 	for _, variant := range variants {
 		object, err = create(variant)
@@ -25,15 +25,17 @@ func createWithVariants[Variant, Object any](create func(Variant) (Object, error
 	return object, err
 }
 
-// cardLimit is the parameter that limits an intent to cards. There are two such parameters. Stripe accepts a
-// confirmation token only if the intent uses the one that matches the option of the token's Elements, and the token
-// does not show which option that was.
+// cardLimit is the parameter that limits an intent to cards. There are two such parameters. A confirmation token comes
+// from Stripe Elements, which were configured with one of two corresponding options. Stripe accepts the token only if
+// the intent's parameter matches that option, and the token does not show which option it was.
 type cardLimit string
 
 const (
-	// namedTypes is payment_method_types. It matches paymentMethodTypes, which Stripe.js accepts up to Dahlia.
+	// namedTypes is payment_method_types. It matches paymentMethodTypes, which Stripe.js accepts up to its release
+	// Dahlia.
 	namedTypes cardLimit = "named"
-	// allowedTypes is allowed_payment_method_types. It matches allowedPaymentMethodTypes, which Stripe.js requires from Endive on.
+	// allowedTypes is allowed_payment_method_types. It matches allowedPaymentMethodTypes, which Stripe.js requires from
+	// its release Endive on.
 	allowedTypes cardLimit = "allowed"
 )
 

@@ -53,9 +53,8 @@ var blamedFields = map[string]string{"9009": "amount", "9010": "currency", "9058
 // lowBalance lists the codes that reject a refund until the merchant's balance suffices.
 var lowBalance = []string{"46", "48"}
 
-// outcomes are what a code means in a payment token response, in a status query or webhook, and in the
-// response to a refund or void. The zero value, in doubt, applies where the code is not documented for that
-// operation.
+// outcomes holds what a code means in a payment token response, in a status query or webhook, and in the response to a
+// refund or void. The zero value, in doubt, applies where the code is not documented for that operation.
 type outcomes struct{ token, payment, refund psp.Verdict }
 
 // codes classifies the response codes. An unlisted code is in doubt.

@@ -82,9 +82,9 @@ func (p *Provider) refreshDispute(ctx context.Context, n psp.Notification) psp.N
 	return n
 }
 
-// eventOf maps a code to an event. A code with an unknown outcome is recorded and triggers a status query. A
-// declined attempt changes nothing, because the buyer may retry on the same page and the attempt may belong
-// to an earlier charge. The status query decides that charge.
+// eventOf maps a code to an event. A code with an unknown outcome is recorded and triggers a status query. A declined
+// card changes nothing, because the buyer may try again on the same page, and the decline may belong to an earlier
+// charge. A status query decides the charge's outcome instead.
 func eventOf(code string) psp.Event {
 	switch {
 	case code == codeSuccess, code == codeSettled, code == codeLate, slices.Contains(mismatchCodes, code):

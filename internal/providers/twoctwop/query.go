@@ -57,7 +57,7 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 		result.Verdict, result.TradeNo = psp.Pending, "" // the next card gets another tranRef
 	case payment.RespCode == codePending:
 		// A payment that is still pending after the page has expired was started outside the page, such as at a
-		// counter. The second test is for a charge that is already submitted, which has no ExpiresAt.
+		// counter. The second call of pageExpired is for a charge that is already submitted, which has no ExpiresAt.
 		result.Submitted = pageExpired(trade) && pageExpired(psp.Trade{StartedAt: trade.StartedAt, SentAt: trade.SentAt})
 	}
 	return result

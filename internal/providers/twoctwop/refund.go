@@ -53,8 +53,8 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	return p.sendRefund(ctx, asked, request)
 }
 
-// checkRefundCurrency declines to refund a payment that 2C2P converted. A refund names no
-// currency, and 2C2P does not document which of the two it would use.
+// checkRefundCurrency declines to refund a payment that 2C2P converted. A refund names no currency, and 2C2P does not
+// document whether it would use the original or the converted one.
 func (p *Provider) checkRefundCurrency(ctx context.Context, request psp.RefundRequest) *psp.Result {
 	payment, err := p.inquire(ctx, request.Trade.Number)
 	if err == nil && payment.CurrencyCode == "" && payment.RespCode != codeNotFound {

@@ -79,8 +79,8 @@ func (p *Provider) maintain(ctx context.Context, asked action) (outcome, error) 
 	return reported, nil
 }
 
-// seal writes a request: XML in a JWE to 2C2P (RSA-OAEP and A256GCM) in a JWS
-// by the merchant (PS256), see reference-jwt-with-key.
+// seal encodes a request as XML, encrypts it for 2C2P as a JWE (RSA-OAEP and A256GCM), and signs the result with the
+// merchant's key as a JWS (PS256). See reference-jwt-with-key.
 func (p *Provider) seal(asked action) (string, error) {
 	plain, err := xml.Marshal(asked)
 	if err != nil {

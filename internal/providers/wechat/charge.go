@@ -295,8 +295,8 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 }
 
 // readOrder classifies an order that WeChat Pay reports. An unpaid payment code ends only with a reversal, because the
-// documentation never says that NOTPAY or PAYERROR is final. In those states the buyer has no prompt, so the reversal
-// is due sooner.
+// documentation never says that NOTPAY or PAYERROR is final. In those states the buyer sees no password prompt, so the
+// reversal does not have to wait for passwordTime.
 func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIResult, trade psp.Trade) psp.Result {
 	if text(reported.OutTradeNo) != trade.Number || text(reported.Mchid) != p.config.MchID {
 		return psp.Result{Err: errors.New("wechat: the response is about another order")}

@@ -42,9 +42,9 @@ const (
 	stateRevoked    = "REVOKED"
 )
 
-// outcomes are what a code means for a charge and for a refund. The zero value, in doubt, applies where the
-// code is not documented for that operation. again means that the refund may be resent under the same
-// reference once the merchant has fixed the cause.
+// outcomes holds what a code means for a charge and for a refund. The zero value, in doubt, applies where the code is
+// not documented for that operation. again means that the refund may be resent under the same reference once the
+// merchant has fixed the cause.
 type outcomes struct {
 	charge, refund psp.Verdict
 	again          bool
@@ -119,10 +119,10 @@ var codes = map[string]outcomes{
 	"SIGN_ERROR":            notProcessed,
 }
 
-// tradeStates maps a trade_state to an outcome (pages 4012791859, 4012556352). An unlisted state is in doubt.
-// REFUND means that the order was paid and then partly or fully refunded. An unpaid order is NotFound,
-// because a query does not return what the buyer needs to pay, whereas resending the charge returns that for
-// the same order. readOrder states what differs for a payment code.
+// tradeStates maps a trade_state to an outcome (pages 4012791859, 4012556352). An unlisted state is in doubt. REFUND
+// means that the order was paid and then partly or fully refunded. An unpaid order is NotFound, so that the charge is
+// resent. A query does not return the code or link that the buyer needs to pay, whereas a resend returns it for the
+// same order. readOrder states what differs for a payment code.
 var tradeStates = map[string]psp.Verdict{
 	"SUCCESS":       psp.Succeeded,
 	"REFUND":        psp.Succeeded,

@@ -49,9 +49,9 @@ func (c Config) newHTTPClient() (*http.Client, error) {
 	return client, nil
 }
 
-// failover switches between WeChat Pay's two domains (page 4012075113). It retries a request on the other domain
-// only if the request was never sent or moves no money. For any other request, a rejected retry would hide that the
-// first attempt may have been applied, so its failure only switches the domain for the next request.
+// failover switches between WeChat Pay's two domains (page 4012075113). It retries a request on the other domain only
+// if the request was never sent or moves no money. Any other request is not retried, because a rejected retry would
+// hide that the first attempt may have been applied. Its failure only switches the domain for the next request.
 type failover struct {
 	primary, backup http.RoundTripper
 	primaryFailedAt atomic.Pointer[time.Time]

@@ -26,7 +26,8 @@ const (
 )
 
 var (
-	// paymentCode accepts any prefix from 10 to 19, because WeChat Pay's pages disagree about the last one in use.
+	// paymentCode accepts any prefix from 10 to 19, because WeChat Pay's pages disagree about the highest prefix in
+	// use.
 	paymentCode = regexp.MustCompile(`^1[0-9]{17}$`)
 	storeID     = regexp.MustCompile(`^[A-Za-z0-9]+$`)
 )

@@ -18,8 +18,8 @@ const (
 	earliestReversal = 15 * time.Second
 )
 
-// Policy implements psp.Provider. The refund limits are those of page 4013071036.
-// WeChat Pay allows 300 refund queries a second, which several servers share.
+// Policy implements psp.Provider. The refund limits are those of page 4013071036. WeChat Pay allows 300 refund queries
+// a second, and all payonce servers share that limit.
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
 		ChargeWindow: inFlightWindow, RefundWindow: inFlightWindow, ResendCharge: true, ResendRefund: true,
