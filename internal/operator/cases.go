@@ -142,11 +142,13 @@ func (d *Desk) NoteRefund(ctx context.Context, order Order, refundID, actor, rea
 	return wrapError("record the operator of the refund", err)
 }
 
-// ExtraQueued is the one outcome of RefundExtra that changes anything. payments.operator_refund_extra lists the others.
+// ExtraQueued is the only outcome of RefundExtra that changes anything. payments.operator_refund_extra lists the
+// others.
 const ExtraQueued = "queued"
 
-// RefundExtra queues the refund of the payment that a case is about and its order did not take. returned is State.Returned
-// as the operator saw it; if that has changed, nothing is refunded.
+// RefundExtra queues the refund of the extra payment that a case is about, which is a payment that its order did not
+// accept. returned is the value of State.Returned that the operator saw. If that value has changed since, nothing is
+// refunded.
 func (d *Desk) RefundExtra(ctx context.Context, c Case, returned int64, actor string) (outcome, refundID string, err error) {
 	err = d.db.QueryRow(ctx, `
 		SELECT r ->> 'outcome', coalesce(r ->> 'refund_id', '')

@@ -6,7 +6,7 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// ChargeEnded is the one outcome of EndCharge that changes anything. payments.operator_end_charge lists the others.
+// ChargeEnded is the only outcome of EndCharge that changes anything. payments.operator_end_charge lists the others.
 const ChargeEnded guard.Outcome = "ended"
 
 // EndCharge records a charge as closed unpaid without calling its provider. It uses the actor, reason and force of o.

@@ -46,8 +46,8 @@ type Summaries struct {
 	Rows []Summary `json:"rows"`
 }
 
-// Summaries counts what started between neighboring bounds, which must be ascending multiples of 15 minutes.
-// An empty merchant means all merchants.
+// Summaries counts the charges and refunds that started in each span between two neighboring bounds. The bounds must be
+// ascending multiples of 15 minutes. An empty merchant means all merchants.
 func (d *Desk) Summaries(ctx context.Context, merchant string, bounds []time.Time) (Summaries, error) {
 	var found Summaries
 	if !d.payments {
@@ -105,13 +105,14 @@ func (t *Totals) add(row Summary, sum Sum) {
 const (
 	// totalPages is how many pages of csvPage rows Totals reads at most.
 	totalPages = 3
-	// maxSummarized is the longest range that Totals reads from the summaries: a leap year with a change of the clocks.
+	// maxSummarized is the longest range that Totals reads from the summaries: a leap year, plus a margin for a
+	// daylight saving change.
 	maxSummarized = 367 * 24 * time.Hour
 )
 
 // Totals adds up all rows of a list of orders, payments or refunds. A short list is read row by row. The totals of a
-// longer list of payments or refunds come from the summaries, which needs a range of at most a year and no amount
-// filter.
+// longer list of payments or refunds come from the summaries. That works only for a range of at most a year, without a
+// filter by amount or by dispute. Otherwise Totals.Known is false.
 func (d *Desk) Totals(ctx context.Context, list List, q Query) (Totals, error) {
 	sql, kind, more := listOrdersSQL, "", []any{q.Amounts.encode()}
 	if list != ListOrders {

@@ -36,7 +36,8 @@ func countPages(t *testing.T, conn *pgx.Conn, now time.Time) map[string]int {
 func TestFiguresAndSearchReadFewPages(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	// The figures have a row for each period and status, so the orders are dense enough to fill every period.
+	// The summaries have a row for each period and status. Both runs have enough orders to fill every period, so their
+	// summaries have the same size.
 	measure := func(orders int) map[string]int {
 		conn := pgtest.New(t).Conn(t)
 		addHistory(t, conn, now, 24*time.Hour/time.Duration(orders), 1, orders)

@@ -38,10 +38,11 @@ const maxKeyTerms = 5
 // minPrefix is the shortest text that is searched as the start of an ID.
 const minPrefix = 4
 
-// Find searches for the order, charge, refund and provider transaction IDs in a text of at most MaxSearch characters, which
-// may be a whole pasted line, and for orders that have the text, or an email address in it, as a metadata value. If
-// nothing matches, it searches for IDs that start with the text. It also returns the idempotency keys that start with
-// one of the IDs.
+// Find searches for a text of at most MaxSearch characters, which may be a whole pasted line. It looks up the order,
+// charge, refund and provider transaction IDs in the text. It also finds the orders that have the text, or an email
+// address in it, as a metadata value. If nothing matches, it searches for IDs that start with the text.
+//
+// The second result lists the idempotency keys that start with one of the IDs in the text.
 func (d *Desk) Find(ctx context.Context, text string, limit int) ([]Found, []Key, error) {
 	numbers := searchTerms(text)
 	found, keys, err := d.findIDs(ctx, numbers, limit)

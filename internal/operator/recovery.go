@@ -13,7 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// LossVerdict says whether a recovery window lost commits. It is empty while that is unknown.
+// LossVerdict says whether the event that opened a recovery window really lost commits. It is empty while that is
+// unknown.
 type LossVerdict string
 
 // The verdicts of payments.judge_loss.
@@ -62,7 +63,8 @@ func (w *RecoveryWindow) IsBusy() bool {
 	return w != nil && len(w.Outstanding) > 0 || w.IsOpen() && (!w.Swept || w.Waiting > 0)
 }
 
-// EndedDespiteLoss reports whether an operator ended the window before its time, although it is not harmless.
+// EndedDespiteLoss reports whether an operator ended the window early, although there is evidence that commits were
+// lost.
 func (w *RecoveryWindow) EndedDespiteLoss() bool {
 	return w != nil && w.EndedAt != nil && w.Verdict != "" && w.Verdict != Harmless && (w.EndsAfter == nil || w.EndedAt.Before(*w.EndsAfter))
 }
@@ -114,8 +116,9 @@ func (d *Desk) ListWaitingOrders(ctx context.Context) (orders []string, err erro
 
 var errStandby = errors.New("this database is a standby: promote it first, or connect to the primary")
 
-// GetRecovery returns the latest window or nil, after noticing a loss that no server has seen yet. Right after
-// a crash it waits for the few seconds in which the servers can prove that nothing was lost.
+// GetRecovery returns the latest recovery window, or nil if there is none. It first checks for a loss of commits that
+// no server has detected yet. Right after a crash it waits for the few seconds in which the servers can prove that
+// nothing was lost.
 func (d *Desk) GetRecovery(ctx context.Context) (window *RecoveryWindow, err error) {
 	if !d.payments {
 		return nil, ErrNoPayments
@@ -204,9 +207,9 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	if err != nil || report.Window == nil {
 		return report, wrapError("report on the recovery", err)
 	}
-	// An adopted charge's time comes from its ID, and may be too early if the server's clock was behind. An adopted
-	// refund's origin changes when a client retries it, so it is recognized as in payments.has_adopted: it has no
-	// refund_started journal entry.
+	// A recovered charge's time comes from its ID, and may be too early if the server's clock was behind. A recovered
+	// refund cannot be recognized by its origin, which changes when a client retries it. As in payments.has_adopted, it
+	// is recognized by having no refund_started journal entry.
 	rows, err := d.pool.Query(ctx, `
 		SELECT m.merchant, m.order_id, m.kind, m.provider, m.number, m.amount, m.currency
 		  FROM payments.movements AS m
@@ -225,8 +228,8 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	return report, wrapError("list what was recovered", err)
 }
 
-// FindUnrecorded returns the payment or refund that an event reports, if it may be ours and
-// the database does not have it as succeeded. Merchant is empty if its owner is unproven.
+// FindUnrecorded returns the payment or refund that an event reports, if it may be ours and the database has not
+// recorded it as succeeded. Merchant is empty if nothing proves which merchant it belongs to.
 func (d *Desk) FindUnrecorded(ctx context.Context, account, provider, prefix string, n psp.Notification) (RecoveredMovement, bool, error) {
 	found := RecoveredMovement{Kind: "charge", Provider: provider, Number: n.Number, Amount: n.Money.Amount, Currency: n.Money.Currency}
 	if (n.Event == psp.EventRefundPartial || n.Event == psp.EventRefundFull) && n.RefundID != "" {

@@ -147,7 +147,7 @@ func (d *Desk) finish(
 	return ended, nil
 }
 
-// abandon puts a key that was taken over, and its charge or refund, back in doubt.
+// abandon gives up a key that the operator has taken over. The key and its charge or refund are then in doubt again.
 func (d *Desk) abandon(ctx context.Context, service *payments.Service, taken payments.ByHand, because error) (Ended, error) {
 	if taken.Movement.ID != "" {
 		_, err := service.EndByHand(ctx, taken, psp.Result{Verdict: psp.InDoubt, Code: "operator"}, d.respond)

@@ -78,7 +78,7 @@ type PurgeJob struct {
 	LogRows                 *int64
 }
 
-// Runs reports whether pg_cron purges, in which case the servers do not.
+// Runs reports whether pg_cron purges expired keys. If it does, the servers do not purge them.
 func (j PurgeJob) Runs() bool { return j.Active != nil && *j.Active }
 
 // PurgeJob returns the state of pg_cron's purge job.

@@ -7,16 +7,18 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// A running server checks in every second, so awaitWitness gives up after these polls. A server that is silent for that
-// long could not prove a crash harmless either.
+// A running server checks in with the database every second, so awaitWitness gives up after three seconds. A server
+// that is silent for that long could not prove that a crash lost nothing, so a crash would open a recovery window
+// anyway.
 const (
 	witnessPolls    = 30
 	witnessInterval = 100 * time.Millisecond
 )
 
-// awaitWitness waits until a server has checked in after the operator's commits, so that a crash that loses them opens
-// a recovery window. It is called after changes that no provider can report, because their loss would make a case ask
-// for the same money again.
+// awaitWitness waits until a server has checked in with the database after the operator's commits. A crash that loses
+// those commits then loses the check-in too, which the server detects, so a recovery window opens. It is called after
+// changes that no provider can report. If such a change were lost unnoticed, a case would ask the operator to pay the
+// same money again.
 func (d *Desk) awaitWitness(ctx context.Context) error {
 	var since *time.Time
 	for range witnessPolls {

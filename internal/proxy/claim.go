@@ -12,12 +12,12 @@ import (
 // lockWait is a little more than the time for which open_request waits for a lock.
 const lockWait = 400 * time.Millisecond
 
-// claim claims the attempt's key. If the result is lost, the claim may exist all the same.
-// It is then cancelled, or a retry would find the key in doubt although nothing ran.
+// claim claims the attempt's key. If the database's response is lost, the claim may have been made anyway, so it is
+// cancelled in the background. Otherwise a retry would find the key in doubt although nothing ran.
 func (p *Proxy) claim(ctx context.Context, attempt *guard.Attempt) (guard.Result, error) {
 	result, err := attempt.Open(ctx, p.claims.For(attempt.Key))
-	// Each call waits only briefly for a lock, such as a migration's, so it is retried. The retries stop while there is
-	// still time for a lock timeout, because a call that hits the deadline has an unknown result.
+	// Each call waits only briefly for a lock, such as a migration's, so it is retried. The retries stop once too
+	// little time is left for another lock timeout, because a call that hits the deadline has an unknown result.
 	for deadline, _ := ctx.Deadline(); postgres.IsLockTimeout(err) && time.Until(deadline) > lockWait; {
 		result, err = attempt.Open(ctx, p.claims.For(attempt.Key))
 	}
@@ -27,7 +27,8 @@ func (p *Proxy) claim(ctx context.Context, attempt *guard.Attempt) (guard.Result
 	return result, err
 }
 
-// retryInBackground repeats a call that got no result, for as long as a lease, while the client already has its response.
+// retryInBackground repeats a database call that got no result, for at most the length of a lease. The client does not
+// wait for it.
 func (p *Proxy) retryInBackground(ctx context.Context, err error, attempt *guard.Attempt, call func(context.Context) error) {
 	if !postgres.IsRetryable(err) {
 		return
@@ -56,7 +57,8 @@ func (x *exchange) complete(response guard.Response) (result guard.Result, err e
 	return result, err
 }
 
-// release reports that this attempt had no effect. The guard keeps a recovered key in doubt.
+// release reports that this attempt had no effect. If the key was taken over from an earlier attempt, the guard keeps
+// it in doubt, because that attempt may have had an effect.
 func (x *exchange) release() {
 	x.info.Outcome = "released"
 	if x.attempt.Recovered {

@@ -42,7 +42,7 @@ func unpack(codings string, body []byte) (io.Reader, error) {
 		case "br":
 			content = brotli.NewReader(packed)
 		case "zstd":
-			// 8 MB is the most that a coding may ask for (RFC 9659).
+			// 8 MB is the largest window that zstd may use as a content coding (RFC 9659).
 			content, err = zstd.NewReader(packed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(8<<20))
 		case "identity", "":
 		default:

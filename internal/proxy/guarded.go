@@ -34,8 +34,8 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 		if err != nil || claim.Outcome != guard.Mismatch || r.Header.Get("Content-Encoding") == "" {
 			return claim, err
 		}
-		// An earlier release hashed the compressed body. This is a second call, because
-		// the downstream key depends on which hash matches.
+		// An earlier release hashed the compressed body, so try that hash too. It needs a separate call, because the
+		// downstream key depends on which hash matches.
 		attempt.Hash = rule.fingerprint(r, body)
 		return p.claim(bounded, attempt)
 	})

@@ -43,8 +43,8 @@ type end struct {
 	action  Action
 }
 
-// ends maps each response to its action, and the first match applies. The question is whether the work may have
-// been done, which the status class alone does not settle.
+// ends maps each response to its action, and the first match applies. The action depends on whether the work may have
+// been done, which the status class alone does not show.
 var ends = []end{
 	{"307", is(http.StatusTemporaryRedirect), Release},
 	{"308", is(http.StatusPermanentRedirect), Release},

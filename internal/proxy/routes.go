@@ -29,7 +29,7 @@ func matcher(route *Route) (mux.MatcherFunc, error) {
 	return func(r *http.Request, _ *mux.RouteMatch) bool { return compiled.MatchString(r.URL.Path) }, nil
 }
 
-// route finds the rule for a request.
+// route serves a request under the rule that applies to it. It refuses CONNECT, and forwards safe methods unguarded.
 func (p *Proxy) route(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.Method == http.MethodConnect:
@@ -82,8 +82,8 @@ func (p *Proxy) newRuleHandler(path string, rule *Rule) http.Handler {
 	})
 }
 
-// hasKeyAndScope reports whether a request has both a key and a scope, which an optional guard needs. A key alone is not
-// enough, because browsers send some services keys of their own.
+// hasKeyAndScope reports whether a request has both a key and a scope, which an optional guard needs. A key alone is
+// not enough, because browsers add an idempotency key of their own to some requests.
 func (r *Rule) hasKeyAndScope(header http.Header) bool {
 	_, err := r.scope("", header)
 	return len(header[keyHeader]) > 0 && !errors.Is(err, errNoScope)

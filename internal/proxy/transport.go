@@ -128,8 +128,9 @@ func (s *sentWatch) watch(ctx context.Context) context.Context {
 	}})
 }
 
-// isUnsent reports that no byte of the request was written. ended means that the transport gave up by itself and
-// will write no more. A cancelled transport may still write to a connection that it holds.
+// isUnsent reports that no byte of the request was written. ended means that the transport gave up by itself and will
+// write no more. Without ended, a request that has a connection counts as sent, because a cancelled transport may still
+// write to it.
 func (s *sentWatch) isUnsent(ended bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

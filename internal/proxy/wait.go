@@ -11,7 +11,8 @@ import (
 const (
 	// maxWaiters bounds the duplicates that wait in one process.
 	maxWaiters = 256
-	// A waiter's pause between two claims grows by half, from firstPause to longestPause.
+	// The pause between a waiting request's tries to claim the key grows by half each time, from firstPause to
+	// longestPause.
 	firstPause   = 20 * time.Millisecond
 	longestPause = 500 * time.Millisecond
 )

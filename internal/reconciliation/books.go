@@ -24,8 +24,8 @@ type Books struct {
 		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 	}
-	// Account is a listed merchant's name. If it is empty, imports go to the accounts of
-	// the environment, and reports cover all accounts.
+	// Account is a listed merchant's name. If it is empty, imports go to the provider accounts that the environment
+	// variables configure, and reports cover all accounts.
 	Account string
 	// Providers are the account's configured adapters.
 	Providers []psp.Provider

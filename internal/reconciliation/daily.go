@@ -135,8 +135,8 @@ func (s source) fetch(ctx context.Context, day time.Time) (entries int, err erro
 	return imported.Entries, err
 }
 
-// Run fetches the due statements every hour until ctx ends. It waits before the first run, so that it does
-// not compete with a starting server's requests.
+// Run fetches the due statements every hour until ctx ends. It waits before the first run, so that it does not compete
+// with requests while the server is starting.
 func Run(ctx context.Context, accounts []*Books, log *slog.Logger) {
 	for wait := time.Minute; ; wait = time.Hour {
 		select {

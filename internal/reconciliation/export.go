@@ -82,9 +82,8 @@ func newEncoder(out io.Writer) *json.Encoder {
 	return encoder
 }
 
-// monthAccounts returns the accounts whose totals and status an export includes. It
-// returns none for a single day, because readers of that export expect only day and
-// difference rows.
+// monthAccounts returns the accounts whose totals and status an export includes. It returns none if the report covers a
+// single day, because programs that read a day's export expect only day and difference rows.
 func (r Report) monthAccounts() []*AccountReport {
 	if r.Period.IsDay() {
 		return nil

@@ -52,7 +52,8 @@ type Imported struct {
 	ID int64
 	// Duplicate means that this file was imported before, as the import with this ID, so nothing was stored.
 	Duplicate bool
-	// Replaced goes with Duplicate: the earlier import has since been replaced and no longer counts.
+	// Replaced is set only with Duplicate. It means that the earlier import has since been replaced and no longer
+	// counts.
 	Replaced bool
 	// Changed counts the lines whose amounts override those of an earlier import.
 	Changed int64
@@ -213,8 +214,8 @@ func endedDays(provider string, days []time.Time) []time.Time {
 	return slices.DeleteFunc(append([]time.Time{}, days...), func(day time.Time) bool { return !day.Before(current) })
 }
 
-// findOwnAccount returns our merchant account in a file that has the lines of several accounts, and "" for any other
-// file. Ours is the configured account, or else the account for which the file was made.
+// findOwnAccount returns our merchant account if the file has the lines of several accounts, and "" otherwise. Our
+// account is the configured one or, if the file has no configured account, the account for which the file was made.
 func (b *Books) findOwnAccount(ctx context.Context, file *statements.File) (string, error) {
 	if !file.Format.SharedFiles {
 		return "", nil

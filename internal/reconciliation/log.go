@@ -61,8 +61,8 @@ SELECT 'repayment' AS type, day, at, provider, account, merchant, kind, order_id
        0::bigint AS fee, 0::bigint AS tax, 0::bigint AS withheld
   FROM payments.statement_list_repayments(...)`)
 
-// forEachLogRow delivers the movements of a period, their totals, and what has changed in months that are signed off.
-// The recorded repayments and their totals follow.
+// forEachLogRow yields the rows of the log in this order: the movements of a period, their totals, the changes to
+// months that are signed off, the recorded repayments, and the totals of those repayments.
 func (b *Books) forEachLogRow(ctx context.Context, period statements.Period, each func(logRow) error) error {
 	totals, repaid := logTotals{}, logTotals{}
 	var adjustments, repayments []logRow

@@ -59,8 +59,9 @@ func (b *Books) findDownloader(format *statements.Format) psp.Statements {
 	return nil
 }
 
-// lookUpLines finds the lines of a file in the provider's own reports of the same days. Stripe's balance history,
-// for example, names a payment only by its charge, may name a refund by that charge too, and calls a dispute an adjustment.
+// lookUpLines finds the lines of a file in the provider's own reports of the same days. This supplies the IDs and kinds
+// that the file lacks. Stripe's balance history, for example, names a payment only by its charge, may name a refund by
+// that charge too, and calls a dispute an adjustment.
 func lookUpLines(ctx context.Context, adapter psp.Statements, file *statements.File, limit int) (identities, error) {
 	all, days := identities{}, map[time.Time]bool{}
 	_, err := file.Read(func(e statements.Entry) error {

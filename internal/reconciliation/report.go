@@ -51,9 +51,10 @@ type AccountReport struct {
 	sums                                          []sumRow
 }
 
-// Awaited sums the items of one kind that are not matched yet, but do not count as discrepancies yet either.
+// Awaited sums the unmatched items of one kind that do not count as discrepancies yet, because their match may still
+// arrive.
 type Awaited struct {
-	// Kind is "payment" or "refund" for movements that are in no statement yet, and "awaited" for statement lines
+	// Kind is "payment" or "refund" for movements that are in no statement yet. It is "awaited" for statement lines
 	// whose attempt has no final result.
 	Kind, Currency string
 	Sum

@@ -103,7 +103,7 @@ SELECT payments.statement_estimate_offset(p_provider => $1::text, p_account => $
 	return seen.findShift(startOf(file.Period.First), startOf(file.Period.Last.AddDate(0, 0, 1))), nil
 }
 
-// dropShiftedDay marks as incomplete the day of which a shifted file lacks some hours, and returns that day.
+// dropShiftedDay finds the day that a shifted file covers only in part, marks that day as incomplete, and returns it.
 func (r *importRecord) dropShiftedDay(period statements.Period, shift time.Duration) (day time.Time) {
 	switch {
 	case shift > 0:

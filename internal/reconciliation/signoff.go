@@ -56,9 +56,9 @@ func (r *Report) readSignOffs(ctx context.Context, b *Books) error {
   FROM payments.statement_list_signoffs(p_month => $1::date, p_account => nullif($2::text, ''))`, r.Period.First, b.Account)
 }
 
-// SignOff locks a reconciled month and stores its figures, for the provider's account, or for all providers if provider
-// is empty. It returns the providers that it locked. If any of them is not reconciled, it locks none. Unlike in a
-// report, an empty Account means only the accounts from the environment.
+// SignOff locks a reconciled month and stores its figures. It applies to the given provider, or to all providers if
+// provider is empty. It returns the providers that it locked. If any of them is not reconciled, it locks none. Unlike
+// in a report, an empty Account means only the accounts from the environment.
 func (b *Books) SignOff(ctx context.Context, provider string, month statements.Period, actor, note string) ([]string, error) {
 	return b.recordSignOff(ctx, month, SignOff{Provider: provider, Actor: actor, Reason: strings.TrimSpace(note), SignedOff: true})
 }

@@ -90,8 +90,8 @@ func (l *Layout) CheckWorkers() error {
 	return nil
 }
 
-// Collect calls list for all nodes at once and interleaves their rows. It fails only if all do.
-// After a failure, a node is called in the background until it responds. The rows of those
+// Collect calls list for all nodes concurrently and interleaves their rows. It fails only if every node fails. After a
+// node has failed, Collect stops waiting for it, and calls it in the background until it responds. The rows of those
 // background calls are discarded, so list must not claim the rows that it returns.
 func Collect[T any](ctx context.Context, l *Layout, list func(ctx context.Context, node string) ([]T, error)) ([]T, error) {
 	nodes, err := l.Nodes(ctx)

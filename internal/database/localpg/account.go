@@ -51,8 +51,8 @@ func (a account) apply(cmd *exec.Cmd) {
 	}
 }
 
-// place returns the server's folder. If the account cannot reach the data folder, as under /root, it is a
-// folder under /var/lib that is unique to dataDir.
+// place returns the folder for the PostgreSQL server's files. If the account cannot reach dataDir, for example under
+// /root, it returns a folder under /var/lib that is unique to dataDir.
 func (a account) place(dataDir string) string {
 	if a.drop && !reachable(dataDir) {
 		sum := sha256.Sum256([]byte(dataDir))

@@ -240,9 +240,9 @@ func (c *Cluster) initialise(ctx context.Context) error {
 	return nil
 }
 
-// clearStalePID waits for a server whose program was killed to go away, and removes a pid file that a crash
-// left behind. PostgreSQL itself refuses to start if the process ID in that file has been reused by another
-// process.
+// clearStalePID waits for a PostgreSQL server to exit after the program that started it was killed. It also removes a
+// pid file that a crash left behind. PostgreSQL itself refuses to start if the process ID in that file has been reused
+// by another process.
 func (c *Cluster) clearStalePID(ctx context.Context) error {
 	file := filepath.Join(c.dataDir(), "postmaster.pid")
 	deadline := time.Now().Add(stopTimeout)

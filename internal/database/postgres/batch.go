@@ -22,9 +22,9 @@ const (
 	// cancelWithin bounds the wait for the cancellation of a batch whose connection failed.
 	cancelWithin = 250 * time.Millisecond
 
-	// Batches must not run on Citus: inside a transaction it does not delegate calls to workers, and
-	// then hides a worker's standby warning. openBatchSQL therefore sets statement_timeout to this
-	// invalid value there, which aborts the batch even if Citus was added after this server started.
+	// Batches must not run on Citus. Inside a transaction, Citus does not delegate calls to workers, and then hides a
+	// worker's warning that its standby lacks the commit. On Citus, openBatchSQL therefore sets statement_timeout to
+	// this invalid value. That aborts the batch, even if Citus was added after this server started.
 	noBatches    = "payonce does not batch on Citus"
 	openBatchSQL = `SELECT pg_catalog.set_config('statement_timeout',
        CASE WHEN pg_catalog.to_regclass('pg_catalog.pg_dist_partition') IS NULL THEN $1::text ELSE '` + noBatches + `' END, true)`

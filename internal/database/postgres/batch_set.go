@@ -9,9 +9,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// SetStatement does the work of many calls of one statement at once. It takes an array for each of
-// a call's first arguments. Each row has a call's position, from 1, and then the columns of that
-// call's result. It must leave a call for which it returns no row undone; that call then runs alone.
+// SetStatement is one SQL statement that does the work of many calls of another statement. Each of its parameters is an
+// array that holds one argument of all the calls. Each row that it returns has a call's position, counted from 1,
+// followed by the columns of that call's result.
+//
+// The statement may skip a call by returning no row for it. It must then do none of that call's work, because the call
+// runs alone afterwards.
 type SetStatement struct {
 	SQL string
 	// Arguments is how many of a call's arguments the statement takes.

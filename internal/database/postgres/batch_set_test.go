@@ -136,8 +136,8 @@ func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	require.Equal(t, "55P03", guard.SQLState(err), err)
 }
 
-// Calls that run again are queued for subjects that a starting batch holds, so the race detector sees
-// both access that batch's lane.
+// The SetStatement skips the odd calls, so they are queued again while a new batch with the same subjects is starting.
+// This lets the race detector check concurrent access to that batch's lane.
 func TestCallsForFewSubjectsKeepTheirResults(t *testing.T) {
 	t.Parallel()
 	queue := postgres.NewBatcher(newBatchRig(t, pgtest.New(t)).pool, 0).Queue(postgres.Finishing, time.Minute)

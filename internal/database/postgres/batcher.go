@@ -60,8 +60,8 @@ type Batcher struct {
 type BatchStats struct {
 	// SingleCalls had a transaction of their own; BatchedCalls shared one that committed.
 	SingleCalls, BatchedCalls int64
-	// Batches counts the committed batches. RolledBack counts those whose members then ran again one by one, Lost those
-	// with an unknown result, and Refused those that got no connection and were never sent.
+	// Batches counts the committed batches. RolledBack counts the batches whose members then ran again one by one. Lost
+	// counts those with an unknown result. Refused counts those that got no connection and were never sent.
 	Batches, RolledBack, Lost, Refused int64
 	// Queued calls are waiting now. SizeLimit is the current bound on a batch.
 	Queued, SizeLimit int

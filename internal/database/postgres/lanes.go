@@ -10,8 +10,8 @@ const (
 	// stallAfter is how long a lane may run before it counts as stalled, perhaps waiting for a lock. A stalled lane
 	// does not count against usualLanes.
 	stallAfter = 100 * time.Millisecond
-	// A batch gets stallAfter for each of its calls, up to maxStallFactor times, before it counts as stalled. On a slow
-	// database, starting more batches would only cause conflicts.
+	// A batch counts as stalled after stallAfter times its number of calls, but that factor is at most maxStallFactor.
+	// Batches get this extra time because on a slow database, starting more of them would only cause conflicts.
 	maxStallFactor = 5
 	// burstTime is how long new work may queue before that counts as a backlog.
 	burstTime = time.Second
@@ -89,7 +89,7 @@ func (b *Batcher) dispatch(now time.Time) {
 			return
 		}
 		// When few connections are left, even a single call runs through its SetStatement, which skips locked rows and
-		// so cannot block a connection.
+		// so never holds a connection while it waits for them.
 		size, _ := b.pace.at(now)
 		isSingle := len(calls) == 1 && (calls[0].set == nil || calls[0].priority == alone || calls[0].mayWait || size == 1 || b.hasRoomToWait(now))
 		// Sort by subject, so that all servers lock keys and orders in the same order.

@@ -11,12 +11,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Open makes a pool for a libpq URL and prepares the statements on each new connection, unless the URL asks for a
-// query exec mode without named prepared statements (default_query_exec_mode=exec, for a transaction pooler that
-// does not track them).
+// Open makes a pool for a libpq URL and prepares the statements on each new connection. It prepares none if the URL
+// selects a query exec mode without named prepared statements, such as default_query_exec_mode=exec for a transaction
+// pooler that does not track them.
 //
-// An idle connection is not pinged before use, as pgx would do after a second: that would add a round trip to the
-// next payment. Instead, the pool checks the socket for a disconnect, which sends nothing.
+// An idle connection is not pinged before use, as pgx would do after a second: that would add a round trip to the next
+// payment. Instead, the pool checks the socket for a disconnect, which sends nothing.
 func Open(ctx context.Context, url string, statements ...string) (*pgxpool.Pool, error) {
 	config, err := pgxpool.ParseConfig(url)
 	if err != nil {
@@ -40,8 +40,9 @@ func ParseServerConfig(url string) (*pgxpool.Config, error) {
 	return config, nil
 }
 
-// OpenConfig is Open for a configuration made by pgxpool.ParseConfig. Its AfterConnect runs after
-// the statements are prepared. Behind a transaction pooler it is skipped, since each call may get another session.
+// OpenConfig is Open for a configuration made by pgxpool.ParseConfig. The configuration's AfterConnect runs after the
+// statements are prepared. Behind a transaction pooler, AfterConnect is skipped, because each call may get another
+// session.
 func OpenConfig(ctx context.Context, config *pgxpool.Config, statements ...string) (*pgxpool.Pool, error) {
 	afterConnect := config.AfterConnect
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {

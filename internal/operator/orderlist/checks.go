@@ -12,8 +12,8 @@ const spreadsheetDigits = 15
 
 var scientific = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
 
-// checkRounding refuses IDs that a spreadsheet has rounded: those like 2.02612E+15, or long numbers that all end in
-// zeros. One in ten IDs ends in a zero by chance, so a few such IDs cause only a warning.
+// checkRounding refuses IDs that a spreadsheet has rounded: IDs such as 2.02612E+15, or long numbers that all end in
+// zeros. One in ten IDs ends in a zero by chance, so if only a few IDs end in zeros, it returns only a warning.
 func checkRounding(ids []string) (warnings []string, err error) {
 	const advice = "export the file again with that column formatted as text"
 	zeros, example, intact := 0, "", false

@@ -58,7 +58,7 @@ func (c *collector) readDocument(document any, isOneOfMany bool, n int) error {
 }
 
 // findLists returns the arrays in a wrapper, such as {"data": {"orders": […]}}. A line of JSON Lines may be an order
-// with arrays of its own, so there only a member named orders counts.
+// with arrays of its own, so in such a line only a member named orders counts.
 func findLists(object map[string]any, onlyOrders bool) (lists [][]any) {
 	for _, name := range slices.Sorted(maps.Keys(object)) {
 		switch value := object[name].(type) {
