@@ -1,6 +1,5 @@
--- Runs before the tables and functions are created, in the same transaction. It refuses to
--- install into a schema that is not payonce's, and records which objects already exist, for
--- install.sql.
+-- Runs before the tables and functions are created, in the same transaction. It refuses to install into a schema that
+-- is not payonce's. It also records which objects already exist, so that install.sql can keep their grants.
 DO $do$
 DECLARE
     v_schema    record;

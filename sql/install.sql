@@ -17,11 +17,11 @@ BEGIN
          WHERE n.nspname IN ('guard', 'payments')
            AND EXISTS (SELECT FROM pg_catalog.pg_proc AS p WHERE p.pronamespace = n.oid AND p.xmin = c_now)
     LOOP
-        -- Retire the functions that this version no longer has. Old servers may still call one:
-        -- drop it if the call resolves to its successor; otherwise replace it with a stub that
-        -- raises 57P03 (retry) until the next version. Skip functions without our search_path,
-        -- which are not ours. After a guard-only install, older payments functions may still need
-        -- the old ones.
+        -- Retire the functions that this version no longer has. Servers of the old version may still call them. A
+        -- function is dropped if the same call resolves to its successor. Otherwise it is replaced with a stub that
+        -- raises the retryable error 57P03, and the next version drops the stub. Functions without our search_path are
+        -- not ours, and are skipped. If only the guard was installed in a database that has the payments schema,
+        -- nothing is retired, because the older payments functions may still call the old guard functions.
         FOR v_old IN
             SELECT pg_catalog.format('%I.%I(%s)', v_schema, p.proname, pg_catalog.pg_get_function_identity_arguments(p.oid)) AS name,
                    pg_catalog.format('%I.%I(%s) RETURNS %s', v_schema, p.proname, pg_catalog.pg_get_function_arguments(p.oid),
@@ -116,8 +116,8 @@ BEGIN
 END;
 $do$;
 
--- Record the current server's identity in a new continuity row, so that a restore is detected even from a
--- backup taken right after the install.
+-- If the continuity row is new, record the identity of this PostgreSQL server in it. A restore is then detected even if
+-- its backup was taken right after the install.
 DO $do$
 BEGIN
     IF EXISTS (SELECT FROM guard.continuity AS c WHERE c.xmin = c.stamp AND c.started_at IS NULL) THEN

@@ -1,10 +1,10 @@
 -- Locks: the key's row, only if the outcome is claimed. The other outcomes write nothing.
--- Waits: only for another open transaction that has claimed or changed this key. Bound that with lock_timeout.
--- Standbys: a commit whose wait for the synchronous standby was cancelled is visible here, but a failover
--- can lose it. So a function that bases its result on a row that it does not write emits an empty WAL
--- message. The commit of that message waits until the standby has everything before it.
--- Plans: a session keeps a plan that it made while the table was small. Every function that looks up
--- one key therefore turns enable_seqscan off.
+-- Waits: only for another open transaction that has claimed or changed this key. Set lock_timeout to limit that wait.
+-- Standbys: if a commit's wait for the synchronous standby was cancelled, its rows are visible here, but a failover can
+-- still lose them. A function that bases its result on a row without writing to it therefore emits an empty WAL
+-- message. The caller's commit then waits until the standby has everything before that message, including the row.
+-- Plans: a session caches its query plans, and a plan that was made while the table was small may scan the whole table.
+-- Every function that looks up one key therefore turns enable_seqscan off.
 CREATE OR REPLACE FUNCTION guard.claim(
     p_scope        text,
     p_key          text,
@@ -27,8 +27,8 @@ DECLARE
     v_same    boolean;
     v_fence   bigint;
     v_result  guard.result;
-    -- Under SERIALIZABLE a lookup locks a whole index page, which would make two new keys
-    -- collide. There the insert comes first.
+    -- Under SERIALIZABLE a lookup locks a whole index page, so claims of two different new keys could fail each other.
+    -- At that isolation level, the insert is therefore tried before the lookup.
     v_look    boolean := current_setting('transaction_isolation') <> 'serializable';
 BEGIN
     IF (p_lease > interval '0' AND p_lease <= interval '1 day' AND p_ttl >= p_lease AND p_ttl <= interval '3600 days') IS NOT TRUE THEN
@@ -106,8 +106,8 @@ BEGIN
             END IF;
         END IF;
 
-        -- Only a new key needs validation. A text that is short in bytes is also short in
-        -- characters, so the usual arguments skip the call.
+        -- The key may be new, so validate the arguments before inserting it. A text that is short in bytes is also
+        -- short in characters, so this cheap test lets the usual arguments skip check_claim.
         IF ('' NOT IN (p_scope, p_key, p_request_path) AND octet_length(p_scope || p_key || p_request_path) <= 255
             AND octet_length(p_request_hash) = 32) IS NOT TRUE
         THEN
@@ -133,7 +133,7 @@ BEGIN
     IF v_fence IS NULL THEN
         RAISE EXCEPTION 'the key changed hands 100 times during one claim; try again' USING ERRCODE = 'IK010';
     END IF;
-    -- If the write waited for another transaction, part of the lease has passed. Start it again.
+    -- If the write waited for another transaction, part of the lease has already passed, so restart the lease.
     IF clock_timestamp() > v_now + p_lease / 10 THEN
         PERFORM guard.extend(p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_lease => p_lease);
     END IF;

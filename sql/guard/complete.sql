@@ -28,9 +28,9 @@ BEGIN
         RAISE EXCEPTION 'p_headers must be a JSON object or null' USING ERRCODE = 'IK009';
     END IF;
 
-    -- The TTL restarts at completion, so that the response is replayed even if the work took longer
-    -- than the TTL. The sum is computed in UTC, because Citus rejects arithmetic on a column that
-    -- depends on the session's time zone.
+    -- The TTL restarts at completion, so that the response is replayed even if the work took longer than the TTL. The
+    -- new expiry is computed in UTC, because Citus rejects arithmetic on a column if the result depends on the
+    -- session's time zone.
     IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
         PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);

@@ -12,9 +12,9 @@ BEGIN
         database := current_database()::text;
         RETURN;
     END IF;
-    -- This view hides the setting if pg_cron is not loaded, or if the role lacks pg_read_all_settings.
-    -- But every role can see pg_cron's process. It runs as the bootstrap superuser, OID 10, so no
-    -- other user's session can imitate it.
+    -- pg_settings hides the setting if pg_cron is not loaded, or if the role lacks pg_read_all_settings. But every role
+    -- can see pg_cron's process in pg_stat_activity. That process runs as the bootstrap superuser, OID 10, so no other
+    -- user's session can imitate it.
     database := coalesce(
         (SELECT s.setting FROM pg_settings AS s WHERE s.name = 'cron.database_name'),
         (SELECT a.datname FROM pg_stat_activity AS a

@@ -1,10 +1,11 @@
--- Commits may be lost if the continuity row
+-- Detects that the database may have lost commits. The unlogged table guard.continuity has one row, which records its
+-- own xmin (stamp), the cluster and timeline (lineage), and when PostgreSQL started. Commits may be lost if that row
 --   - is missing: a crash, promotion or physical restore has emptied the unlogged table;
---   - has another xmin than its stamp: a dump was restored;
+--   - has an xmin that differs from its stamp: a dump was restored;
 --   - has another lineage: this is a promoted standby or another cluster;
---   - predates a restart, on storage that keeps the row in a crash or a snapshot.
+--   - predates a restart, on storage that keeps the row through a crash or the restore of a snapshot.
 --
--- Locks: the continuity row, only after a restart or a loss. Concurrent callers get the same time.
+-- Locks: the continuity row, only after a restart or a loss. Concurrent callers all get the same time of detection.
 CREATE OR REPLACE FUNCTION guard.detect_loss()
 RETURNS timestamptz
 LANGUAGE plpgsql
@@ -33,7 +34,8 @@ BEGIN
     END IF;
 
     v_replaced := v_replaced OR (v_row.lineage <> guard.get_lineage()) IS TRUE;
-    -- Aurora's unlogged tables are crash-safe. Other services turn them into logged ones.
+    -- The row survives a crash on Aurora, whose unlogged tables are crash-safe, and on services that turn unlogged
+    -- tables into logged ones. There, every restart counts as a possible loss.
     SELECT c.relpersistence <> 'u' OR (guard.detect_platform() = 'aurora') IS TRUE INTO v_survives
       FROM pg_class AS c WHERE c.oid = 'guard.continuity'::regclass;
     IF v_emptied OR v_replaced OR v_survives AND v_row.started_at IS NOT NULL THEN

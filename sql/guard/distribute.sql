@@ -48,10 +48,10 @@ BEGIN
            AND p.proname NOT LIKE 'operator\_%'
            -- open_request reads the continuity row, which is on the coordinator too.
            AND p.proname <> 'open_request'
-           -- These functions need the locks and the standby of the node that runs the application's
-           -- transaction.
+           -- These functions must run on the same node as the application's transaction, because they rely on that
+           -- node's advisory locks and synchronous standby.
            AND p.proname NOT IN ('enter_request', 'store_request', 'record_claim', 'pin_claim')
-         ORDER BY p.proname <> 'claim', p.proname -- its result type must reach the workers first
+         ORDER BY p.proname <> 'claim', p.proname -- claim is first: the others need its result type on the workers
     LOOP
         IF v_function.by_key THEN
             EXECUTE format('SELECT create_distributed_function(%L, %L, %L)', v_function.signature, 'p_' || v_by, c_table);

@@ -1,5 +1,6 @@
--- A restore into another cluster changes the system identifier, and a promotion or point-in-time recovery the timeline.
--- Some managed services refuse these functions: Aurora does so for WAL positions unless wal_level is logical.
+-- Identifies the cluster and its timeline. A restore into another cluster changes the system identifier. A promotion or
+-- a point-in-time recovery changes the timeline. Some managed services refuse to report these values, and the timeline
+-- is then "unknown". For example, Aurora reports no WAL position unless wal_level is logical.
 CREATE OR REPLACE FUNCTION guard.get_lineage()
 RETURNS text
 LANGUAGE plpgsql

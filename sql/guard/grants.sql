@@ -1,5 +1,5 @@
--- The functions that members of payonce_app may call. They have no other rights in this schema.
--- The role is missing if the owner may not create roles. Only the owner can then use the guard.
+-- Grants the functions that members of payonce_app may call. The members have no other rights in this schema. The role
+-- does not exist if the schema's owner may not create roles. Only the owner can then use the guard.
 DO $do$
 DECLARE
     v_function pg_catalog.regprocedure;

@@ -1,8 +1,9 @@
 -- Finds the lease holder's row in transactions above READ COMMITTED.
 --
--- Under SERIALIZABLE a lookup locks a whole index page, so transactions on different keys would fail
--- each other with 40001. A unique check takes no such lock, and a ctid names one row. The unique check
--- also sees a claim that committed after the snapshot and raises 40001, where a lookup would miss the key.
+-- Under SERIALIZABLE a lookup locks a whole index page, so transactions on different keys would fail each other with
+-- 40001. This function therefore finds the row with INSERT ... ON CONFLICT, whose unique check takes no such lock. It
+-- returns the row's ctid, so that the caller needs no index lookup either. If a claim committed after this
+-- transaction's snapshot, the unique check raises 40001, whereas a lookup would miss the key.
 CREATE OR REPLACE FUNCTION guard.holder_row(p_scope text, p_key text, p_fence bigint)
 RETURNS tid
 LANGUAGE plpgsql

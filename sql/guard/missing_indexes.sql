@@ -1,11 +1,11 @@
 -- Claims need none of these indexes. They keep purge, stats and operator_list fast in a large table.
 --
--- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. So an
--- install builds them only in a small table, and `payonce migrate` or an operator does so otherwise.
+-- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
+-- builds them only if the table is small. Otherwise `payonce migrate` or an operator builds them.
 --
--- The planner must not prefer them to the primary key. Lookups of one key therefore test completed_at
--- instead of response_status, and never use the collation POSIX, which is equivalent to "C". The
--- indexes have no expressions, which PostgreSQL would plan again for each row.
+-- The planner must not choose these indexes over the primary key to look up one key. Two of them have a condition on
+-- response_status, so such lookups test completed_at instead. The third uses the collation POSIX, which sorts like "C"
+-- but which such lookups never use. The indexes have no expressions, which PostgreSQL would plan again for each row.
 CREATE OR REPLACE FUNCTION guard.missing_indexes()
 RETURNS SETOF text
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- A procedure that commits can be neither SECURITY DEFINER nor set its search_path. So it runs as
--- its caller, qualifies every name, and leaves all access to the table to purge_batch.
+-- A procedure that commits can neither be SECURITY DEFINER nor set its search_path. This one therefore runs with its
+-- caller's privileges, qualifies every name, and leaves all access to the table to purge_batch.
 CREATE OR REPLACE PROCEDURE guard.purge(
     p_batch          int DEFAULT 100,
     p_max_batches    int DEFAULT NULL,
@@ -21,7 +21,8 @@ DECLARE
     v_from   pg_catalog.timestamptz := '-infinity'::pg_catalog.timestamptz;
     v_batch  record;
     v_began  pg_catalog.timestamptz := pg_catalog.clock_timestamp();
-    -- An earlier position of the purge and the time when it was reached. They measure how fast the purge advances.
+    -- v_mark is an earlier position of the purge, and v_marked is when the purge reached it. Together they measure how
+    -- fast the purge advances.
     v_mark   pg_catalog.timestamptz;
     v_marked pg_catalog.timestamptz;
     -- Stop before the caller's statement_timeout would raise an error.
@@ -59,8 +60,9 @@ BEGIN
             EXIT;
         END IF;
 
-        -- Pause, because claims need the same disk and CPU. A batch that waited for the disk took
-        -- long without doing much, so a pause is at most 5 seconds.
+        -- Pause, because claims need the same disk and CPU. The pause is proportional to the time that the batch took.
+        -- It is limited to 5 seconds, because a batch that only waited for the disk took long without causing much
+        -- load.
         v_share := COALESCE(p_share, CASE WHEN v_behind THEN 1.0::pg_catalog.float8 ELSE c_share END);
         IF v_share OPERATOR(pg_catalog.<) 1.0::pg_catalog.float8 THEN
             PERFORM pg_catalog.pg_sleep(LEAST(

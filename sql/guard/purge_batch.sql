@@ -1,6 +1,6 @@
--- Each batch continues where the last one ended, because the deleted rows are still in the index.
--- The header of stats explains why enable_bitmapscan is off. Locks: the deleted rows, until the
--- caller commits. It skips locked rows.
+-- Each batch continues where the previous one ended. Deleted rows stay in the index until a vacuum, so a scan from the
+-- start would read them again. The header of stats explains why enable_bitmapscan is off.
+-- Locks: the deleted rows, until the caller commits. It skips locked rows.
 CREATE OR REPLACE FUNCTION guard.purge_batch(
     p_batch          int,
     p_from           timestamptz,
@@ -23,8 +23,8 @@ DECLARE
 BEGIN
     IF guard.is_distributed() THEN
         PERFORM 'pragma:disable:check'; -- plpgsql_check runs without Citus
-        -- Citus cannot lock rows across shards, so each shard commits a batch of its own. The next
-        -- batch starts at the shard that is furthest behind. A worker that is down is left out.
+        -- Citus cannot lock rows across shards, so each shard commits a batch of its own. The next batch starts from
+        -- the position of the shard that is furthest behind. A worker that is down is left out.
         SELECT coalesce(sum((b.batch ->> 0)::int), 0), min((b.batch ->> 1)::timestamptz) FILTER (WHERE (b.batch ->> 0)::int = p_batch),
                CASE WHEN NOT bool_or(s.success) THEN min(s.result) END
           INTO deleted, last, v_error

@@ -1,4 +1,5 @@
--- The planner evaluates this, so a prepared statement pays for it only once.
+-- This function is IMMUTABLE, so the planner evaluates it, and a prepared statement does not call it on every
+-- execution.
 CREATE OR REPLACE FUNCTION guard.require_version(p_version int)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -10,8 +10,9 @@ AS $function$
 -- plpgsql_check cannot see that the dynamic statements write.
 -- @plpgsql_check_options: performance_warnings = off
 DECLARE
-    -- There are two jobs, because purge commits and must be a statement of its own. pg_cron before
-    -- 1.6.3 records no time for a run that could not connect, so such rows are limited by count.
+    -- The purge and the cleanup of its run log are separate jobs, because purge commits and must be a statement of its
+    -- own. The cleanup deletes log rows by age. pg_cron before 1.6.3 records no time for a run that could not connect,
+    -- so those rows are deleted once 10,000 newer runs have followed.
     c_trim     CONSTANT text :=
         'DELETE FROM cron.job_run_details AS d USING cron.job AS j '
         'WHERE j.jobid = d.jobid AND j.jobname LIKE ''payonce-purge%'' '
@@ -30,9 +31,9 @@ BEGIN
     SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
     CASE v_place
         WHEN 'elsewhere' THEN
-            -- Job names are unique per user across the cluster, so the name includes the database. Only a
-            -- superuser may schedule for another role, and a superuser's job would run the owner's code
-            -- with its rights. So the caller switches to the owner first.
+            -- Job names are unique per user across the cluster, so the name includes the database. Only a superuser may
+            -- schedule a job for another role, and a job of the superuser's own would run the owner's code with
+            -- superuser rights. The hint therefore switches to the owner's role before it schedules the jobs.
             RAISE EXCEPTION 'pg_cron is not in database %: nothing is scheduled', current_database()
                 USING ERRCODE = 'IK012',
                       HINT = concat_ws(E'\n',

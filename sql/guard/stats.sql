@@ -1,7 +1,10 @@
--- Unfinished keys are always counted, through their index. The others are counted up to c_pages pages
--- and c_expired expired keys, and estimated beyond that.
--- Between vacuums that index has a dead entry for every completed request. A plain index scan marks
--- each as dead once, whereas a bitmap scan would read all their rows on every call.
+-- Unfinished keys are always counted exactly, through their partial index. Completed keys are counted exactly if the
+-- table has at most c_pages pages. In a larger table, at most c_expired expired keys are counted, and the other figures
+-- are estimates.
+--
+-- enable_bitmapscan is off because, between vacuums, the index of unfinished keys has a dead entry for every completed
+-- request. A plain index scan marks each such entry as dead and skips it from then on. A bitmap scan would read all
+-- their rows on every call.
 CREATE OR REPLACE FUNCTION guard.stats()
 RETURNS TABLE (
     total                 bigint,

@@ -1,5 +1,6 @@
 -- Locks: the rows that it completes. It skips locked rows, so it never waits and cannot deadlock.
--- Plans: the settings and the lateral lookup keep a plan that was made for a small table from reading a whole index.
+-- Plans: a session may keep a plan that it made while the table was small. The planner settings and the lateral lookup
+-- keep such a plan from reading a whole index.
 CREATE OR REPLACE FUNCTION guard.close_requests(
     p_scopes   text[],
     p_keys     text[],

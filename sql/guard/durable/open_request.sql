@@ -1,5 +1,5 @@
--- Locks: with p_transactional, those of lock_key, and then those of claim. The short lock_timeout keeps a blocked call
--- from claiming the key long after its caller gave up.
+-- Locks: the same as claim. With p_transactional, it first takes the advisory locks of lock_key. The short lock_timeout
+-- keeps a blocked call from claiming the key long after its caller gave up.
 CREATE OR REPLACE FUNCTION guard.open_request(
     p_scope            text,
     p_key              text,
@@ -35,8 +35,8 @@ DECLARE
     v_path  text;
     v_claim guard.result;
 BEGIN
-    -- Shortcuts for a new key and for a replay, with ordinary arguments. They do what claim_request would do.
-    -- PL/pgSQL prepares each expression again in every transaction, so they use as few as they can.
+    -- Shortcuts for a new key and for a replay, with ordinary arguments. They do what claim_request would do. PL/pgSQL
+    -- prepares each expression again in every transaction, so the shortcuts use as few expressions as they can.
     IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
         AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
@@ -96,9 +96,9 @@ BEGIN
     END IF;
 
     v_path := guard.request_path(p_target);
-    -- Another server may be running this request through enter_request, which claims the key with advisory locks and
-    -- writes no row, so check those locks. That is unnecessary if the key has a row with an active lease, because
-    -- claim_request then refuses the request.
+    -- Another server may be running this request through enter_request, which holds the key with advisory locks and
+    -- writes no row, so check those locks. The check is skipped if the key has a row with an active lease, because
+    -- claim_request then refuses the request anyway.
     IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
              THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
     THEN

@@ -1,5 +1,5 @@
--- Locks: the key's row until the transaction ends, so a takeover either happens before this call or
--- sees that has_effects is set.
+-- Locks: the key's row until the transaction ends. A takeover therefore either happens before this call, or waits and
+-- sees has_effects once the transaction commits.
 CREATE OR REPLACE FUNCTION guard.record_commit(p_scope text, p_key text, p_fence text, OUT ok boolean)
 LANGUAGE plpgsql
 VOLATILE

@@ -1,5 +1,6 @@
--- Decides whether a request may run. The functions that begin a request call this for everything but a new key and a
--- replay. Locks: the same as claim.
+-- Decides whether a request may run. The functions that begin a request have shortcuts for a new key and for a replay,
+-- and call this function in all other cases.
+-- Locks: the same as claim.
 CREATE OR REPLACE FUNCTION guard.claim_request(
     p_scope         text,
     p_key           text,
@@ -43,9 +44,9 @@ BEGIN
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key;
         IF v_row.app_schema <> p_schema OR (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
-            -- This request will not run, so restore the previous fencing token: an earlier holder that has only
-            -- stalled can then still finish. After the TTL the token is not restored, because the row may by then
-            -- describe a different request.
+            -- This request will not run, so restore the previous fencing token. An earlier holder that has only stalled
+            -- can then still finish. If the key's TTL had expired, the token is not restored, because the takeover may
+            -- have rewritten the row for a different request.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
@@ -55,8 +56,8 @@ BEGIN
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
-        -- After a takeover of an expired key, the row looks like a first claim. Store no claim token then, or
-        -- cancel_request would delete the row although the earlier attempt is still in doubt.
+        -- After a takeover of an expired key, the row looks like a first claim. Do not store a claim token in that
+        -- case. With the token, cancel_request would delete the row, although the earlier attempt is still in doubt.
         IF v_row.created_at = v_row.locked_at THEN
             RETURN v_claim;
         END IF;

@@ -29,7 +29,8 @@ DECLARE
 BEGIN
     PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
                               p_request_hash => p_request_hash, p_lease => v_lease, p_ttl => v_ttl);
-    -- Unlike a lookup, this waits for a commit in progress, and does not make unrelated keys collide; see holder_row.
+    -- Try the insert first. Unlike a lookup, it waits for a commit in progress, and under SERIALIZABLE it does not make
+    -- transactions on unrelated keys fail each other; see holder_row.
     INSERT INTO guard.idempotency_keys AS k (
         scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
     VALUES (
@@ -43,14 +44,14 @@ BEGIN
         RETURN v_claim;
     END IF;
 
-    -- If another attempt completed the key after this one began, that attempt's result stands, even if its TTL has
-    -- passed since.
+    -- If another attempt completed the key after this attempt began, keep the other attempt's result, even if its TTL
+    -- has passed since.
     PERFORM 1 FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key AND k.completed_at >= v_entered;
     IF FOUND THEN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- The claim is repeated for real only if the preview succeeded, because an in_doubt outcome would erase the claim
+    -- Make the real claim only if the preview succeeded. A real claim with the outcome in_doubt would erase the claim
     -- token of the row's current holder.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(

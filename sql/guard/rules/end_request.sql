@@ -1,5 +1,5 @@
--- Decides whether a handler's result stores the response, releases the key or leaves it in doubt.
--- The functions that end a request call this for everything but the lease holder's success.
+-- Decides whether a handler's result stores the response, releases the key or leaves it in doubt. The functions that
+-- end a request have a shortcut for a lease holder that reports a success, and call this function in all other cases.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.end_request(
     p_scope        text,
@@ -42,8 +42,8 @@ BEGIN
         RETURN v_result;
     END IF;
 
-    -- A successful response is not stored if the handler's transaction has already ended, because it must commit
-    -- together with the rows that it reports.
+    -- A successful response must commit together with the rows that it reports. It is therefore not stored if the
+    -- handler's transaction has already rolled back.
     IF v_final AND NOT (v_meaning = 'success' AND p_transaction = 'ended') THEN
         IF p_body IS NULL THEN
             p_status := 409;
@@ -87,7 +87,8 @@ BEGIN
         THEN
             PERFORM guard.release(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
             v_result.outcome := 'released';
-        -- A timeout middleware may have responded while the handler still runs. Keep its lease, or a retry would run beside it.
+        -- A timeout middleware may have sent this error while the handler is still running. Keep the lease in that
+        -- case, or a retry would run concurrently with the handler.
         ELSIF (p_recovers AND v_meaning = 'error' AND p_status IN (408, 503, 504)) IS NOT TRUE THEN
             PERFORM guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         END IF;

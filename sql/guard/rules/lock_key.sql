@@ -1,13 +1,15 @@
--- The advisory locks that keep duplicates out while a request runs without a row. If two attempts run all the same,
--- the primary key lets only one of them commit. A holder has four kinds of lock:
+-- Manages the advisory locks that keep duplicates out while a request runs without a row for its key. If two attempts
+-- run despite these locks, the primary key lets only one of them commit. The holder of a key has four kinds of lock:
 --
---   periods   Time is divided into periods of one lease, and the holder locks that of p_at and the next. Of the duplicates
---             that have the same lease, exactly one gets both. A frozen holder stops blocking after one to two leases.
---   presence  A shared lock that names only the key, so attempts meet whatever their leases and clocks. open_request takes
---             it exclusively while it commits a new row.
---   deadline  A shared lock whose lower half is the end of the lease, in hundredths of a second. It tells
---             whether a session that is present still has the key.
---   marker    Its two numbers name the key and the request, which tells a duplicate from another request.
+--   periods   Time is divided into periods as long as the lease. The holder locks the period that contains p_at and the
+--             next one. Among concurrent duplicates with the same lease length, exactly one gets both locks.
+--             Later requests lock later periods, so a frozen holder stops blocking them after one to two leases.
+--   presence  A shared lock that depends only on the key, so attempts see each other even if their leases or clocks differ.
+--             open_request takes this lock exclusively while it commits a new row.
+--   deadline  A shared lock whose number has the end of the lease, in hundredths of a second, as its lower 32 bits.
+--             It shows whether the lease of a session that holds the presence lock has expired.
+--   marker    A lock whose two numbers are hashes of the key and of the request. It distinguishes a duplicate from a
+--             different request with the same key.
 CREATE OR REPLACE FUNCTION guard.lock_key(
     p_scope         text,
     p_key           text,
@@ -70,11 +72,11 @@ BEGIN
 
     IF p_action = 'unpin' THEN
         PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next), pg_advisory_unlock_shared(v_deadline), pg_advisory_unlock_shared(v_presence);
-    -- Usually no other session holds the presence lock, and getting it exclusively proves that. One expression takes
-    -- and releases it, so a cancelled query cannot leave it locked.
+    -- Usually no other session holds the presence lock. Getting the lock exclusively proves that, and saves reading
+    -- pg_locks. A single expression takes and releases the lock, so a cancelled query cannot leave it held.
     ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
-        -- A session that holds the presence lock but no deadline lock is writing the key's row. It blocks the action
-        -- take, because that claim could not see the uncommitted row.
+        -- A session that holds the presence lock but no deadline lock is writing the key's row. Such a session makes
+        -- the action 'take' fail, because the new claim could not see the uncommitted row.
         v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
         v_locked := NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database

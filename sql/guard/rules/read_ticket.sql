@@ -1,5 +1,6 @@
--- A ticket is hexadecimal. Its first 16 bytes are the claim token: the time of enter_request in microseconds since 1970, and 8 random bytes.
--- A zero byte and the name of the application's schema may follow, so that the name survives a change of connection or search_path.
+-- A ticket is a hexadecimal string. Its first 16 bytes are the claim token: 8 bytes for the time of enter_request, in
+-- microseconds since 1970, and 8 random bytes. A zero byte and the name of the application's schema may follow. The
+-- ticket carries that name, because the connection or the search_path may change before the request ends.
 CREATE OR REPLACE FUNCTION guard.read_ticket(
     p_ticket text
 )

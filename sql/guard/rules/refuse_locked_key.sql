@@ -1,5 +1,6 @@
--- Decides the outcome for a key that another transaction has locked. If the key has a stored row, the row decides,
--- because the lock's holder may only be replaying its response. Locks: the same as lock_key.
+-- Decides the outcome for a key that another transaction has locked. If the key has an unexpired row, the outcome
+-- follows from that row, because the other transaction may only be replaying the stored response. Locks: the same as
+-- lock_key.
 CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
     p_scope         text,
     p_key           text,
@@ -20,7 +21,8 @@ DECLARE
     v_same   boolean;
     v_result guard.result;
 BEGIN
-    -- The marker is compared first, so that the lookup sees the row of a holder that commits in between.
+    -- Compare the marker lock (see lock_key) before reading the row. If the holder commits between the two steps, the
+    -- lookup then sees its row.
     v_same := guard.lock_key(p_scope, p_key, p_target, p_request_hash, 1, v_now, 'compare');
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k

@@ -46,8 +46,9 @@ BEGIN
     IF v_locked AND octet_length(p_target) <= 2048 AND current_setting('transaction_isolation') = 'read committed'
         AND current_setting('transaction_read_only') = 'off'
     THEN
-        -- The lookup follows the lock, so it sees the previous holder's commit. At a higher isolation level
-        -- it could miss that commit, which the insert of preview_claim cannot.
+        -- The lookup runs after the lock is taken, so under READ COMMITTED it sees the previous holder's commit. At a
+        -- higher isolation level it could miss that commit. Those levels therefore use preview_claim, whose insert
+        -- detects the commit.
         SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
         IF NOT FOUND THEN
             outcome := 'claimed';

@@ -60,8 +60,8 @@ BEGIN
     IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN
-        -- A retry holds the key and may still succeed. This attempt's late failure is therefore stored only if
-        -- the attempt already has a row of its own.
+        -- This attempt has failed, but a retry now holds the key and may still succeed. The failure is therefore stored
+        -- only if this attempt has already written the key's row.
         v_token := decode(left(p_ticket, 32), 'hex');
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k
