@@ -1,4 +1,5 @@
--- Grants payonce_app, the server's role, what the server calls. The role may do nothing else in this schema.
+-- Grants the server's role, payonce_app, the functions that the server calls. The role may do nothing else in this
+-- schema.
 GRANT USAGE ON SCHEMA payments TO payonce_app;
 -- The server reads the schema version, and refuses to start on a version that it does not support.
 GRANT SELECT ON public.payonce_schema_version TO payonce_app;

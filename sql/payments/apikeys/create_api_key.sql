@@ -9,7 +9,8 @@ AS $function$
 DECLARE
     v_now timestamptz := clock_timestamp();
 BEGIN
-    -- The scope "webhook" holds the keys of provider webhooks, so no API key may have it.
+    -- A merchant's name is the scope of its idempotency keys. The scope "webhook" is reserved for provider webhooks, so
+    -- no merchant may have that name.
     IF p_merchant IS NULL OR char_length(p_merchant) NOT BETWEEN 1 AND 255 OR p_merchant = 'webhook' THEN
         RAISE EXCEPTION 'p_merchant must have 1 to 255 characters and not be webhook' USING ERRCODE = 'IK014';
     END IF;

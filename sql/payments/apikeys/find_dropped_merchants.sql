@@ -1,4 +1,5 @@
--- Finds merchants whose charges would fall back from their own accounts to the shared ones.
+-- Finds the merchants that had provider accounts of their own, but are no longer in the merchants file. Their new
+-- charges would go to the shared accounts.
 CREATE OR REPLACE FUNCTION payments.find_dropped_merchants(p_listed text[], p_listed_before text[])
 RETURNS text[]
 LANGUAGE plpgsql

@@ -1,4 +1,5 @@
--- Finds the merchant that a provider's report is about. A report from the shared account does not name one, so every shard is searched.
+-- Finds the merchant that a provider's report is about. A report from the shared provider account names no merchant, so
+-- every shard is searched.
 CREATE OR REPLACE FUNCTION payments.find_merchant(p_evidence jsonb, p_prefix text)
 RETURNS text
 LANGUAGE plpgsql

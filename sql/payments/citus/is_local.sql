@@ -1,5 +1,5 @@
--- Reports whether this node stores a merchant's rows. Each worker detects only its own lost commits,
--- so it may decide only for its own merchants.
+-- Reports whether this node stores a merchant's rows. A Citus worker can detect only the commits that it has lost
+-- itself, so it may decide about a payment only if it stores that merchant.
 CREATE OR REPLACE FUNCTION payments.is_local(p_merchant text)
 RETURNS boolean
 LANGUAGE plpgsql

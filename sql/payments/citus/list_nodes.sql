@@ -1,5 +1,6 @@
--- Lists one address for each worker. Citus routes a call by the hash of an argument, so a worker is addressed by any text that
--- hashes to one of its shards. A worker that has only isolated merchants is addressed by one of their names.
+-- Lists one routing value for each worker. Citus routes a call by the hash of an argument, so any text that hashes to
+-- one of a worker's shards sends the call to that worker. If a worker has only shards that are isolated for single
+-- merchants, the name of one of those merchants is used.
 CREATE OR REPLACE FUNCTION payments.list_nodes()
 RETURNS text[]
 LANGUAGE plpgsql

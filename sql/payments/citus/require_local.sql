@@ -1,6 +1,7 @@
--- Raises a retryable error unless this node stores the merchant. Citus runs a call on another node inside a
--- transaction block, while a shard moves, and while a worker's metadata is out of date. That node cannot see
--- the worker's lost commits or its standby, and so could approve a second charge.
+-- Raises a retryable error unless this node stores the merchant. Citus may run a call on another node in three cases:
+-- inside a transaction block, while a shard moves, and while a worker's metadata is out of date. That node knows
+-- neither whether the merchant's worker has lost commits nor what its standby has received, so it could approve a
+-- second charge.
 CREATE OR REPLACE FUNCTION payments.require_local(p_merchant text)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,7 +1,9 @@
--- The retention period of an order counts from its newest charge or refund, from the last request that reopened one,
--- or from the last write of personal data to one of its rows. An order that is not due yet stays queued under that time.
+-- Erases an order's personal data if its retention period is over. The period starts at the latest of three times: when
+-- the order's newest charge or refund was created, when a request last reopened one of them, and when personal data was
+-- last written to one of the order's rows. If the period is not over, the order is queued in deferred_erasures with
+-- that start time.
 --
--- Locks: the order, then as erase_personal_data.
+-- Locks: the order, and then the rows that erase_personal_data locks.
 CREATE OR REPLACE FUNCTION payments.apply_retention(p_merchant text, p_order_id text, p_cutoff timestamptz)
 RETURNS void
 LANGUAGE plpgsql

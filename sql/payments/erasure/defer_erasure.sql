@@ -1,5 +1,5 @@
--- erase_old_orders finds new rows by their start. Personal data that is written to an existing row would stay behind
--- its cursor for ever, so these triggers queue the order, whichever function writes.
+-- erase_old_orders visits each row once, in the order of creation, so it would miss personal data that is later written
+-- to an existing row. These triggers queue the order for erasure after such a write, whichever function makes it.
 CREATE OR REPLACE FUNCTION payments.defer_erasure()
 RETURNS trigger
 LANGUAGE plpgsql
@@ -17,7 +17,8 @@ $function$;
 
 COMMENT ON FUNCTION payments.defer_erasure() IS 'Trigger: starts the retention period of an order again when one of its rows gets personal data.';
 
--- CREATE OR REPLACE would stop all writers of the tables at each install.
+-- The triggers are created only if they are missing. CREATE OR REPLACE would block all writes to the tables at each
+-- install.
 DO $do$
 BEGIN
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t
@@ -26,8 +27,10 @@ BEGIN
             AFTER UPDATE OF metadata ON payments.orders
             FOR EACH ROW WHEN (new.metadata IS NOT NULL) EXECUTE FUNCTION payments.defer_erasure();
     END IF;
-    -- The cursor waits five minutes longer than the retention period, so the link of a client's new charge needs no row.
-    -- A new token means that a request has reopened the attempt, which counts even if it stored the same data again.
+    -- A write in the first five minutes of a client's attempt, such as storing the payment link, is not queued.
+    -- erase_old_orders covers it by waiting five minutes longer than the retention period. A new token means that a
+    -- request has reopened the attempt. That restarts the retention period even if the request stored the same data
+    -- again.
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t
                     WHERE t.tgrelid = 'payments.movements'::pg_catalog.regclass AND t.tgname = 'late_data_is_erased') THEN
         CREATE TRIGGER late_data_is_erased

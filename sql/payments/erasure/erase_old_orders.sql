@@ -1,8 +1,9 @@
--- Applies the retention period to one batch of orders. A cursor visits each order, charge and refund once, by its start.
--- Orders that got personal data later come from the queue deferred_erasures.
+-- Applies the retention period to one batch of orders. A cursor visits each order, charge and refund once, in the order
+-- of creation. Orders that got personal data later come from the queue deferred_erasures.
 --
--- Locks: its own advisory lock, without waiting; that of update_summaries, which could otherwise index metadata that
--- is being erased; the orders; at the end, the installation's row.
+-- Locks: it first takes its own advisory lock, and returns if that is not free. It then takes the advisory lock of
+-- update_summaries, which could otherwise index metadata that is being erased. After that it locks the orders, and
+-- finally the installation's row.
 CREATE OR REPLACE FUNCTION payments.erase_old_orders(p_age interval, p_batch int DEFAULT 100)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -13,7 +14,8 @@ SET enable_seqscan = off
 SET lock_timeout = '250ms'
 AS $function$
 DECLARE
-    -- A charge is listed by the time in its ID, which comes from another clock than its created_at.
+    -- list_started finds a charge by the time in its ID. That time comes from the payonce server's clock, whereas
+    -- created_at comes from the database's clock.
     c_skew   CONSTANT interval := interval '5 minutes';
     v_cutoff timestamptz := clock_timestamp() - p_age;
     v_from   timestamptz;
@@ -25,7 +27,7 @@ BEGIN
     IF (p_age >= interval '1 day') IS NOT TRUE THEN
         RAISE EXCEPTION 'p_age must be at least one day' USING ERRCODE = 'IK101';
     END IF;
-    -- If another call is running, return false: that call's server continues until nothing is left.
+    -- If another call is running, return false. The server that made that call keeps calling until nothing is left.
     IF payments.get_node_role() = 'worker' OR NOT pg_try_advisory_xact_lock(9628173550095227) THEN
         RETURN false;
     END IF;

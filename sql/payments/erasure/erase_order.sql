@@ -1,6 +1,6 @@
 -- Erases an order's personal data on request. Repeating it is harmless, so it needs no idempotency key.
 --
--- Locks: the order, its movements, its events.
+-- Locks: the order, then its movements, then its events.
 CREATE OR REPLACE FUNCTION payments.erase_order(p_merchant text, p_order_id text, p_actor text DEFAULT NULL, p_reason text DEFAULT NULL)
 RETURNS text
 LANGUAGE plpgsql
@@ -23,7 +23,8 @@ BEGIN
     IF NOT FOUND THEN
         RETURN 'order_unknown';
     END IF;
-    -- An unfinished charge blocks the erasure: its buyer still needs the link, or the provider's response is about to store one.
+    -- An unfinished charge blocks the erasure. Its buyer may still need the payment link, or the provider may be about
+    -- to return a link that would be stored after the erasure.
     PERFORM 1 FROM payments.movements AS m
       WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND (m.kind = 'charge' AND m.status IN ('processing', 'pending', 'in_doubt')) IS TRUE;
     IF FOUND THEN

@@ -1,6 +1,6 @@
 -- Removes the text that an order's merchant supplied. The payment link is removed too, because it can contain the
--- subject. So is the ID of a saved card, which identifies the buyer. That ID becomes empty instead of null, so that a
--- late report does not restore it.
+-- subject. The ID of a saved card is removed because it identifies the buyer. That ID becomes empty instead of null, so
+-- that a late report from the provider does not restore it.
 --
 -- Locks: the order's movements and events. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.erase_personal_data(p_merchant text, p_order_id text, p_detail jsonb)
@@ -14,7 +14,8 @@ DECLARE
     v_now    timestamptz := clock_timestamp();
     v_erased boolean;
 BEGIN
-    -- This comes first, so that a write which commits during the erasure stays queued.
+    -- Take the order off the queue before erasing. A write that commits during the erasure then leaves the order
+    -- queued.
     DELETE FROM payments.deferred_erasures AS d WHERE d.merchant = p_merchant AND d.order_id = p_order_id;
     UPDATE payments.orders AS o SET metadata = NULL WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.metadata IS NOT NULL;
     v_erased := FOUND;

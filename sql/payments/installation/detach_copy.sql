@@ -1,5 +1,6 @@
--- Turns a copy of a database into an installation of its own. Inherited attempts move to an
--- account that no server has, so no call, webhook or statement line can reach them.
+-- Turns a copy of a database into an installation of its own. The copied attempts are moved to a provider account name
+-- that no server is configured with. The copy therefore never calls a provider about them, and no webhook or statement
+-- line matches them.
 CREATE OR REPLACE FUNCTION payments.detach_copy()
 RETURNS TABLE (attempts bigint, events bigint)
 LANGUAGE plpgsql

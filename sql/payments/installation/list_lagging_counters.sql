@@ -14,7 +14,8 @@ DECLARE
     v_column record;
     v_lags   boolean;
 BEGIN
-    -- Citus gives each worker a range of its own, far above the coordinator's counter.
+    -- Skip the check on Citus. Each worker has its own range of IDs, far above the coordinator's counter, so that
+    -- counter would always seem to lag.
     IF payments.get_node_role() <> 'single' THEN
         RETURN;
     END IF;
@@ -25,7 +26,8 @@ BEGIN
          WHERE c.relnamespace = 'payments'::regnamespace AND c.relkind = 'r' AND a.attidentity <> '' AND NOT a.attisdropped
          ORDER BY c.relname
     LOOP
-        -- The journal is too large to read whole. A counter that restarted is below most rows, so a sample finds it.
+        -- The journal is too large to read whole. A counter that has restarted is below the IDs of most rows, so a
+        -- sample of the rows is enough to detect it.
         EXECUTE format('SELECT max(t.%I) > coalesce(pg_sequence_last_value($1), 0) FROM %s AS t TABLESAMPLE SYSTEM ($2)',
                        v_column.attname, v_column.relation::regclass)
            INTO v_lags USING v_column.counter, 100.0 * c_pages / greatest(v_column.pages, c_pages);

@@ -1,5 +1,6 @@
--- Sets or adjusts the stock of a SKU. With a key, the claim, the change and the stored response are one transaction.
--- Locks: the key, the SKU.
+-- Sets or adjusts the stock of a SKU. With an idempotency key, the claim, the change and the stored response commit in
+-- one transaction.
+-- Locks: the key's row, then the SKU's row.
 CREATE OR REPLACE FUNCTION payments.change_stock(
     p_scope        text,
     p_key          text,

@@ -1,8 +1,9 @@
--- Finds the orders that hold units of a SKU. An order holds them while a charge is unresolved or until its
--- reserved_until, so the reconciler's two queues contain it and no index on the items is needed.
+-- Finds the orders that hold units of a SKU. An order holds units only while one of its charges is unresolved, or until
+-- its reserved_until. Either way, the charge or the order is in one of the reconciler's two queues. This query starts
+-- from those queues, so the items need no index by SKU.
 --
--- p_owner is not the first parameter, because Citus would then run the call on one worker. Orders for shared stock are
--- on all workers.
+-- p_owner is not the first parameter, because Citus would then run the call on one worker. The orders that use the
+-- shared stock are spread over all workers.
 CREATE OR REPLACE FUNCTION payments.list_reservations(p_sku text, p_owner text, p_limit int)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -1,4 +1,5 @@
--- Reserves an order's free items, all or none. Returns false when one is short.
+-- Reserves the items of an order that are not reserved yet, either all of them or none. Returns false if an item has
+-- too little stock.
 -- Locks: the items' stock, in SKU order. A sold-out SKU is not locked.
 -- Stock is never joined to items, because on Citus the shared stock is on another shard.
 CREATE OR REPLACE FUNCTION payments.reserve_stock(p_merchant text, p_order_id text)

@@ -1,6 +1,7 @@
--- Takes the stock of a paid order. The payment stands even if the stock is gone, so a shortage opens a case.
+-- Deducts the items of a paid order from the stock. The payment remains valid even if the stock is gone, so a shortage
+-- opens a case.
 --
--- Locks: stock. The caller has locked the order.
+-- Locks: the items' stock. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.sell_items(p_merchant text, p_order_id text, p_charge_id text)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,8 +1,9 @@
--- Finds the charges and refunds that the given idempotency keys started. Movements have no index on the key,
--- because it would slow every charge. The key's row leads to them until it expires; open and recent movements
--- are also scanned.
+-- Finds the charges and refunds that the given idempotency keys started. Movements have no index on the key, because it
+-- would slow every charge. Instead, the order ID is read from the key's stored response, for as long as the key exists.
+-- The unresolved and the newest movements are scanned as well.
 --
--- Plans: the planner underestimates how many refunds there are, and would read and sort all of them to find the newest.
+-- Plans: enable_sort is off because the planner underestimates how many refunds there are. It would read and sort all
+-- of them to find the newest.
 CREATE OR REPLACE FUNCTION payments.operator_begun_by(p_keys text[], p_scope text DEFAULT NULL)
 RETURNS SETOF text
 LANGUAGE plpgsql

@@ -78,7 +78,7 @@ BEGIN
                OFFSET v_read - 1) END
       INTO v_rows, v_next
       FROM found AS f;
-    -- A separate statement: on Citus, a query on a shard cannot call a function that reads tables.
+    -- This is a separate statement because, on Citus, a query on a shard cannot call a function that reads tables.
     SELECT jsonb_agg(CASE WHEN r.value ->> 'resolved_at' IS NULL AND (r.value -> 'order_known')::boolean
                           THEN r.value || jsonb_build_object('state', payments.describe_open_case(
                                    p_merchant => r.value ->> 'merchant', p_case_id => (r.value -> 'case_id')::bigint))

@@ -1,7 +1,8 @@
--- Ends a charge as unpaid on an operator's word, for example one that belongs to a provider account that is no longer in use.
--- A payment that is reported later still counts, as it does for any closed charge.
+-- Records a charge as unpaid at an operator's request, without asking the provider. This is needed, for example, if the
+-- charge's provider account is no longer in use. A payment that is reported later still counts, as it does for any
+-- closed charge.
 --
--- Locks: the order, the charge, stock.
+-- Locks: the order, then the charge, then the items' stock.
 CREATE OR REPLACE FUNCTION payments.operator_end_charge(
     p_merchant  text,
     p_order_id  text,

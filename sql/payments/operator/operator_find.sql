@@ -27,7 +27,7 @@ DECLARE
     v_owners jsonb;
     v_others jsonb;
 BEGIN
-    -- Keys have no index, so they are searched only if no ID matches.
+    -- Movements have no index on the idempotency key, so keys are searched only if no ID matches.
     v_ids := ARRAY(SELECT s.s FROM unnest(p_numbers) AS n, unnest(payments.operator_spelled(p_text => n.n)) AS s);
     SELECT jsonb_object_agg(p.charge_id, p.provider_id) INTO v_others FROM payments.provider_ids AS p WHERE p.provider_id = ANY (v_all);
     v_ids := v_ids || ARRAY(SELECT jsonb_object_keys(v_others)) || ARRAY(
@@ -43,7 +43,8 @@ BEGIN
         v_ids := ARRAY(SELECT b.b FROM payments.operator_begun_by(p_keys => v_all) AS b);
     END IF;
 
-    -- A case without a merchant belongs to the unlisted order with its ID.
+    -- A case without a merchant is about the shared provider account. It belongs to the order that has the case's order
+    -- ID and whose merchant was not in the merchants file.
     v_orders := ARRAY(SELECT t.order_id FROM payments.cases AS t WHERE lower(t.detail ->> 'trade_no') COLLATE "C" = ANY (v_all)) || v_all;
     SELECT jsonb_object_agg(o.order_id, o.merchant) INTO v_owners FROM payments.orders AS o WHERE o.order_id = ANY (v_orders) AND NOT o.listed;
     RETURN QUERY

@@ -22,9 +22,10 @@ AS $function$
 -- The query is dynamic, so that each combination of filters gets its own plan.
 -- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
 DECLARE
-    -- A page scans at most this many rows. If too few match, the next page continues the scan. Rows in
-    -- movements_apart are read through that index, by their own time. Each is on a different table page, but
-    -- the index alone shows which ones failed.
+    -- A page scans at most this many rows. If too few match, the next page continues the scan. Refunds and failed
+    -- charges are read through the index movements_apart, in the order of created_at. Their limit, c_apart, is lower
+    -- because each of them is on a different table page. That index also contains failure_kind, so a filter for failed
+    -- rows skips the others without reading the table.
     c_read  CONSTANT int := 5000;
     c_apart CONSTANT int := 1000;
     v_apart boolean := p_kind = 'refund' OR coalesce(p_status = 'failed', false);

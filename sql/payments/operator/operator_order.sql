@@ -18,7 +18,7 @@ BEGIN
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
-    -- Read the sum before the refunds, so that every refund in the sum is also listed. Otherwise,
+    -- Read the refunded sum before the list of refunds, so that every refund in the sum is also in the list. Otherwise,
     -- after a double click, the console would report the first click's refund as somebody else's.
     SELECT * INTO v_paid FROM payments.movements AS m WHERE m.merchant = v_order.merchant AND m.movement_id = v_order.paid_charge_id;
     v_sums := payments.sum_repayments(p_charge => v_paid);
@@ -29,7 +29,8 @@ BEGIN
               FROM payments.movements AS m
              WHERE m.merchant = v_order.merchant AND m.order_id = p_order_id
              GROUP BY m.kind) AS k;
-    -- A case without a merchant is about a payment on the shared account that came before the order.
+    -- A case without a merchant is about a payment that was reported on the shared provider account before the order
+    -- existed.
     v_cases := payments.operator_case_list(p_order_id => p_order_id, p_merchant => v_order.merchant, p_limit => 1000) -> 'rows';
     IF NOT v_order.listed THEN
         v_cases := v_cases || (payments.operator_case_list(p_order_id => p_order_id, p_merchant => '', p_limit => 1000) -> 'rows');

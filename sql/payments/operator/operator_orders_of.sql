@@ -28,9 +28,9 @@ BEGIN
     IF FOUND THEN
         RETURN;
     END IF;
-    -- The key was purged, or was stored before keys recorded their order. Most keys contain a payment's
-    -- reference. For the others, the newest journal entries and cases are scanned. The journal is
-    -- append-only, so its newest entries are at the end of the table.
+    -- The webhook's key was purged, or was stored before keys recorded their order. Most webhook keys contain a
+    -- payment's reference or provider ID, which leads to the order. For the other keys, the newest journal entries and
+    -- cases are scanned. The journal is append-only, so its newest entries are at the end of the table.
     IF payments.get_node_role() = 'single' THEN -- On Citus, the journal's shards have no common end to scan.
         v_ids := ARRAY(SELECT j.order_id FROM payments.journal AS j WHERE j.ctid >= v_from AND j.event = 'notified' AND j.detail ->> 'key' = p_key);
     END IF;

@@ -1,5 +1,5 @@
 -- Returns what was bought, for the rows on one page of a list. The list functions do not join this data themselves,
--- because computing totals reads thousands of their rows.
+-- because they are also used to compute totals, which reads thousands of rows.
 CREATE OR REPLACE FUNCTION payments.operator_purchases(p_merchants text[], p_order_ids text[])
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -15,7 +15,7 @@ DECLARE
     v_disputes jsonb;
     v_rows     jsonb;
 BEGIN
-    -- Separate statements: on Citus, a query on a shard cannot call a function that reads tables.
+    -- These are separate statements because, on Citus, a query on a shard cannot call a function that reads tables.
     SELECT jsonb_object_agg(d.merchant || chr(1) || d.charge_id, d.dispute) INTO v_disputes
       FROM payments.list_disputed_charges(p_order_ids => p_order_ids) AS d;
     SELECT jsonb_agg(to_jsonb(r.*) ORDER BY r.chosen, r.created_at) INTO v_rows

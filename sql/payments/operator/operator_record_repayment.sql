@@ -1,8 +1,11 @@
--- Records that the buyer was repaid outside the provider, such as by bank transfer. The repayment is a successful refund of the
--- order that no provider is ever asked about. It becomes the next attempt of a queued or failed refund of its amount, if there is
--- one, so that a retry of that refund_id gets refund_exists. It inherits that refund's key, by which a retry without an ID finds it.
+-- Records that the buyer was repaid outside the provider, such as by bank transfer. The repayment is stored as a
+-- successful refund of the order, and no provider is ever asked about it.
 --
--- Locks: the order, its movements.
+-- If the order has a queued or failed refund of the same amount, the repayment becomes that refund's next attempt. A
+-- retry with that refund_id then gets refund_exists. The repayment also inherits the refund's idempotency key, so that
+-- a retry without a refund_id finds it too.
+--
+-- Locks: the order, then its movements.
 CREATE OR REPLACE FUNCTION payments.operator_record_repayment(
     p_merchant  text,
     p_order_id  text,
@@ -45,8 +48,8 @@ BEGIN
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
     SELECT * INTO v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_id;
     v_sums := payments.sum_repayments(p_charge => v_charge);
-    -- The repayment replaces the refund that could still repay the buyer twice: one that is queued, or else the newest
-    -- failed one, which the shop may retry.
+    -- Find the refund that the repayment replaces, because that refund could otherwise repay the buyer a second time. A
+    -- queued refund is preferred. Otherwise it is the newest failed refund, which the shop may retry.
     SELECT * INTO v_replaced
       FROM payments.movements AS m
      WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.of_id = v_charge.movement_id
@@ -63,11 +66,12 @@ BEGIN
         WHEN v_row.origin <> 'manual' OR v_row.amount <> p_amount OR v_row.status = 'failed' THEN 'reference_used'
         WHEN v_row.movement_id IS NOT NULL THEN 'exists'
         WHEN v_sums.running THEN 'refund_in_progress'
-        -- Neither a dispute nor a pending refund blocks the record, because the money has already been paid out. The record
-        -- changes the dispute's advice, and opens a case if the refund succeeds.
+        -- The money has already been paid out, so neither a dispute nor a pending refund prevents recording it. The
+        -- repayment changes the advice in the dispute's case. If the pending refund succeeds and the buyer then has too
+        -- much, a case opens.
         WHEN p_amount <= v_charge.amount - v_sums.refunded + v_pending THEN 'recorded'
-        -- If commits were lost, the first record of this repayment may be among them, and refunds may have used up the
-        -- payment since. Record it anyway; the excess opens a case.
+        -- After a loss of commits, the operator may be entering a repayment whose first record was lost. Refunds may
+        -- have used up the payment since. Record the repayment anyway; the excess opens a case.
         WHEN p_amount <= v_charge.amount AND (payments.weigh_loss(p_charge => v_charge, p_refund => NULL)).in_flight_until IS NOT NULL THEN 'recorded'
         ELSE 'exceeds_payment' END;
     IF v_outcome <> 'recorded' THEN

@@ -1,7 +1,8 @@
--- Queues the refund of a case's extra payment. It is the refund that --second-payment refund would have made: its
--- reference follows from the payment, so it is made once, whoever asks and however often. Its success resolves the case.
+-- Queues a refund of the extra payment that a case is about. This is the same refund that the option `--second-payment
+-- refund` would have made. Its reference is derived from the payment, so repeated requests refund only once. The case
+-- is resolved when the refund succeeds.
 --
--- Locks: the order, the case, the refund.
+-- Locks: the order, then the case, then the refund.
 CREATE OR REPLACE FUNCTION payments.operator_refund_extra(p_merchant text, p_case_id bigint, p_returned bigint, p_actor text)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -36,7 +37,8 @@ BEGIN
         WHEN v_case.resolved_at IS NOT NULL THEN 'resolved'
         WHEN v_state ->> 'extra' <> 'refundable' THEN v_state ->> 'extra'
         WHEN (v_state ->> 'returned')::bigint IS DISTINCT FROM p_returned THEN 'changed'
-        -- A refund of either payment may be among the lost commits, so this one waits until the recovery has checked the order.
+        -- After a loss of commits, either of the order's two payments may have a refund that the database no longer
+        -- knows. The request is therefore refused until the recovery has checked the order.
         WHEN v_charge.created_at < (payments.get_recovery()).detected_at
              AND ((payments.get_recovery()).narrowed_at IS NULL
                   OR payments.needs_lookup(p_merchant => p_merchant, p_order_id => v_case.order_id, p_provider => '*')) THEN 'recovering'
@@ -48,7 +50,8 @@ BEGIN
     v_now := clock_timestamp();
     SELECT * INTO v_refund FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_id AND m.of_id = v_charge.movement_id;
     IF FOUND THEN
-        -- This refund failed earlier. The reconciler sends the same reference again, after a query if a request may be in flight.
+        -- This refund failed earlier. The reconciler will resend it under the same reference. If an earlier request may
+        -- still be in flight, it queries the provider first.
         v_request.token := '';
         v_refund := payments.resume_movement(p_attempt => v_refund, p_fence => v_refund.fence, p_lease => interval '0', p_request => v_request);
         UPDATE payments.movements AS m

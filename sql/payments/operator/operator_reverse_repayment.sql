@@ -1,7 +1,8 @@
--- Fails a repayment that an operator recorded, because the transfer came back or the record was a mistake. Like any failed
--- refund, it frees its amount, sends refund_failed and opens that case.
+-- Marks a repayment that an operator recorded as failed, because the transfer came back or the record was a mistake. As
+-- with any failed refund, its amount becomes refundable again, the merchant gets the event refund_failed, and a
+-- refund_failed case opens.
 --
--- Locks: the order, its movements.
+-- Locks: the order, then its movements.
 CREATE OR REPLACE FUNCTION payments.operator_reverse_repayment(p_merchant text, p_order_id text, p_reference text, p_actor text, p_reason text)
 RETURNS jsonb
 LANGUAGE plpgsql

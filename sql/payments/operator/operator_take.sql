@@ -1,6 +1,6 @@
--- Takes over an open key for an operator, with the charge or refund that it started.
+-- Takes over an unfinished key for an operator, together with the charge or refund that the key started.
 --
--- Locks: the key, the order, the attempt.
+-- Locks: the key's row, then the order, then the attempt.
 CREATE OR REPLACE FUNCTION payments.operator_take(
     p_scope  text,
     p_key    text,

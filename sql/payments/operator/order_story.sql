@@ -17,7 +17,7 @@ DECLARE
     v_used     jsonb;
     v_keys     jsonb;
 BEGIN
-    -- Separate statements: on Citus, a query on a shard cannot call a function that reads tables.
+    -- These are separate statements because, on Citus, a query on a shard cannot call a function that reads tables.
     SELECT jsonb_object_agg(u.key, u.ids) INTO v_used
       FROM (SELECT m.idempotency_key, string_agg(coalesce(m.retry_of, m.movement_id), ', ' ORDER BY coalesce(m.retry_of, m.movement_id))
               FROM payments.movements AS m WHERE m.merchant = v_merchant AND m.order_id = p_order_id AND m.kind <> 'dispute'

@@ -1,7 +1,8 @@
--- Claims one due attempt for the reconciler, with its key if that has no response yet. It waits for no lock, so it cannot
--- deadlock. If another transaction has locked a row, it returns null and the attempt stays due.
+-- Claims one due attempt for the reconciler. If the attempt's idempotency key has no stored response yet, it takes that
+-- key over too. The function waits for no lock, so it cannot deadlock. If another transaction has locked a row, it
+-- returns null and the attempt stays due.
 --
--- Locks: the order, the attempt, the key, each only if it is free.
+-- Locks: the order, then the attempt, then the key's row.
 CREATE OR REPLACE FUNCTION payments.claim_due_movement(
     p_merchant    text,
     p_order_id    text,
@@ -39,7 +40,8 @@ BEGIN
         RETURN NULL;
     END IF;
 
-    -- A key with another fencing token has been claimed again since, and no longer belongs to the attempt.
+    -- Find the attempt's unfinished key. If the key has a different fencing token, it has been claimed again since, and
+    -- no longer belongs to this attempt.
     SELECT * INTO v_key
       FROM guard.idempotency_keys AS k
      WHERE k.scope = p_merchant AND k.key = v_row.idempotency_key AND k.fence = v_row.fence AND k.completed_at IS NULL;
@@ -52,7 +54,8 @@ BEGIN
         v_task.task := 'skip';
         v_row.due_at := least(v_key.lease_until, v_now + interval '10 seconds');
     ELSIF v_row.status = 'pending' AND payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id) THEN
-        -- After a loss of commits, wait for the order's look-up. It reads all of the order's payments before one of them is credited.
+        -- After a loss of commits, wait until the order has been looked up at the providers. The look-up reads all of
+        -- the order's payments before any of them is counted as paying the order.
         v_task.task := 'skip';
         v_row.due_at := v_now + interval '10 seconds';
     ELSIF v_turn > v_now THEN
@@ -87,7 +90,8 @@ BEGIN
             v_task.task := CASE WHEN v_row.request_state = 'unsent' AND NOT (payments.weigh_loss(p_charge => v_task.charge, p_refund => v_row)).ask_first
                                 THEN 'send' ELSE 'resend' END;
         ELSIF v_row.request_state = 'unsent' THEN
-            -- Lost commits may hide that the refund was sent, so it counts as in flight and "not found" does not fail it at once.
+            -- The refund looks unsent, but the record of sending it may be among lost commits. Treat it as in flight,
+            -- so that a "not found" from the provider does not fail it before the in-flight window has passed.
             v_row.request_state := 'in_flight';
             v_row.sent_at := v_now;
         END IF;

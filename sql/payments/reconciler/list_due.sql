@@ -1,26 +1,38 @@
 -- Lists the attempts that the reconciler has to work on: those at the given providers whose due_at has passed. It takes
 -- no lock, because claim_due_movement checks each again. Reconciler.Run in Go polls about once a second.
 --
--- An attempt is first due 5 seconds after a new charge starts (start_charge, add_charge), one lease after a client's
--- refund starts or an attempt is taken over (add_refund, resume_movement), at once for an automatic refund, and at
--- its turn for a queued one (queue_refund).
--- After that, schedule_query plans due_at from the number of claims so far, which a change of status does not reset:
+-- An attempt first becomes due:
+--   - 5 seconds after a new charge starts (start_charge, add_charge);
+--   - one lease after a client's refund starts, or after an attempt is taken over (add_refund, resume_movement);
+--   - immediately, for an automatic refund;
+--   - when its turn comes, for a queued refund (queue_refund).
+--
+-- After that, schedule_query sets due_at. The wait depends on the attempt's status and on how often the reconciler has
+-- claimed it. A change of status does not reset that count.
 --   processing, in_doubt  The wait doubles from 2 seconds up to 1 hour. One query falls just after the in-flight window ends.
 --   pending refund        The wait doubles from 1 minute up to 1 day.
 --   pending charge        The wait grows by half from 5 seconds up to 1 day. It is cut short when the charge should close,
 --                         and the close is then repeated until it succeeds. The wait is 4 seconds for a debit in progress that
 --                         expires within 2 minutes, and for a direct debit in the 2 minutes after it has expired.
 --   succeeded, failed     There is no query, unless needs_rechecks asks for three: after waits of 10 minutes, 2 hours and 1 day.
--- A failed query uses up no recheck. Unless the attempt is in doubt, it is repeated after as long as queries have been
--- failing, at least 1 minute, if that is sooner. Rechecks are dropped after 30 days of failed queries (decide_check).
--- A provider's Retry-After postpones the next planned query (apply_evidence), but not one that is requested as follows.
--- request_status_query makes an attempt due at once, even a final one, unless it is processing or an external charge.
--- cancel_order and credit_payment do the same for an order's pending charges, and operator_ask for an attempt that has a
--- query planned. claim_due_movement postpones an attempt whose key is still leased, and a pending one whose order awaits
--- its look-up after lost commits. Otherwise it decides whether to query the attempt, close it, or send it if it is a refund.
 --
--- At a peak more is due than a provider's rate limit allows, so money that may be moving goes first,
--- then expired charges, which hold stock, then charges that only wait for their buyer.
+-- A recheck is a query of an attempt that already has a final status. A query that fails does not count as a recheck.
+-- Unless the attempt is in doubt, a failed query may be repeated sooner than the table says: the wait is then as long
+-- as queries have been failing, and at least 1 minute. Rechecks are dropped after 30 days of failed queries
+-- (decide_check).
+--
+-- A provider's Retry-After postpones the next planned query (apply_evidence). The following functions ignore it, and
+-- make an attempt due immediately:
+--   - request_status_query, even for a final attempt, but not for an attempt that is processing or for an external charge;
+--   - cancel_order and credit_payment, for an order's pending charges;
+--   - operator_ask, for an attempt that has a query planned.
+--
+-- claim_due_movement postpones an attempt whose key is still leased. After lost commits, it also postpones a pending
+-- attempt until its order has been looked up at the providers. Otherwise it decides whether to query the attempt, close
+-- it, or send it if it is a refund.
+--
+-- At a peak, more attempts are due than a provider's rate limit allows. Attempts whose money may be moving therefore go
+-- first. Expired charges come next, because they hold stock. Charges that only wait for their buyer come last.
 CREATE OR REPLACE FUNCTION payments.list_due(
     p_providers   text[],
     p_movement_id text DEFAULT NULL,

@@ -1,5 +1,6 @@
--- Links the lines that schema version 7 stored to their import. That version also lacked some IDs of a line's key, so an
--- old line gets the key of a new line about the same money. Otherwise the money would count twice.
+-- Links the lines that schema version 7 stored to their import. That version also did not store all the IDs from which
+-- a line's key is now derived. If a new line is about the same money as an old one, the old line therefore gets the new
+-- line's key. Otherwise the money would count twice.
 CREATE OR REPLACE FUNCTION payments.statement_adopt(p_import payments.statement_imports)
 RETURNS void
 LANGUAGE plpgsql

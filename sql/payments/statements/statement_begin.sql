@@ -1,5 +1,5 @@
--- Starts an import. A file that was replaced still counts as already imported, so that
--- importing a whole folder again does not bring it back.
+-- Starts an import. A file whose import was replaced by a later one still counts as already imported. Importing a whole
+-- folder again therefore does not bring the outdated file back.
 CREATE OR REPLACE FUNCTION payments.statement_begin(p_account text, p_sha256 text, p_complete_days date[], p_download boolean)
 RETURNS TABLE (
     outcome   text,

@@ -1,4 +1,5 @@
--- Describes a month of an account with the rows from which its report and the totals of its log are computed:
+-- Returns the figures that a sign-off stores for one month of an account. The month's report and the totals of its
+-- transaction log are computed from them:
 --   sums    as statement_day returns them
 --   status  the coverage and the balances of statement_status
 --   funds   statement_funds_status, summed by day

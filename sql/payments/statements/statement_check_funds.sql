@@ -1,6 +1,6 @@
--- Checks the funds report of each changed day: its running balance, and its lines against those
--- of the payments report. Each call also takes the newest month that was never checked, so that
--- the history from before an upgrade is worked off in bounded steps.
+-- Checks the funds report of each changed day. The report's running balance must have no gaps, and its lines must match
+-- those of the payments report. Each call also checks the newest month that was never checked, so that the history from
+-- before an upgrade is processed one month at a time.
 CREATE OR REPLACE FUNCTION payments.statement_check_funds(p_provider text, p_account text, p_zone text, p_days date[])
 RETURNS date[]
 LANGUAGE plpgsql
@@ -51,8 +51,9 @@ BEGIN
         THEN
             v_matched := false; -- The day's lines were deleted, so its balances cannot be computed again and must stay.
         ELSE
-            -- A day is matched only if it has a real funds report. Schema version 7 stored no funds lines for payments,
-            -- and declaring days as empty does not show that the account uses funds reports.
+            -- A day is matched only if it has a real funds report. An import from schema version 7 does not count,
+            -- because that version stored no funds lines for payments. A day that an operator declared empty counts
+            -- only if the account also has a funds report with lines.
             v_matched := v_lines.incomparable IS NOT TRUE
                 AND EXISTS (SELECT 1 FROM payments.statements AS t
                              WHERE t.provider = p_provider AND t.account = p_account AND t.day = v_day AND NOT t.funds)

@@ -11,15 +11,16 @@ DECLARE
     v_sign int := CASE WHEN p_attempt.kind = 'charge' THEN 1 ELSE -1 END;
 BEGIN
     IF p_line.amount * v_sign < 0 THEN
-        -- For a refund that was recorded from the provider's refunded total, a reversal line means failure unless later
-        -- lines add up to the reversed amount.
+        -- This line reverses a refund. If the refund was recorded only from the provider's refunded total, it has
+        -- failed unless later lines refund at least the reversed amount again.
         IF p_attempt.kind = 'refund' AND p_attempt.status = 'succeeded' AND p_attempt.trade_no IS NULL AND p_line.amount > (
             SELECT -sum(l.amount) FROM payments.statement_lines AS l
              WHERE l.movement_id = p_attempt.movement_id AND l.account = p_attempt.account AND l.in_force AND l.amount < 0 AND l.at > p_line.at)
         THEN
             RETURN 'refund_failed';
         END IF;
-        -- A payment page stays payable after a failed debit, so a reversal agrees with a pending charge or with a later payment.
+        -- A reversal agrees with a failed attempt. It also agrees with a pending charge or with a later payment,
+        -- because a payment page stays payable after a failed debit.
         IF p_attempt.status = 'failed' OR p_attempt.kind = 'charge' AND p_attempt.status = 'pending' AND NOT p_attempt.debiting
             OR payments.statement_lists(p_attempt => p_attempt, p_sign => v_sign, p_except => p_line.line_id, p_since => p_line.at)
         THEN

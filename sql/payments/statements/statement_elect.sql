@@ -1,6 +1,7 @@
--- Chooses the version of each line that counts. The newest active import decides the
--- amounts. Among the versions that agree with it, the most exact report wins, then the
--- earliest day, so the order of consistent imports does not matter.
+-- Several imports may contain the same line. This function chooses the version that counts, and marks it as in_force.
+-- The newest active import decides the amounts. Among the versions with those amounts, the one from the most exact
+-- report wins, and then the one with the earliest day. If imports agree with each other, their order therefore does not
+-- matter.
 CREATE OR REPLACE FUNCTION payments.statement_elect(p_import payments.statement_imports)
 RETURNS date[]
 LANGUAGE plpgsql
@@ -38,7 +39,8 @@ BEGIN
     )
     SELECT array_agg(DISTINCT c.day), array_agg(c.movement_id) INTO v_days, v_movements FROM changed AS c;
 
-    -- A line and its reversal explain each other, so a change to one affects the other.
+    -- Whether a line is a discrepancy depends on its reversal, and the other way round. If one of the two has changed,
+    -- match both again.
     UPDATE payments.statement_lines AS l
        SET difference = 'unsettled'
      WHERE l.movement_id = ANY (v_movements) AND l.movement_id IS NOT NULL AND l.account = p_import.account

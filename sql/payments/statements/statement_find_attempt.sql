@@ -75,8 +75,8 @@ BEGIN
             IF v_refund.amount + p_line.amount >= (
                 SELECT coalesce(-sum(l.amount), 0) FROM payments.statement_lines AS l
                  WHERE l.movement_id = v_refund.movement_id AND l.account = p_line.account AND l.in_force AND l.line_id <> p_line.line_id
-                   -- A reversal line frees its amount for another line only if the refund was recorded from
-                   -- the refunded total.
+                   -- Earlier lines may already account for the refund's amount. A reversal line makes its amount
+                   -- available to another line again only if the refund was recorded from the refunded total.
                    AND (l.amount < 0 OR v_refund.trade_no IS NULL))
             THEN
                 v_evidence.refund_amount := NULL;

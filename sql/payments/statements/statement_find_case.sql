@@ -1,5 +1,6 @@
--- Finds the case of a statement difference. A paid_twice case that a person has resolved also counts for
--- unknown_payment, so the same payment opens no second case when its difference changes.
+-- Finds the case of a statement difference. When p_kind is unknown_payment, a paid_twice case that a person has
+-- resolved matches too. A payment therefore opens no second case when its difference changes from paid_twice to
+-- unknown_payment.
 CREATE OR REPLACE FUNCTION payments.statement_find_case(p_account text, p_kind text, p_order_id text, p_event_key text)
 RETURNS payments.cases
 LANGUAGE plpgsql

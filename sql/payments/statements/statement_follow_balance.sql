@@ -1,7 +1,7 @@
--- Finds a day's opening and closing balance, whatever the order of its file. Each line leads from one balance to the
--- next, so the lines form a chain. In an unbroken chain, the opening balance is the only one that no line leads to, and
--- the closing balance is the only one that no line starts from. Any other unconnected balance marks a gap. Times matter
--- only because a balance can recur, as it does after a full payout.
+-- Finds a day's opening and closing balance, whatever the order of the lines in the file. Each line leads from one
+-- balance to the next, so the lines form a chain. In an unbroken chain, the opening balance is the only one that no
+-- line leads to, and the closing balance is the only one that no line starts from. Any other unconnected balance marks
+-- a gap. Times matter only because a balance can recur, as it does after a full payout.
 CREATE OR REPLACE FUNCTION payments.statement_follow_balance(p_provider text, p_account text, p_day date, p_currency text, p_complete boolean)
 RETURNS void
 LANGUAGE plpgsql
@@ -12,7 +12,8 @@ SET enable_seqscan = off
 SET jit = off
 AS $function$
 DECLARE
-    -- Concurrent transactions may reach the balance in another order than their times say.
+    -- The provider may apply concurrent transactions to the balance in a different order than their timestamps suggest.
+    -- The timestamps may be out of order by this much.
     c_disorder CONSTANT interval := interval '1 minute';
     v_previous bigint;
 BEGIN

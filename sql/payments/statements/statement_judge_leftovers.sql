@@ -1,6 +1,8 @@
--- Matches the lines that statement_match_funds left over on different days with each other, grouped
--- into the same items. An item whose lines add up was in transit between its days. Any other item
--- is a discrepancy, unless its missing part may be in a statement that has not been imported yet.
+-- statement_match_funds matches one day at a time, and stores the lines that are left over. This function matches those
+-- leftovers across days. It groups them into items in the same way: a payment with its fee, or a payment's refunds with
+-- their returned fees. If an item's lines add up to zero, its money was only in transit between their days. Any other
+-- item is a discrepancy, unless only a fee is left, or its missing part may be in a statement that has not been
+-- imported yet.
 CREATE OR REPLACE FUNCTION payments.statement_judge_leftovers(p_provider text, p_account text, p_zone text, p_days date[])
 RETURNS date[]
 LANGUAGE plpgsql
@@ -13,7 +15,8 @@ AS $function$
 DECLARE
     -- Near midnight, the two reports may put one transaction on different days in either direction.
     c_skew     CONSTANT interval := interval '1 hour';
-    -- Some accounts have a leftover fee for every payment, so only nearby ones are judged again.
+    -- Some accounts have a leftover fee for every payment, which would be too many to check on every call. A leftover
+    -- fee is therefore checked again only if it lies between the first of p_days and this many days after the last.
     c_fee_days CONSTANT int := 7;
     v_matched  date[];
     v_first    date;

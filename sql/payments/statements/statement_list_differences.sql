@@ -1,5 +1,5 @@
--- Lists each discrepancy together with how an operator resolved its case, or the case
--- that covers its whole day.
+-- Lists each discrepancy together with how an operator resolved its case. If the discrepancy has no case of its own,
+-- the case that covers its whole day is used.
 CREATE OR REPLACE FUNCTION payments.statement_list_differences(p_first date, p_last date, p_account text)
 RETURNS TABLE (
     line        payments.statement_lines,

@@ -1,7 +1,7 @@
--- Returns each discrepancy among the leftover funds items as a statement line, for cases and
--- reports. The column amount is from the funds report, and known is from the payments report. As
--- in a case about a whole day, the provider's name replaces the order ID. The key includes the
--- amount, so that a resolved case does not hide a discrepancy of another amount.
+-- Returns each discrepancy among the leftover funds items as a statement line, for cases and reports. The column amount
+-- is from the funds report, and known is from the payments report. As in a case about a whole day, the provider's name
+-- replaces the order ID. The line's ID, which identifies its case, is derived from the amount too. A resolved case
+-- therefore does not hide a later discrepancy of another amount.
 CREATE OR REPLACE FUNCTION payments.statement_list_funds_differences(p_provider text, p_account text, p_first date, p_last date)
 RETURNS SETOF payments.statement_lines
 LANGUAGE plpgsql

@@ -1,5 +1,6 @@
--- Lists the repayments outside the providers that operators recorded or reversed in a period. No statement has them. A reversal
--- is a row of its own day, so that it changes no earlier period.
+-- Lists the repayments that operators recorded or reversed in a period. They were made outside the providers, so no
+-- statement has them. A reversal is a separate row, dated on the day of the reversal, so that it changes no earlier
+-- period.
 CREATE OR REPLACE FUNCTION payments.statement_list_repayments(
     p_first     date,
     p_last      date,

@@ -26,8 +26,8 @@ BEGIN
         v_prefix := coalesce((SELECT i.prefix FROM payments.statement_imports AS i WHERE i.import_id = p_line.import_id), '');
         IF p_line.mark <> '' THEN
             v_owned := payments.owns_charge_id(p_charge_id => p_line.mark, p_prefix => v_prefix, p_order_id => nullif(p_line.order_id, ''));
-            -- An older charge ID names no owner. Such a line counts as ours unless its reference lacks our prefix
-            -- or the matcher found it foreign.
+            -- A charge ID in the older format does not show which installation created it. A line with such an ID
+            -- counts as ours, unless its reference lacks our prefix or match_attempt attributed it to another system.
             v_foreign := NOT coalesce(v_owned, NOT v_foreign AND (p_line.ours OR v_prefix = '' OR p_line.number = p_line.mark));
             IF p_line.kind = 'payment' AND p_line.amount > 0 AND p_line.trade_no <> '' AND v_order.paid_charge_id IS NOT NULL
                 AND coalesce(v_owned, p_line.ours)
@@ -35,8 +35,8 @@ BEGIN
                 v_line.difference := 'paid_twice';
             END IF;
         ELSIF NOT v_foreign THEN
-            -- If the line has no passback metadata and no reference prefix is configured, a reference that equals
-            -- an order ID may be ours, so it is not treated as foreign.
+            -- The line carries no charge ID (mark). If no reference prefix is configured either, a reference that
+            -- equals one of our order IDs may be ours, so the line is not attributed to another system.
             v_foreign := (p_line.ours OR p_line.mark IS NULL AND v_prefix = '' AND p_line.number = v_order.order_id) IS NOT TRUE;
         END IF;
     ELSIF v_match.outcome = 'other_payment' THEN

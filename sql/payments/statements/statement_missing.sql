@@ -1,5 +1,5 @@
--- Keeps a line without an amount for each movement that a complete statement lacks. A provider
--- may book it on the next day, so a day is judged only once a later one is complete.
+-- Stores a placeholder line, with an amount of zero, for each movement that a complete statement lacks. A provider may
+-- book a movement on the next day, so a day is checked only once a later day's statement is complete.
 CREATE OR REPLACE FUNCTION payments.statement_missing(p_provider text, p_account text, p_zone text, p_days date[], p_now timestamptz)
 RETURNS date[]
 LANGUAGE plpgsql
@@ -41,7 +41,8 @@ BEGIN
     END IF;
 
     IF v_ids IS NOT NULL THEN
-        -- The movement's line may have been taken for another system's before payonce learned of the movement. Match it again.
+        -- The statement may have the movement's line after all. If payonce did not know the movement at the time of the
+        -- import, it attributed the line to another system. Match such lines again.
         UPDATE payments.statement_lines AS l
            SET difference = 'unsettled'
          WHERE l.day BETWEEN v_first - 16 AND v_last + 1 AND l.provider = p_provider AND l.account = p_account AND l.in_force

@@ -1,6 +1,7 @@
--- Derives coverage, differences, balances, sums and cases from the lines in force. It changes no payment.
+-- Recomputes an account's covered days, differences, balances, sums and cases from the version of each line that counts
+-- (in_force). It changes no payment.
 --
--- Locks: cases, then the attempts that need a status query.
+-- Locks: the cases, then the attempts that need a status query.
 CREATE OR REPLACE FUNCTION payments.statement_reconcile(p_provider text, p_account text, p_days date[])
 RETURNS void
 LANGUAGE plpgsql

@@ -1,5 +1,6 @@
--- Matches each new or differing line of an account. The second pass lets a line see the others
--- of its attempt, whatever their order.
+-- Matches each new or differing line of an account. A line's result can depend on the other lines of the same attempt,
+-- such as a reversal. A second pass therefore follows once those lines are matched, so that their order does not
+-- matter.
 CREATE OR REPLACE FUNCTION payments.statement_settle(p_provider text, p_account text, p_zone text, p_now timestamptz)
 RETURNS date[]
 LANGUAGE plpgsql

@@ -1,5 +1,6 @@
--- Stores a batch of lines. Two shortcuts give the result of statement_match, as a test checks:
--- a payment that equals a successful charge, and a line that names nothing of ours.
+-- Stores a batch of lines. Two kinds of line are decided here, without calling statement_match: a payment that equals a
+-- successful charge, and a line that names nothing of ours. A test checks that statement_match would give the same
+-- results.
 CREATE OR REPLACE FUNCTION payments.statement_store(
     p_import_id       bigint,
     p_provider        text,
@@ -67,8 +68,8 @@ BEGIN
         day, line_id, line_key, kind, at, number, trade_no, refund_no, refund_trade_no, order_id, mark, ours, detail, mirrored,
         repeated, overcharged, currency, amount, coupon, fee_in, settled, fee, tax, withheld, balance, agreed_fee)
     SELECT p_import_id, p_provider, p_account,
-           -- A line is in force at once only if it has no other version. Otherwise
-           -- statement_elect chooses the version.
+           -- If no other import has this line, it counts (in_force) immediately. Otherwise statement_elect later
+           -- chooses the version that counts.
            (SELECT true FROM payments.statement_lines AS v WHERE v.line_key = l.line_key LIMIT 1) IS NULL,
            CASE WHEN x.equal THEN c.merchant END, CASE WHEN x.equal THEN c.movement_id END, CASE WHEN x.equal THEN l.amount END,
            CASE WHEN x.equal OR l.mirrored OR l.kind IN ('fee', 'payout', 'other') THEN NULL

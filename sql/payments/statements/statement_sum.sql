@@ -1,4 +1,5 @@
--- Computes an account's daily sums again. Amounts count in the buyer's currency, and fees and settled amounts in that of the balance.
+-- Recomputes an account's daily sums. Amounts are summed in the buyer's currency. Fees and settled amounts are summed
+-- in the currency of the account's balance.
 CREATE OR REPLACE FUNCTION payments.statement_sum(p_provider text, p_account text, p_days date[])
 RETURNS void
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Marks the unmatched lines from the time of a loss of commits for a look-up. In a report without metadata, the
--- payment of a lost order looks like another system's, and would otherwise be ignored.
+-- Requests a look-up at the provider for each unmatched line that dates from a loss of commits. If a report does not
+-- carry our charge IDs, the payment of a lost order looks like another system's, and would otherwise be ignored.
 CREATE OR REPLACE FUNCTION payments.statement_suspect_loss(p_provider text, p_account text, p_now timestamptz)
 RETURNS void
 LANGUAGE plpgsql

@@ -9,7 +9,8 @@ SET search_path = pg_catalog, pg_temp
 SET jit = off
 AS $function$
 DECLARE
-    -- E.164 codes have one digit in zones 1 and 7, and elsewhere two or three, as their first two digits decide.
+    -- Matches a country code. An E.164 code that starts with 1 or 7 has one digit. Any other code has two or three
+    -- digits, depending on its first two.
     c_country CONSTANT text := '^[+](?:(?:2[1-689]|3[578]|42|5[09]|6[7-9]|8[0578]|9[679])[0-9]|[17]|[2-689][0-9])(?=[-() 0-9]{7,}$)';
 BEGIN
     INSERT INTO payments.search_terms (order_id, merchant, term, started_at)

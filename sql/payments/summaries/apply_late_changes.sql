@@ -1,5 +1,5 @@
--- Counts a period again, and indexes its changed orders again. It takes the changes off the queue
--- before it reads their rows, so one that commits meanwhile stays queued.
+-- Recomputes the summaries of one period, and the search terms of its changed orders. It takes the changes off the
+-- queue before it reads their rows, so a change that commits meanwhile stays queued.
 --
 -- The caller holds the lock of update_summaries.
 CREATE OR REPLACE FUNCTION payments.apply_late_changes(p_period timestamptz)

@@ -1,4 +1,4 @@
--- Counts whole periods anew, so a repeated call is harmless and no error accumulates.
+-- Recomputes the summaries of whole periods from scratch, so a repeated call is harmless and no error accumulates.
 --
 -- The caller holds the lock of update_summaries.
 CREATE OR REPLACE FUNCTION payments.count_periods(p_from timestamptz, p_until timestamptz)

@@ -1,7 +1,8 @@
--- Reads the next batch of orders, charges and refunds by their start, for background work.
+-- Reads the next batch of orders, charges and refunds in the order of their creation, for background work.
 --
--- No index covers all rows by time. A charge's ID contains its time, refunds are in movements_apart, and
--- an order is either in orders_apart or was created by its only charge, whose metadata it has.
+-- No index covers all rows by time. Charges are found by the time in their ID, and refunds through the index
+-- movements_apart. Some orders are found through the index orders_exceptions. Every other order was created by its only
+-- charge and has the same metadata, so that charge represents it.
 CREATE OR REPLACE FUNCTION payments.list_started(p_from timestamptz, p_until timestamptz, p_batch int)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -1,11 +1,12 @@
 -- Does one batch of the background work behind the console's figures and search.
 --
--- A new charge writes nothing for the summaries, so that it stays fast. Instead, each call counts the recent periods
--- again until they are c_settling old. Once an attempt is two minutes old, write_journal queues each change to it in
--- late_changes. The three minutes of overlap allow for a slow commit and for a server's clock that is behind. The fast
--- path of finish_attempt queues nothing, so a period is also counted again while it has an attempt that is processing.
+-- A new charge writes nothing for the summaries, so that it stays fast. Instead, each call recounts the recent periods
+-- until they are c_settling (five minutes) old. Later changes arrive through the queue late_changes: write_journal
+-- queues each change to an attempt that is more than two minutes old. The three minutes in which both apply allow for a
+-- slow commit and for a server's clock that is behind. The fast path of finish_attempt queues nothing, so a period is
+-- also recounted for as long as it has an attempt that is processing.
 --
--- Locks: an advisory lock, without waiting; at the end, the installation's row.
+-- Locks: it takes an advisory lock, and returns if that is not free. At the end it locks the installation's row.
 CREATE OR REPLACE FUNCTION payments.update_summaries(p_unless_within interval DEFAULT '0', p_batch int DEFAULT 1000)
 RETURNS boolean
 LANGUAGE plpgsql

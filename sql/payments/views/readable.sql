@@ -1,7 +1,8 @@
--- A call from a server of schema version 3 that was blocked during the upgrade continues with the old function body,
--- which reads payments.charges and payments.refunds. It must get a retryable error. The views call this function, which
--- recognizes such a call by two settings that only a server's functions have. Today's functions have them too, but read
--- payments.movements instead of the views.
+-- A server of schema version 3 may have a call that was blocked during the upgrade. That call continues with the old
+-- function body, which reads the views payments.charges and payments.refunds, and it must get a retryable error. The
+-- views therefore call this function. It recognizes such a call by the search_path and enable_seqscan settings that
+-- only payonce's functions use. Today's functions use the same settings, but they read payments.movements instead of
+-- the views.
 CREATE OR REPLACE FUNCTION payments.readable(p_search_path text, p_seqscan text)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- A call from a server of schema version 3 that was blocked during the upgrade would then write to these
--- views. It gets a retryable error instead.
+-- A server of schema version 3 may have a call that was blocked during the upgrade. That call then writes to
+-- payments.charges or payments.refunds, which are now views. This trigger gives it a retryable error instead.
 CREATE OR REPLACE FUNCTION payments.refuse_old_write()
 RETURNS trigger
 LANGUAGE plpgsql

@@ -1,4 +1,4 @@
--- Applies a webhook about a dispute, or about a warning, which moves no money.
+-- Applies a webhook about a dispute or a warning. A warning, such as a bank inquiry or a fraud warning, moves no money.
 --
 -- The caller has locked the order; the charge has succeeded.
 CREATE OR REPLACE FUNCTION payments.apply_dispute_event(

@@ -25,7 +25,9 @@ BEGIN
         PERFORM payments.apply_evidence(p_merchant => v_charge.merchant, p_movement_id => v_charge.movement_id, p_evidence => p_evidence);
         RETURN CASE WHEN v_match.outcome = 'foreign' THEN 'foreign' ELSE 'recorded' END;
     ELSIF v_charge.direct AND v_charge.debiting AND NOT v_charge.submitted AND p_event = 'paid' THEN
-        -- A cancel that may be running would reverse this payment. The result of the cancel decides. A submitted debit is never cancelled.
+        -- If this direct debit is due to be closed, a cancel may be running and would reverse the payment. Refuse the
+        -- webhook for now, so that the result of the cancel decides. This does not apply to a debit that the buyer has
+        -- submitted, because such a debit is never cancelled.
         SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id;
         IF payments.closes_at(p_order => v_order, p_charge => v_charge) <= v_now THEN
             RETURN 'conflict';
@@ -48,8 +50,8 @@ BEGIN
         IF v_charge.status IN ('pending', 'in_doubt') THEN
             PERFORM payments.request_status_query(p_attempt => v_charge);
         END IF;
-        -- A reported debit blocks new charges on the order at once. If the report is outdated, the status query lifts
-        -- the block.
+        -- If the webhook reports a debit in progress, block new charges on the order immediately. If that report is
+        -- outdated, the status query lifts the block.
         UPDATE payments.movements AS m SET debiting = true
          WHERE m.merchant = v_charge.merchant AND m.movement_id = v_charge.movement_id AND m.status = 'pending' AND p_evidence.debiting;
         v_payment.result := 'unknown';

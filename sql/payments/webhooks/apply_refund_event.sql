@@ -25,17 +25,18 @@ BEGIN
     v_evidence.undelivered := p_event = 'refund_undelivered';
     v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => p_charge);
     v_refund := v_match.refund;
-    -- A refund_pending event is applied only if it reveals an unknown refund, or the lost retry of a refund that the
-    -- provider had not accepted under this reference. For any other refund, the stored state may be newer than the
-    -- event.
+    -- A refund_pending event is usually ignored, because the stored state may be newer than the event. It is applied in
+    -- two cases. Either the refund is unknown, or it is stored as unsent or refused under a reference that could be
+    -- used again. In the second case, the event reveals a retry whose record was lost.
     IF p_event = 'refund_pending' AND v_match.outcome <> 'unknown_refund'
         AND (v_refund.failure_kind IN ('unsent', 'refused') AND NOT v_refund.spent) IS NOT TRUE
     THEN
         RETURN true;
     END IF;
 
-    -- This is payonce's own automatic refund, whose reason, such as a cancel of the order, is among the lost commits. A
-    -- pending refund counts too, because the shop must not deliver meanwhile.
+    -- An unknown refund may be payonce's own automatic refund. Its row and its cause, such as a cancel of the order,
+    -- are then among lost commits. A pending refund counts too, because the shop must not deliver the order while the
+    -- money is being returned.
     v_returned := v_match.outcome = 'unknown_refund' AND v_evidence.result IN ('pending', 'succeeded')
                   AND v_name = payments.derive_automatic_refund_id(p_charge => p_charge);
     IF p_event = 'refund_full' AND v_refund.movement_id IS NULL AND p_charge.rechecks > 0
@@ -57,8 +58,8 @@ BEGIN
     END IF;
 
     IF v_match.outcome = 'unknown_refund' THEN
-        -- An earlier release overwrote the reference in the row of a returned refund when it was retried. This event is
-        -- about the try before that, so ignore it.
+        -- When a refund had come back and was retried, an earlier release overwrote the reference in its row. An event
+        -- under the old reference is about the try that came back, so ignore it.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.movement_id = v_name AND m.of_id = p_charge.movement_id AND m.key_hash IS NULL;
         IF FOUND THEN
@@ -92,7 +93,8 @@ BEGIN
         END IF;
     END IF;
     IF v_match.outcome = 'amount_mismatch' AND v_evidence.result = 'succeeded' AND v_refund.status NOT IN ('pending', 'succeeded') THEN
-        -- A lost request used this reference with another amount. The provider refunds it once, so that amount counts.
+        -- A request whose record was lost used this reference with another amount. The provider makes only one refund
+        -- per reference, so store the amount that it reports.
         UPDATE payments.movements AS m SET amount = p_evidence.refund_amount WHERE m.merchant = v_refund.merchant AND m.movement_id = v_refund.movement_id;
     ELSIF v_match.outcome = 'other_refund' THEN
         -- The provider made two refunds from one request.

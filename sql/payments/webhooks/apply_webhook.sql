@@ -1,7 +1,8 @@
--- Applies a provider's webhook in one transaction with its de-duplication key. A second delivery
--- waits for the first and is a duplicate; one that fails leaves no trace.
+-- Applies a provider's webhook in one transaction with its de-duplication key. A concurrent second delivery waits for
+-- the first, and is then reported as a duplicate. A delivery that fails rolls back, so the provider can deliver it
+-- again.
 --
--- Locks: the event's key, the order, its movements, stock.
+-- Locks: the row of the event's key, then the order, then its movements, then the items' stock.
 CREATE OR REPLACE FUNCTION payments.apply_webhook(
     p_event_key   text,
     p_event       text,
@@ -74,8 +75,8 @@ BEGIN
         v_effect := payments.apply_event(p_event_key => v_key, p_event => p_event, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
     END IF;
 
-    -- The key is released if the webhook must be applied again: after a conflict, or if it reports a charge of ours that was lost
-    -- and that recovery has yet to restore.
+    -- Release the key if the next delivery of this webhook must be applied too. That is so after a conflict. It is also
+    -- so if the webhook is about a charge of ours whose row was lost and has not been restored yet.
     IF v_effect = 'conflict' OR v_is_early THEN
         PERFORM guard.release(p_scope => p_scope, p_key => v_stored, p_fence => v_claim.fence);
     ELSE

@@ -16,15 +16,16 @@ DECLARE
     v_ours     boolean := payments.owns_charge_id(p_charge_id => p_evidence.mark, p_prefix => p_prefix, p_order_id => p_evidence.order_id);
     v_merchant text;
 BEGIN
-    -- If the charge exists, it belongs to another account. That account's path gets the same webhook, so this one is ignored.
+    -- If the charge ID is ours and its row exists, the charge belongs to another configured account. That account's
+    -- webhook URL receives the same webhook, so this copy is ignored.
     IF v_ours THEN
         PERFORM 1 FROM payments.movements AS m WHERE m.movement_id = p_evidence.mark;
         IF FOUND THEN
             RETURN 'foreign';
         END IF;
     END IF;
-    -- If the passback metadata (mark) does not show who owns the charge, only a payment whose reference has our prefix
-    -- may be ours. Anything else is ignored.
+    -- The charge ID (mark) normally shows whether the charge is ours. If it does not, the webhook may be ours only if
+    -- it is about a payment whose reference has our prefix. Any other webhook is ignored.
     IF coalesce(v_ours, starts_with(p_evidence.number, p_prefix) AND p_event IN ('paid', 'finished', 'waiting', 'failed', 'closed')) IS NOT TRUE THEN
         RETURN 'foreign';
     END IF;

@@ -1,6 +1,6 @@
--- Restores the lost row of a charge, and of its order if that is lost too. The provider's report must carry our
--- passback metadata (mark), and show the charge as paid or, in a status query, as a debit in progress. The caller
--- applies the evidence next, by the usual rules.
+-- Restores the lost row of a charge, and of its order if that is lost too. This is called adopting the charge. The
+-- provider's report must carry our charge ID (mark). It must also show that the charge is paid; the response to a
+-- status query may instead show a debit in progress. The caller then applies the report by the usual rules.
 --
 -- Locks: the order.
 CREATE OR REPLACE FUNCTION payments.adopt_charge(p_evidence payments.evidence)
@@ -33,7 +33,8 @@ BEGIN
         RETURN NULL;
     END IF;
     UPDATE payments.orders AS o SET fast_path = false WHERE o.merchant = v_merchant AND o.order_id = v_order.order_id AND o.fast_path;
-    -- The idempotency key is lost. charge_known_order recognizes its retry by the digits that the charge ID derives from the key.
+    -- The idempotency key was lost with the row. Some digits of the charge ID are derived from the key, so
+    -- charge_known_order can still recognize a retry with that key.
     INSERT INTO payments.movements AS m (
         movement_id, order_id, merchant, idempotency_key, fence, provider, account, number, direct, amount, currency, status, due_at,
         origin, created_at, updated_at)
@@ -46,7 +47,8 @@ BEGIN
         RETURN payments.find_charge(p_evidence => p_evidence);
     END IF;
     PERFORM payments.write_journal(p_attempt => v_charge, p_event => 'charge_adopted', p_detail => payments.describe_evidence(p_evidence => p_evidence));
-    -- This charge disproves an operator's verdict that a later failover lost nothing.
+    -- If an operator declared that a failover after this charge began lost nothing, the lost row disproves that
+    -- verdict.
     UPDATE payments.recoveries AS r SET verdict = 'adopted' WHERE r.detected_at > v_created_at AND r.verdict = 'harmless';
     -- A restored order may have more lost attempts, so queue it for a look-up.
     PERFORM payments.needs_lookup(p_merchant => v_merchant, p_order_id => v_order.order_id) WHERE v_order.adopted AND v_order.updated_at = v_now;

@@ -1,6 +1,7 @@
--- Applies a payment that a look-up found under a reference for which no attempt is stored.
+-- Applies a payment that a look-up found at a provider, under a reference for which no attempt is stored. If the
+-- payment is provably ours, its lost charge is restored first.
 --
--- Locks: the order, the attempt, stock.
+-- Locks: the order, then the attempt, then the items' stock.
 CREATE OR REPLACE FUNCTION payments.adopt_payment(
     p_evidence    jsonb,
     p_merchant    text DEFAULT NULL,
@@ -32,7 +33,7 @@ BEGIN
     IF p_merchant IS NOT NULL
         AND payments.owns_charge_id(p_charge_id => v_evidence.mark, p_prefix => v_evidence.prefix, p_order_id => v_evidence.order_id) IS NOT FALSE
     THEN
-        -- A case without an order belongs to the provider account.
+        -- If the order does not exist, the case is filed under the provider account instead of the merchant.
         PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_evidence.order_id FOR NO KEY UPDATE;
         PERFORM payments.open_case(p_merchant => CASE WHEN FOUND THEN p_merchant ELSE v_evidence.account END,
                                    p_kind => 'unverified_payment', p_order_id => v_evidence.order_id, p_charge_id => NULL,
@@ -41,8 +42,9 @@ BEGIN
         AND EXISTS (SELECT 1 FROM payments.recoveries AS r
                      WHERE r.detected_at >= v_evidence.paid_at AND r.since - interval '1 minute' <= v_evidence.paid_at AND r.verdict IS DISTINCT FROM 'harmless')
     THEN
-        -- Without passback metadata (mark) or our reference prefix, reconciliation takes this payment for
-        -- another system's. But it was made in the lost period and may be ours, so it is recorded as unknown.
+        -- This payment carries neither a charge ID (mark) nor our reference prefix, so reconciliation would attribute
+        -- it to another system. But it was made in the period whose commits were lost and may be ours, so record it as
+        -- an unknown payment.
         PERFORM 1 FROM payments.cases AS c WHERE c.order_id = v_evidence.number AND c.event_key = v_evidence.trade_no;
         IF NOT FOUND THEN
             PERFORM payments.record_unknown_payment(p_event_key => v_evidence.number, p_event => 'paid', p_evidence => v_evidence, p_prefix => '');

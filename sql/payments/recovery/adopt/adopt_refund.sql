@@ -1,5 +1,6 @@
--- Lets a client's retry take over its own refund after that refund's row was lost, instead of refunding again. Once the
--- provider has reported such a refund, it is stored as an external one. This works for any attempt of the refund.
+-- Handles a client's retry of a refund whose row was lost. If the provider has reported that refund since, it is stored
+-- as an external refund, as though it had been made outside payonce. The retry takes that row over instead of refunding
+-- again. This works whichever attempt of the refund was lost.
 --
 -- The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.adopt_refund(
@@ -36,11 +37,12 @@ BEGIN
           FROM payments.movements AS m
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'refund'
            AND m.origin = 'external' AND m.amount = p_request.amount AND m.status <> 'failed'
-           -- Unless rows may have been lost, an external refund that has the client's refund ID is not taken over, and
-           -- the request gets refund_exists.
+           -- An external refund that already has the client's refund ID is taken over only if rows may have been lost.
+           -- Otherwise the request gets refund_exists.
            AND (v_may_be_lost OR m.movement_id IS DISTINCT FROM p_request.movement_id)
-           -- A full refund may be known from the payment's state alone, and then has a made-up reference.
-           -- If the provider has named another reference, it is not this refund.
+           -- If the provider reported only that the payment is fully refunded, the refund's row has a reference that
+           -- payonce made up. During a recovery, such a row matches too. A row for which the provider named a different
+           -- reference is another refund.
            AND (m.number = ANY (v_references) OR m.trade_no = ANY (v_references)
                 OR v_recovering AND m.trade_no IS NULL AND m.amount = p_charge.amount AND starts_with(m.number, 'rf_'))
          LIMIT 1;

@@ -1,5 +1,7 @@
--- Reports whether both payments of an order may have been made before the loss of an open recovery window, while the
--- order was credited after it. The lost commits may then have treated the other payment as the excess, and refunded it.
+-- Reports whether lost commits may include a refund of one of an order's two payments. That is possible if a recovery
+-- window is open, both payments may have been made before the loss, and the order was recorded as paid after the loss.
+-- The lost commits may then have counted the two payments the other way round, and refunded the one that now pays the
+-- order.
 CREATE OR REPLACE FUNCTION payments.may_both_predate_loss(p_charge payments.movements, p_paid_by payments.movements, p_paid_at timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,11 +1,12 @@
--- Records a server's heartbeat, about once a second. After a restart of the database, it also checks that the writes
--- which this server saw confirmed still exist.
+-- Records the heartbeat of a payonce server, which calls this about once a second. After a restart of the database, it
+-- also checks that the commits which were confirmed to this server still exist.
 --
 -- PostgreSQL can lose only its most recent commits. So if a server's last confirmed check-in still exists, so does
--- everything that was confirmed before it. For the writes that were confirmed later, the server keeps receipts, which
--- has_commits checks.
+-- everything that was confirmed before it. The server keeps a receipt for each write that was confirmed after that
+-- check-in, and has_commits checks those receipts.
 --
--- Locks: after a crash or a loss the continuity row, then the windows; the server's row.
+-- Locks: normally only the server's row in payments.servers. After a crash or a loss of commits, it first locks the
+-- continuity row and then the recovery windows.
 CREATE OR REPLACE FUNCTION payments.check_in(p_server text, p_confirmed_at timestamptz, p_receipts jsonb DEFAULT NULL)
 RETURNS TABLE (state text, beat_at timestamptz)
 LANGUAGE plpgsql
@@ -57,9 +58,10 @@ BEGIN
         ELSIF NOT EXISTS (SELECT 1 FROM payments.recoveries AS r
                            WHERE r.detected_at >= coalesce(p_confirmed_at, v_row.beat_at) AND r.verdict IS DISTINCT FROM 'harmless')
         THEN
-            -- This server has found a loss that the database has not noticed, or that an operator judged harmless. The
-            -- installation's heartbeat may have advanced since the loss, so the window starts at the earliest of these
-            -- times.
+            -- This server has found a loss that the database has not noticed, or that an operator declared harmless.
+            -- The recovery window normally starts at the installation's last heartbeat, but that heartbeat may have
+            -- advanced since the loss. The window therefore starts at the last check-in known from before the loss, if
+            -- that is earlier.
             SELECT max(s.beat_at) INTO v_since FROM payments.servers AS s WHERE s.server_id > '' AND s.started_at <> v_started;
             SELECT least(i.heartbeat_at, coalesce(v_row.beat_at, v_since), p_confirmed_at, v_now) INTO v_since
               FROM payments.installation AS i WHERE i.only_row;

@@ -1,6 +1,7 @@
--- Reports whether a server has checked in since an operator's commit. After a crash, servers check only their own
--- commits, so they would not notice that the operator's was lost. But PostgreSQL can lose only its most recent commits:
--- if the operator's commit is lost, so is every later check-in, and the server notices that.
+-- Reports whether a payonce server has checked in since an operator's commit, which guarantees that a loss of that
+-- commit would be noticed. After a crash, servers check only their own commits. But PostgreSQL can lose only its most
+-- recent commits. If the operator's commit is lost, every later check-in is lost too, and the server notices its
+-- missing check-in.
 CREATE OR REPLACE FUNCTION payments.check_witness(p_since timestamptz, OUT since timestamptz, OUT is_witnessed boolean)
 LANGUAGE plpgsql
 VOLATILE

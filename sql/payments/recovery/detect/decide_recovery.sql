@@ -1,9 +1,12 @@
--- Decides whether a possible loss of commits opens a recovery window. A crash and a restored disk snapshot look alike
--- from inside the database, so only the servers can tell them apart. While they may still prove that nothing was lost,
--- the window is provisional: it prevents duplicate payments like any other window, but it is not announced, and
--- check_in removes it once the proof is complete. If a part of the proof is missing, the window is final.
+-- Decides whether a possible loss of commits opens a recovery window. A crash loses no confirmed commit, but a restored
+-- disk snapshot does, and the two look alike from inside the database. Only the payonce servers can tell them apart, by
+-- checking that their own commits still exist.
 --
--- Locks: the continuity row, then the windows.
+-- While the servers are checking, the window is provisional. It prevents duplicate payments like any other window, but
+-- merchants are not told about it. check_in removes it once every server has found all of its commits. If a server
+-- misses a commit, cannot check, or does not check in on time, the window becomes final.
+--
+-- Locks: the continuity row, then the recovery windows.
 CREATE OR REPLACE FUNCTION payments.decide_recovery(p_overdue timestamptz)
 RETURNS payments.recovery
 LANGUAGE plpgsql
@@ -13,10 +16,11 @@ SET search_path = pg_catalog, pg_temp
 SET jit = off
 AS $function$
 DECLARE
-    -- A server that had been silent for this long before the crash does not have to check in. It cannot have moved
-    -- money, because a server checks in before it does so.
+    -- A server that had been silent for this long before the crash does not have to check in. Such a server cannot have
+    -- moved money, because a server checks in before it moves any.
     c_silence    CONSTANT interval := interval '30 seconds';
-    -- After a longer outage, servers unknown to this database may have run, so the known ones cannot prove that nothing was lost.
+    -- If the outage was longer than this, servers that this database does not know may have run in the meantime. The
+    -- known servers then cannot prove that nothing was lost.
     c_max_outage CONSTANT interval := interval '15 minutes';
     v_now        timestamptz := clock_timestamp();
     v_signal     guard.continuity;
@@ -44,7 +48,8 @@ BEGIN
       FROM payments.servers AS s
      WHERE s.server_id > '' AND s.beat_at > v_last_beat - c_silence
     HAVING bool_and((s.can_prove AND s.lineage = v_signal.lineage) IS TRUE);
-    -- If an earlier crash is still unexplained, nothing can prove it harmless any more, so the window is final.
+    -- If the window of an earlier crash is still provisional, the servers can no longer prove that crash harmless, so
+    -- the new window is final.
     PERFORM 1 FROM payments.recoveries AS r WHERE r.ended_at IS NULL AND r.awaited IS NOT NULL;
     IF (NOT FOUND AND v_signal.restart_only AND v_awaited IS NOT NULL AND v_last_beat > v_now - c_max_outage) IS NOT TRUE THEN
         RETURN payments.add_recovery(p_detected_at => v_signal.loss_detected_at, p_since => v_settings.heartbeat_at);

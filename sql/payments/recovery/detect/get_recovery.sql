@@ -21,7 +21,7 @@ BEGIN
     IF payments.get_node_role() = 'coordinator' THEN -- it stores no payments
         RETURN NULL;
     END IF;
-    -- The servers have this long to check in after a crash.
+    -- After a crash, the payonce servers have 10 seconds to check in. After that, the provisional window becomes final.
     IF v_window.awaited IS NOT NULL AND clock_timestamp() < v_detected_at + interval '10 seconds' THEN
         RETURN v_window;
     END IF;

@@ -1,5 +1,6 @@
--- Reports whether a payment or refund that only its provider knew has been stored since p_since. A refund from a
--- provider's dashboard counts too, because it looks the same as a refund whose row was lost.
+-- Reports whether a payment or refund has been adopted since p_since, that is, stored from a provider's report because
+-- the database had no row for it. A refund from a provider's dashboard counts too, because it looks the same as a
+-- refund whose row was lost.
 CREATE OR REPLACE FUNCTION payments.has_adopted(p_since timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql

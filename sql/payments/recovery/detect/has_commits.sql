@@ -1,5 +1,5 @@
--- Reports whether the database still has the writes that a server's receipts name. payonce deletes
--- none of those rows within a key's TTL, so a missing one proves a loss.
+-- Reports whether the database still has the writes that a server's receipts name. payonce deletes none of those rows
+-- before an idempotency key's TTL has passed, so a missing row proves a loss of commits.
 CREATE OR REPLACE FUNCTION payments.has_commits(p_receipts jsonb)
 RETURNS boolean
 LANGUAGE plpgsql

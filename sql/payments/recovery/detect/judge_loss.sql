@@ -1,8 +1,8 @@
--- An operator declares that nothing was lost. The recovery window always ends, and is marked as harmless unless the
--- database has evidence of a loss. check_in, adopt_charge and link_lost_retries withdraw that verdict if proof of a
--- loss arrives later.
+-- Records an operator's declaration that no commits were lost. The recovery window always ends. It gets the verdict
+-- harmless unless the database has evidence of a loss. check_in, adopt_charge and link_lost_retries withdraw that
+-- verdict if proof of a loss arrives later.
 --
--- Locks: the continuity row, then the windows.
+-- Locks: the continuity row, then the recovery windows.
 CREATE OR REPLACE FUNCTION payments.judge_loss(p_adopted boolean DEFAULT NULL)
 RETURNS text
 LANGUAGE plpgsql
@@ -36,8 +36,8 @@ BEGIN
                ELSE 'harmless' END
      WHERE r.ended_at IS NULL
     RETURNING r.verdict INTO v_verdict;
-    -- Each Citus worker judges its own window. If any worker finds a reason why the loss is not harmless, that
-    -- reason is the result.
+    -- Each Citus worker decides the verdict of its own window. If any worker's verdict is not harmless, that verdict is
+    -- the result.
     SELECT v.verdict INTO v_verdict
       FROM (SELECT v_verdict
             UNION ALL

@@ -1,4 +1,5 @@
--- Lists the recovery windows. On Citus each worker has its own. The coordinator keeps those from before the distribution.
+-- Lists the recovery windows. On Citus each worker has its own. The coordinator keeps the windows from before the
+-- database was distributed.
 CREATE OR REPLACE FUNCTION payments.list_recoveries()
 RETURNS SETOF payments.recovery
 LANGUAGE plpgsql

@@ -1,4 +1,5 @@
--- Declares a loss that cannot be detected, such as after restoring a cold copy.
+-- Opens a recovery window for a loss of commits that the database cannot detect, such as the restore of a copy that was
+-- taken while PostgreSQL was stopped.
 CREATE OR REPLACE FUNCTION payments.open_recovery(p_since timestamptz)
 RETURNS payments.recovery
 LANGUAGE plpgsql

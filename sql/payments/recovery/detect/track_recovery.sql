@@ -1,6 +1,8 @@
--- Does one step of a server's recovery work. Outside a recovery window, it writes the heartbeat. Inside one, it queues
--- the next orders that may have a lost payment, or ends the window once all are checked. If the window's time is over
--- but some accounts or orders cannot be checked, the window is narrowed to those.
+-- Does one step of a server's recovery work. Outside a recovery window, it writes the installation's heartbeat. Inside
+-- a window, it does one step of the sweep, which queues every order that may have a lost payment for a look-up at the
+-- providers. The window ends once its minimum length has passed and everything is checked. If some accounts or orders
+-- are still unchecked by then, the window is narrowed: from then on it delays only the requests for those accounts and
+-- orders.
 CREATE OR REPLACE FUNCTION payments.track_recovery(
     p_length   interval,
     p_lists    text[],
@@ -52,7 +54,7 @@ BEGIN
             SELECT o.order_id, o.merchant, CASE WHEN o.status = 'processing' THEN $4 ELSE o.updated_at END FROM %s AS o
              WHERE o.order_id > $1 AND o.order_id <= $2 AND (o.status IN ('pending', 'processing') OR o.updated_at >= $3)
         $query$, v_orders) USING v_window.swept_to, v_last, v_window.since, v_window.detected_at LOOP
-            -- The third column, which arrives in detected_at, is when the order was last in use.
+            -- The query's third column is when the order was last in use. The loop stores it in v_row.detected_at.
             v_row.due_at := payments.rank_lookup(p_reason => 'swept', p_idle => v_window.detected_at - v_row.detected_at);
             INSERT INTO payments.order_lookups AS l (order_id, merchant, detected_at, due_at)
             VALUES (v_row.order_id, v_row.merchant, v_window.detected_at, v_row.due_at)

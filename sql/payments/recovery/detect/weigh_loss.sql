@@ -15,22 +15,23 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    -- The setting exists for tests that run in real time. With a real provider, a shorter wait can refund twice.
-    -- The last value applies if the server passes no policy, as one of version 0.4.0 does.
+    -- How long a lost refund request may still reach the provider. The setting payonce.test_lost_refund_wait is for
+    -- tests that run in real time; with a real provider, a shorter wait can refund twice. The default of 10 minutes
+    -- applies if the server passes no wait for the provider. Servers of version 0.4.0 never pass one.
     c_wait CONSTANT interval := coalesce(nullif(current_setting('payonce.test_lost_refund_wait', true), ''),
                                          p_waits ->> p_charge.provider, '10 minutes')::interval;
 BEGIN
     PERFORM payments.get_recovery();
-    -- A charge created during a recovery window also needs a provider query first, because it may be a lost charge that
-    -- was stored again. A window that was judged harmless counts too: the query costs one call, and protects against a
-    -- wrong verdict.
+    -- Before a refund is sent, the provider must be queried if the charge was created before a recovery window ended.
+    -- That includes a charge created during the window, because it may be a lost charge that was stored again. It also
+    -- includes windows that were declared harmless: the query costs one call, and protects against a wrong verdict.
     SELECT bool_or(p_charge.created_at < coalesce(r.ended_at, 'infinity')) IS TRUE,
            max(r.detected_at) FILTER (WHERE r.verdict IS DISTINCT FROM 'harmless')
       INTO ask_first, lost_at
       FROM payments.recoveries AS r
      WHERE r.detected_at > '-infinity';
-    -- A payment without passback metadata (unmarked) may be older than its charge's row, if that charge reused the
-    -- reference of a lost charge.
+    -- If no report of the payment carried our charge ID (unmarked), the payment may be older than the charge's row.
+    -- This happens when the charge reused the reference of a lost charge.
     in_flight_until := CASE WHEN p_charge.created_at < lost_at OR p_charge.unmarked AND p_charge.created_at < lost_at + c_wait
                             THEN lost_at + c_wait END;
     needs_client := (p_refund.origin = 'client' AND p_refund.created_at < lost_at) IS TRUE;

@@ -1,5 +1,7 @@
--- Claims an account's event list. One server at a time reads it, because all servers share the account's rate limit. The list is read
--- at once, so that most lost payments are adopted early. Only a reading that begins p_lag after the loss is final.
+-- Claims the reading of a provider account's event list. Only one server reads the list at a time, because all servers
+-- share the account's rate limit. The first reading starts as soon as the recovery window opens, so that most lost
+-- payments are restored early. But the provider's list lags behind its payments, so a reading is final only if it
+-- begins at least p_lag after the loss was detected.
 CREATE OR REPLACE FUNCTION payments.claim_list(
     p_detected_at timestamptz,
     p_provider    text,

@@ -1,4 +1,5 @@
--- Reports whether a listed payment is already stored. Most are, and those need no call to the provider.
+-- Reports whether a payment from a provider's event list is already stored as paid. Most are, and those need no further
+-- call to the provider.
 CREATE OR REPLACE FUNCTION payments.is_payment_recorded(p_provider text, p_account text, p_number text)
 RETURNS boolean
 LANGUAGE plpgsql

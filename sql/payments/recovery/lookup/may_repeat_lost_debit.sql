@@ -1,6 +1,7 @@
--- Reports whether a direct debit could repeat a lost one. In a recovery window, a payment that is not provably ours may
--- be the lost first try of this same debit. The provider would refuse a second debit under that payment's reference,
--- but only the order's first attempt at that provider uses that reference.
+-- Reports whether a direct debit could repeat a lost one. In a recovery window, the order may have a case about a
+-- payment that is not provably ours. That payment may be the lost first try of this same debit. The order's first
+-- attempt at that provider is safe: it uses the same reference as the payment, so the provider refuses a second debit.
+-- A later attempt uses a new reference, and could charge the buyer again.
 CREATE OR REPLACE FUNCTION payments.may_repeat_lost_debit(p_request payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -23,8 +23,8 @@ BEGIN
     END IF;
     SELECT * INTO v_row FROM payments.order_lookups AS l WHERE l.merchant = p_merchant AND l.order_id = p_order_id;
 
-    -- A narrowed window delays only the orders that are still unchecked, and the accounts whose event list is unread.
-    -- The shared account's name is empty, so max() prefers the merchant's own account.
+    -- A narrowed window (see track_recovery) delays only the orders that are still unchecked, and the accounts whose
+    -- event list is unread. The shared account's name is empty, so max() prefers the merchant's own account.
     IF v_window.narrowed_at IS NOT NULL AND v_row.due_at IS NULL THEN
         SELECT max(l.account) INTO v_account FROM payments.recovery_lists AS l WHERE l.detected_at = v_window.detected_at AND l.account IN ('', p_merchant);
         PERFORM 1 FROM payments.recovery_lists AS l
@@ -43,8 +43,8 @@ BEGIN
         END IF;
         RETURN true;
     ELSIF v_row.unchecked IS NULL OR p_provider = ANY (v_row.unchecked) OR p_provider = '*' AND v_row.unchecked <> '{}' THEN
-        -- The look-up that a request makes itself may time out every time, so move the order ahead in the background
-        -- queue. An order that is backing off keeps its wait.
+        -- A request looks its order up itself, but that look-up may time out on every try. The order therefore also
+        -- moves ahead in the background queue, unless it is backing off after a failed look-up.
         v_due_at := payments.rank_lookup(p_reason => CASE WHEN p_provider IS NULL THEN 'named' ELSE 'waiting' END);
         UPDATE payments.order_lookups AS l SET due_at = v_due_at
          WHERE l.merchant = p_merchant AND l.order_id = p_order_id AND l.due_at > v_due_at AND l.due_at <= v_now;

@@ -1,6 +1,9 @@
 -- Returns the due_at of an order's first look-up. The queue is ordered by due_at alone, so the priority is encoded as a
--- time far in the past. Orders that a request is waiting for come first, then orders that a request has named, then
--- orders that the sweep found, most recently used first. Retries come last.
+-- time far in the past. The priorities are, from the highest:
+--   waiting  A request is blocked until the look-up is done.
+--   named    A request, an operator or the reconciler has asked about the order.
+--   swept    The sweep of track_recovery found the order. The most recently used of these orders come first.
+-- Repeated look-ups have a real time as their due_at, so they come last.
 CREATE OR REPLACE FUNCTION payments.rank_lookup(p_reason text, p_idle interval DEFAULT '0')
 RETURNS timestamptz
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Records that an account's event list has been read for the last time, so that the account's debits
--- and refunds no longer wait for it.
+-- Records that the final reading of an account's event list is complete, so that the account's debits and refunds no
+-- longer wait for it.
 CREATE OR REPLACE FUNCTION payments.record_list(p_detected_at timestamptz, p_list text, p_node text DEFAULT '')
 RETURNS boolean
 LANGUAGE plpgsql

@@ -22,7 +22,8 @@ BEGIN
     IF (payments.get_recovery()).detected_at IS DISTINCT FROM p_detected_at THEN
         RETURN false;
     END IF;
-    -- An order that a request left unchecked moves ahead in the sweep's queue. One that the sweep has already tried keeps its backoff.
+    -- If a provider did not respond to a request's look-up, the order moves ahead in the background queue. If a
+    -- background look-up has already been tried, the order keeps its backoff instead.
     INSERT INTO payments.order_lookups AS l (order_id, merchant, detected_at, unchecked, error, due_at)
     VALUES (p_order_id, p_merchant, coalesce(p_detected_at, '-infinity'), p_unchecked, left(p_error, 300), v_due_at)
     ON CONFLICT (order_id, merchant) DO UPDATE

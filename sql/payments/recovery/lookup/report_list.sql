@@ -1,8 +1,8 @@
--- Extends or ends the lease of a list's reader. A provider's list lags behind its payments, so the list counts as read
--- only if the reading began at least that lag after the loss. Until then, the debits and refunds that need the list
--- wait, and so does recover --wait.
+-- Extends or ends the lease of the server that is reading an account's event list. A provider's list lags behind its
+-- payments, so the list counts as read only if the reading began at least that lag after the loss was detected. Until
+-- the list counts as read, the debits and refunds that need it wait, and so does `payonce recover --wait`.
 --
--- Locks: the window, then the list, as track_recovery does.
+-- Locks: the recovery window, then the list's row. track_recovery locks them in the same order.
 CREATE OR REPLACE FUNCTION payments.report_list(
     p_detected_at timestamptz,
     p_provider    text,
