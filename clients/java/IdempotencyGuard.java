@@ -134,7 +134,7 @@ public class IdempotencyGuard implements Filter {
     public Duration claimTimeout = Guard.CLAIM_TIMEOUT;
     /** How long a duplicate waits for the request that is running, before it gets 409. */
     public Duration waitFor = Duration.ZERO;
-    /** The maximum number of duplicates that wait at once. Each blocks a server thread, so keep this far below the number of threads. */
+    /** The maximum number of duplicates that may wait at the same time. Each blocks a server thread, so keep this far below the number of threads. */
     public int maxWaiters = Waiting.MAX_HOLDING_WAITERS;
 
     private final DataSource pool;
@@ -160,7 +160,10 @@ public class IdempotencyGuard implements Filter {
         return guard;
     }
 
-    /** Returns true the first time a key is seen within keep. It covers only writes in the same transaction; for other work, use {@link Jobs#run}. */
+    /**
+     * Returns true the first time a key is seen, and remembers the key for the duration {@code keep}. It covers only writes in the same transaction;
+     * for other work, use {@link Jobs#run}.
+     */
     public boolean once(Connection tx, String owner, String id, Duration keep) throws SQLException {
         return new Guard(pool, schema).once(tx, owner, id, keep);
     }
@@ -369,7 +372,7 @@ public class IdempotencyGuard implements Filter {
         /** Blocks takeovers until the given transaction ends. Returns false if another attempt has the key. */
         abstract boolean hold(Connection own) throws SQLException;
 
-        /** Commits the fact that the request has effects. Returns false if another attempt has the key. */
+        /** Records, in a separate commit, that the request may have had effects outside its transaction. Returns false if another attempt has the key. */
         abstract boolean recordEffects() throws SQLException;
 
         /** Ends the transaction and records the response. PostgreSQL decides what it means for the key. */
@@ -470,8 +473,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Records whether the handler has used the transaction, because that cannot be seen after a rollback. The stand-in stores no key, so it skips
-         * this.
+         * Records whether the handler has used the transaction, because that cannot be seen after a rollback. A {@link StandInAttempt} has no route and
+         * stores no key, so it records nothing.
          */
         final void noteUse() {
             if (connection != null && route != null) {
@@ -945,9 +948,9 @@ public class IdempotencyGuard implements Filter {
     public static class Claim {
         /** The idempotency key, or null if it is optional and the request has none. */
         public final String key;
-        /** A UUID for a provider's idempotency key: the same for every attempt at this request. */
+        /** A UUID to send to a provider as its idempotency key. It is the same for every attempt at this request. */
         public final String downstreamKey;
-        /** An earlier attempt may have done the work: check before repeating it. */
+        /** True if an earlier attempt may have done the work. Check whether it did before you repeat the work. */
         public final boolean recovered;
         final String scope;
         final Attempt attempt;
@@ -1102,8 +1105,10 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * An attempt whose claim is committed as a row before the handler runs. With a null key, it runs without a claim. The claim is made on the connection
-     * of the route's transaction if no statement has run there yet, and otherwise on the guard's pool.
+     * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim. Normally the claim is a committed
+     * row. It is made on the connection of the route's transaction if no statement has run there yet, and otherwise on the guard's pool. With recovers or
+     * durableClaim, it is always made on the guard's pool. Without those options, a {@link KeyLock} replaces the row if the transaction could not see a
+     * new row and cannot be restarted.
      */
     private static final class DatabaseAttempt extends Attempt {
         /** Claims the key, and also returns the settings of READ_SETTINGS that the next transaction on this connection will have. */
@@ -1209,7 +1214,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Records, inside the given transaction, that the request has had effects once that transaction commits. Throws if another attempt has the key.
+         * Records that the request has had effects. The record is part of the given transaction, so it counts only if that transaction commits. Throws if
+         * another attempt has the key.
          */
         void recordCommit(Connection db) throws SQLException {
             if (id.key() != null) {
@@ -1251,7 +1257,7 @@ public class IdempotencyGuard implements Filter {
                 responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
             }
             if (!row.outcome().equals("claimed") && sent.get() > responses) {
-                // Cancel twice, because the claim whose result was lost may still be running the first time.
+                // Cancel the claim whose result was lost. Try twice, because the first try may arrive before the claim has committed.
                 for (int delay : List.of(500, 5000)) {
                     CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS, Pools.WORKERS)
                         .execute(() -> guard.tryCall(CANCEL_TIMEOUT_MS, Contract.CANCEL, id.scope(), id.key(), token));
@@ -1284,8 +1290,9 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Claims the key on the transaction's connection if no statement has run there, since the claim's commit would also commit earlier statements.
-         * Returns the transaction's settings, together with the claim's result or, without a claim, the schema.
+         * Claims the key on the transaction's connection, unless a statement has already run there, because the claim's commit would commit that
+         * statement too. The result always has the transaction's settings. It also has the claim's outcome if a claim was made, and otherwise the current
+         * schema.
          */
         private Row claimIfIdle(AtomicInteger sent, Object... arguments) throws SQLException {
             claimedHere = !transaction.hasEarlierWork(connection);
@@ -1646,7 +1653,10 @@ public class IdempotencyGuard implements Filter {
          */
         Fingerprint JSON = request -> CanonicalJson.format(request.getInputStream().readAllBytes());
 
-        /** Returns bytes, a string, a number, a UUID, a list of strings, numbers, UUIDs and nulls, or null for {@link #RAW}. It may read the body. */
+        /**
+         * Returns the value to compare: bytes, a string, a number, a UUID or a list. A list may hold strings, numbers, UUIDs and nulls. If the result is
+         * null, the body's raw bytes are compared. This method may read the body.
+         */
         Object select(HttpServletRequest request) throws IOException;
     }
 
@@ -1661,7 +1671,10 @@ public class IdempotencyGuard implements Filter {
          */
         static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
         private static final long BUSY_TIMEOUT_MS = 10_000;
-        /** The number of statements in progress. If it is zero and the pool gives no connection, the pool is not full but unable to connect. */
+        /**
+         * The number of the guard's statements in progress. If the pool gives no connection while this is zero, the pool cannot be full, so the database
+         * must be unreachable.
+         */
         private static final AtomicInteger RUNNING = new AtomicInteger();
 
         final long claimTimeoutMs;
@@ -1688,7 +1701,10 @@ public class IdempotencyGuard implements Filter {
             qualifier = schema.equals("guard") ? null : " \"" + schema.replace("\"", "\"\"") + "\".";
         }
 
-        /** Returns true the first time a key is seen within keep. It covers only writes in the same transaction; for other work, use {@link Jobs#run}. */
+        /**
+         * Returns true the first time a key is seen, and remembers the key for the duration {@code keep}. It covers only writes in the same transaction;
+         * for other work, use {@link Jobs#run}.
+         */
         public boolean once(Connection tx, String scope, String key, Duration keep) throws SQLException {
             return GuardTesting.isStandInActive() || check(tx, Contract.ONCE, scope, key, toSeconds(keep));
         }
@@ -1720,8 +1736,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * For adapters: cancels any statement on waiter that blocks on a lock of holder, where the claim's thread uses both connections. Run the returned
-         * Runnable to stop watching.
+         * For adapters: call this when the claim's thread uses two connections, {@code waiter} and {@code holder}. A statement on {@code waiter} that
+         * waits for a lock of {@code holder} would never finish, so the guard cancels it. Run the returned Runnable to stop watching.
          */
         public static Runnable watchForSelfWait(Claim claim, Connection waiter, Connection holder) throws SQLException {
             return claim.attempt.watchForSelfWait(waiter, holder);
@@ -2015,8 +2031,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Until the result is closed, every guarded handler and job of this process runs with a stand-in claim, with or without a key,
-         * and once returns true. Nothing is de-duplicated. A route's transaction still commits only with a success.
+         * Replaces the guard in this process until the result is closed. Every guarded handler and job then runs with a fake claim, even without a key,
+         * and the method {@code once} always returns true. Nothing is de-duplicated. A route's transaction still commits only with a success.
          */
         public static StandIn startStandIn() {
             StandIn standIn = new StandIn();
@@ -2076,8 +2092,8 @@ public class IdempotencyGuard implements Filter {
 
     /**
      * Wraps the connection that a handler gets, so that the handler cannot commit. The guard "seals" the transaction with a statement that makes a later
-     * COMMIT fail. Sealing also begins the transaction and takes its snapshot, so where that matters, it is postponed until the handler's first statement
-     * that would take the snapshot anyway.
+     * COMMIT fail. Sealing also begins the transaction and takes its snapshot, which is too early above READ COMMITTED, or if idle transactions time out.
+     * In those cases, the guard seals just before the handler's first statement that would take the snapshot anyway.
      */
     private static final class HandlerConnection {
         /** Reads the transaction's settings with SHOW, which does not take a snapshot. */
@@ -2114,7 +2130,9 @@ public class IdempotencyGuard implements Filter {
             return settings.text("transaction_isolation").startsWith("read ");
         }
 
-        /** Seals the transaction now, or postpones that and returns true. wasIdle means that only the guard has used the transaction so far. */
+        /**
+         * Seals the transaction, now or later. Returns true if the seal is postponed. wasIdle means that only the guard has used the transaction so far.
+         */
         boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {
             boolean isWatched = attempt.transaction.lend(proxy);
             awaitsSeal = isWatched && !(isReadCommitted(settings) && settings.text("idle_in_transaction_session_timeout").equals("0"));
@@ -2331,8 +2349,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Returns false for a connection that came without auto-commit: it may belong to a test whose DataSource intercepts commit(), and a COMMIT
-         * statement would bypass that.
+         * Returns false if auto-commit was already off when the pool supplied the connection. Such a connection may come from a test's DataSource that
+         * intercepts commit(), and a COMMIT statement would bypass the interception.
          */
         @Override
         public boolean allowsCommitStatement() {
@@ -2529,14 +2547,17 @@ public class IdempotencyGuard implements Filter {
         public Duration claimTimeout = Guard.CLAIM_TIMEOUT;
         /** Encodes and decodes results. By default, Jackson does that if the application has it. */
         public Json json;
-        /** The maximum number of calls that wait at once. Any further duplicate throws {@link InProgressException} at once. */
+        /** The maximum number of calls that may wait at the same time. Further duplicates throw {@link InProgressException} without waiting. */
         public int maxWaiters = Waiting.MAX_FREE_WAITERS;
 
         private final DataSource pool;
         private final AtomicInteger waiters = new AtomicInteger();
         private final AtomicBoolean warnedOfUnused = new AtomicBoolean();
 
-        /** Reserve the pool for the guard, which extends a job's lease while the job uses its own connections. The stand-in accepts null. */
+        /**
+         * The pool must be reserved for the guard, which needs a free connection to extend the lease while a job runs. In a test that uses {@link
+         * GuardTesting#startStandIn}, the pool may be null.
+         */
         public Jobs(DataSource pool) {
             this.pool = pool;
             transactionPool = pool;
@@ -2594,8 +2615,8 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * Claims a key by holding a lock on one of the guard's connections, instead of committing a row. This is used when the handler's transaction is above
-     * READ COMMITTED, is already open and cannot be restarted, because it would never see a row that is committed now.
+     * Claims a key by holding a lock on one of the guard's connections, instead of committing a row. Above READ COMMITTED, a transaction that already has
+     * its snapshot would never see a newly committed row. The guard uses a lock if the handler's transaction is in that state and cannot be restarted.
      */
     private static record KeyLock(Attempt attempt, Connection holder, Row row) {
         /** Claims the key. The connection stays open only if the row's outcome is claimed. */
@@ -2990,7 +3011,7 @@ public class IdempotencyGuard implements Filter {
     /** The options of a guarded route, for adapters. {@link IdempotencyGuard} describes them. */
     public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
             Classifier classify, boolean store408, boolean durableClaim) {
-        /** Creates a route with a durable claim. Such a route works with a {@link Transaction} that overrides none of the default methods. */
+        /** Creates a route with durableClaim set. For such a route, an adapter's {@link Transaction} need not override any of the default methods. */
         public Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store, Classifier classify, boolean store408) {
             this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
         }
@@ -3000,7 +3021,7 @@ public class IdempotencyGuard implements Filter {
             return new Route(recovers, optional, lease, ttl, limit, store, classify, store408);
         }
 
-        /** Returns whether the claim must be committed as a row on the guard's pool before the transaction begins, and never held as a mere lock. */
+        /** Returns whether the claim must be committed as a row on the guard's pool before the transaction begins. */
         public boolean needsDurableClaim() {
             return recovers || durableClaim;
         }
@@ -3074,7 +3095,10 @@ public class IdempotencyGuard implements Filter {
             return change(copy -> copy.transaction = value);
         }
 
-        /** For a job with a transaction: commits the claim on the guard's pool before the transaction begins, and never holds it as a mere lock. */
+        /**
+         * For a job with a transaction: always commits the claim on the guard's pool before the transaction begins. Without this option, the guard
+         * normally claims on the transaction's connection, and in rare cases holds the key with a lock instead of a committed row.
+         */
         public RunOptions durableClaim(boolean value) {
             return change(copy -> copy.durableClaim = value);
         }
@@ -3219,8 +3243,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Routes the handler's statements through the given wrapper of the connection, so that the guard can leave taking the snapshot to the handler's
-         * first statement. Returns false if that is not possible.
+         * Routes the handler's statements through the given wrapper of the connection, so that the guard can postpone the transaction's snapshot until
+         * the handler's first statement. Returns false if that is not possible.
          */
         default boolean lend(Connection view) {
             return false;
@@ -3305,7 +3329,7 @@ public class IdempotencyGuard implements Filter {
             return parts;
         }
 
-        /** Returns one part as it is, several as a JSON array, and "" if a part is missing. */
+        /** Returns a scope as text. A single part is returned as it is, and several parts as a JSON array. If a part is missing, the result is "". */
         public static String formatScope(Object scope) {
             List<String> parts = listParts(scope);
             if (parts.isEmpty() || parts.contains(null) || parts.contains("")) {
@@ -3354,7 +3378,7 @@ public class IdempotencyGuard implements Filter {
      *
      * @param time the longest wait
      * @param waiters the duplicates of one guard that are waiting now
-     * @param maxWaiters the count at which this duplicate does not wait
+     * @param maxWaiters the limit for waiters; if it is already reached, this duplicate does not wait
      */
     public record Waiting(Duration time, AtomicInteger waiters, int maxWaiters) {
         /** The default limit for waiting duplicates that block only their caller's own thread. */

@@ -31,8 +31,9 @@ type attempt struct {
 	// the claim, or nil on a route without a transaction.
 	tenant string
 	schema any
-	// usesGuardPool means that the guard's SQL calls run on the guard's own pool, because the route's connection lacks
-	// the privileges or cannot confirm that a standby has the commit.
+	// usesGuardPool means that the guard's SQL calls run on the guard's own pool, instead of the route's connection.
+	// That happens if the connection lacks the privileges, or if its driver cannot confirm that a standby has the
+	// commit.
 	usesGuardPool bool
 
 	extending sync.Mutex

@@ -14,8 +14,8 @@ type statement struct {
 	args, into []any
 }
 
-// sendBatch runs statements in order until one fails. With pgx, that takes one round trip. With another driver, only
-// adjacent commands share a round trip.
+// sendBatch runs statements in order until one fails. With pgx, that takes one round trip. With another driver, each
+// query takes its own round trip, and only adjacent commands share one.
 func sendBatch(ctx context.Context, conn connection, batch ...statement) error {
 	err := conn.withPgx(func(conn *pgx.Conn) error { return sendPipeline(ctx, conn, batch) })
 	if !errors.Is(err, errOtherDriver) {

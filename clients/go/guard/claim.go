@@ -18,12 +18,13 @@ var ErrLeaseLost = errors.New("another attempt has taken over this idempotency k
 type Claim struct {
 	// Key is empty if the route is Optional and the request has no key.
 	Key string
-	// DownstreamKey is a UUID for a provider's idempotency key: the same for every attempt at this request.
+	// DownstreamKey is a UUID to send to a provider as its idempotency key. It is the same for every attempt at this
+	// request.
 	DownstreamKey string
-	// Recovered means that an earlier attempt may have done the work: check before repeating it.
+	// Recovered means that an earlier attempt may have done the work. Check whether it did before you repeat the work.
 	Recovered bool
-	// Tx is the transaction of a route with JoinPool or Transaction. Its Commit is optional,
-	// and takes effect when the response is stored.
+	// Tx is the transaction of a route with JoinPool or Transaction. You need not call its Commit: the guard commits it
+	// when it stores a successful response.
 	Tx pgx.Tx
 	// SQL is the transaction of a route with JoinDB.
 	SQL *SQLTx

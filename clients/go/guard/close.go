@@ -16,8 +16,8 @@ type record struct {
 	body    []byte
 }
 
-// close ends the transaction and records the response. It returns a replay or a problem if that must be sent instead,
-// and otherwise nil.
+// close ends the transaction and records the response. It returns nil if the handler's response may be sent. Otherwise
+// it returns the replay or the error response to send instead.
 func (a *attempt) close(ctx context.Context, response record, result Result) *outcome {
 	a.stopExtending()
 	state := "none"

@@ -26,7 +26,7 @@ type connection interface {
 	withPgx(use func(*pgx.Conn) error) error
 	// lend makes a transaction on this connection available to the handler, through the claim.
 	lend(*transaction, *Claim)
-	// release returns the connection to its pool. If it is not idle, the pool discards it.
+	// release returns the connection to its pool. If the connection is not idle, the pool discards it.
 	release(isIdle bool)
 }
 

@@ -22,8 +22,8 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
-// Guard owns the connection pools that routes use when they do not join the application's transaction. It is safe for
-// concurrent use.
+// Guard holds the guard's own connection pools. Routes use them unless they run on a pool of the application. It is
+// safe for concurrent use.
 type Guard struct {
 	// Claims and transactions use separate pools, so that long transactions cannot starve claims and replays.
 	claims, transactions *pgxpool.Pool
@@ -42,8 +42,8 @@ type Guard struct {
 
 const defaultPoolSize = 10
 
-// New returns a guard for schema "guard" of a database. It connects on first use.
-// Unless the URL sets pool_max_conns, a pool has 10 connections, or one per CPU if that is more.
+// New returns a guard for schema "guard" of a database. It connects on first use. Each of its two pools opens up to 10
+// connections, or one per CPU if that is more. Set pool_max_conns in the URL to change that limit.
 func New(ctx context.Context, databaseURL string) (*Guard, error) {
 	config, err := parseURL(databaseURL)
 	if other := findOtherURL(databaseURL); other != "" {

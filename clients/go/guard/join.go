@@ -42,9 +42,9 @@ func Join(db any) Option {
 }
 
 // JoinPool runs the handler in a transaction of the application's pool, Claim.Tx, whose writes commit together with the
-// response. The key is claimed first, on the same connection. After a failure the handler runs again, so other writes
-// repeat, and calls to other services need Claim.DownstreamKey. To make code that holds the pool use this transaction,
-// give it WrapPool(pool).
+// response. The key is claimed first, on the same connection. After a failure, a retry runs the handler again and
+// repeats any work outside the transaction. Calls to other services should therefore send Claim.DownstreamKey as their
+// idempotency key. To make code that holds the pool use this transaction, give it WrapPool(pool).
 func JoinPool(pool *pgxpool.Pool) Option {
 	if pool == nil {
 		return joinNothing()

@@ -35,7 +35,8 @@ type level struct {
 	// savepoint. restarts is the value that tx.restarts had when this level began.
 	savepoint string
 	restarts  int
-	// wasSealed means that the transaction was sealed before the savepoint was set, so a rollback to it keeps the seal.
+	// wasSealed means that the transaction was already sealed against commits (see seal) when the savepoint was set. A
+	// rollback to the savepoint then keeps the seal.
 	wasSealed bool
 	// root is the outermost nested transaction that contains this level. It may be this level itself.
 	root *level

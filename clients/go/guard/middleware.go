@@ -13,7 +13,8 @@ import (
 // Middleware runs a net/http handler once per key. Put it after authentication: scope
 // identifies the caller, and a request with the scope "" is rejected. The handler's context
 // keeps its deadline, but a disconnect does not cancel it. Invalid options panic.
-// Gin and Echo render errors after their middleware has returned, so they need their adapters.
+// With Gin or Echo, use guardgin or guardecho instead, because those frameworks render errors after the middleware has
+// returned.
 func (g *Guard) Middleware(scope func(*http.Request) string, options ...Option) func(http.Handler) http.Handler {
 	return g.Route(options...).wrap(scope)
 }

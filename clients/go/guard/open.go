@@ -11,7 +11,8 @@ import (
 )
 
 // mustBeginLate is an SQL expression that is true if the transaction should not begin before the handler's first
-// statement. That is so if an idle transaction would time out, or would take its snapshot too early.
+// statement. A transaction that began earlier could time out while it is idle or, above READ COMMITTED, take its
+// snapshot too early.
 const mustBeginLate = `pg_catalog.current_setting('idle_in_transaction_session_timeout') <> '0'
 	OR pg_catalog.current_setting('default_transaction_isolation') <> 'read committed' AND pg_catalog.current_setting('idle_session_timeout') = '0'`
 
@@ -71,7 +72,7 @@ func (a *attempt) claimKey(ctx context.Context) *outcome {
 	case got.name != "unavailable" && got.name != "busy":
 		sent--
 	}
-	if sent > 0 && !s.inTest { // A claim was sent but its result was lost. Cancel it twice, since it may still be running the first time.
+	if sent > 0 && !s.inTest { // Cancel a claim whose result was lost. Try twice, because the first try may arrive before the claim has committed.
 		cancel := func() { a.tryCall(ctx, time.Minute, "cancel", token) }
 		time.AfterFunc(500*time.Millisecond, cancel)
 		time.AfterFunc(5*time.Second, cancel)
@@ -79,7 +80,8 @@ func (a *attempt) claimKey(ctx context.Context) *outcome {
 	return &got
 }
 
-// openInPool commits the claim on the connection that the handler gets, and begins its transaction in the same round trip.
+// openInPool commits the claim on the connection that the handler gets. It usually begins the handler's transaction in
+// the same round trip.
 func (a *attempt) openInPool(ctx context.Context, query statement, got *outcome) (sent int, err error) {
 	s := a.route
 	var schema string

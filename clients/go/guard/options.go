@@ -21,7 +21,8 @@ func Lease(length time.Duration) Option { return func(r *Route) { r.lease = leng
 // TTL sets how long a response is replayed. The default is a day, and 30 days for Run.
 func TTL(length time.Duration) Option { return func(r *Route) { r.ttl = length } }
 
-// Wait lets a duplicate wait this long for the first attempt's response. By default it gets 409, or ErrInProgress, at once.
+// Wait lets a duplicate wait this long for the first attempt's response. By default a duplicate does not wait: a
+// request gets 409, and Run returns ErrInProgress.
 // A waiting duplicate polls the key, holds no connection between polls, and stops when its context ends. See
 // Guard.SetMaxWaiters.
 func Wait(length time.Duration) Option { return func(r *Route) { r.wait = length } }
@@ -44,7 +45,8 @@ func FingerprintJSON() Option {
 	return Fingerprint(func(_ *http.Request, body []byte) string { return string(canonicalize(body)) })
 }
 
-// Fingerprint compares a function's result instead of a retry's body. If the result is "", the body is compared.
+// Fingerprint makes the guard compare a retry with the first request by the result of a function, instead of by the
+// body. If the function returns "", the body is compared.
 // The method, path and query are always compared. The function gets the body, and must not change it.
 func Fingerprint(describe func(r *http.Request, body []byte) string) Option {
 	return func(r *Route) { r.describeBody = describe }
@@ -73,6 +75,7 @@ const (
 	Unknown Result = "unknown"
 )
 
-// Classify decides what a response means, for APIs that send errors with status 200.
+// Classify sets a function that decides whether a response is a success, a failure or another Result. Use it for an API
+// that sends errors with status 200.
 // A panic in the function, or a value that is not a Result, counts as Unknown.
 func Classify(classify func(Response) Result) Option { return func(r *Route) { r.classify = classify } }

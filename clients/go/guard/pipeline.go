@@ -19,8 +19,8 @@ var errUnconfirmed = errors.New("the wait for a synchronous standby was cancelle
 // a wait for a synchronous standby was cancelled.
 func OnNotice(*pgconn.PgConn, *pgconn.Notice) {}
 
-// sendPipeline runs statements in one round trip. It avoids pgx.Batch, which would hide the warning about an
-// unconfirmed standby, show the stored response to tracers, and use named statements, which are unsafe behind a pooler.
+// sendPipeline runs statements in one round trip. It avoids pgx.Batch, which would hide the warning that no standby
+// confirmed a commit, show the stored response to tracers, and use named statements, which are unsafe behind a pooler.
 func sendPipeline(ctx context.Context, conn *pgx.Conn, batch []statement) error {
 	server, names := conn.PgConn(), make([]string, len(batch))
 	if err := ctx.Err(); err != nil || server.IsBusy() || server.IsClosed() {

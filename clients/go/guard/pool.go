@@ -18,8 +18,8 @@ func WrapPool(pool *pgxpool.Pool) *Pool { return &Pool{pool} }
 
 type outsideKey struct{}
 
-// Outside returns a context whose calls on a Pool run outside the route's transaction,
-// such as an audit record that must survive a rollback. A retry repeats them.
+// Outside returns a context whose calls on a Pool run outside the route's transaction. Use it for a write that must
+// survive a rollback, such as an audit record. If a retry runs the handler again, it repeats those calls.
 func Outside(ctx context.Context) context.Context { return context.WithValue(ctx, outsideKey{}, true) }
 
 // outsideTarget is a pool or one of its connections.
@@ -55,8 +55,8 @@ func (p *Pool) choose(ctx context.Context) (target pgxTarget, end func()) {
 }
 
 // borrow returns the target for a call outside the route's transaction, which is usually the pool. Inside a handler, the
-// call could block on a lock of the handler's own transaction, so it gets a connection that is watched for that deadlock
-// until end is called.
+// call could block on a lock of the handler's own transaction, which would be a deadlock. Such a call gets its own
+// connection, which the guard watches for that deadlock until end is called.
 func (p *Pool) borrow(ctx context.Context) (target outsideTarget, end func()) {
 	holders := listHolders()
 	if len(holders) == 0 {
@@ -123,7 +123,7 @@ func (p *Pool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	return endingRow{target.QueryRow(ctx, sql, args...), end}
 }
 
-// SendBatch sends several statements at once.
+// SendBatch sends several statements in one round trip.
 func (p *Pool) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
 	target, end := p.choose(ctx)
 	return endingBatch{target.SendBatch(ctx, batch), end}

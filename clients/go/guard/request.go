@@ -27,8 +27,8 @@ var (
 type request struct {
 	key, target string
 	body        []byte
-	// hash ignores the parts of the body that may change on a retry, such as a multipart boundary. rawHash covers the
-	// raw bytes, so that it matches a key that was stored before the route began to ignore those parts.
+	// hash ignores the parts of the body that may change on a retry, such as a multipart boundary. rawHash is the hash
+	// that the request had before the route began to ignore those parts, so that keys stored until then still match.
 	hash, rawHash [sha256.Size]byte
 }
 
@@ -163,7 +163,8 @@ func hashForm(r *http.Request) (sum [sha256.Size]byte, err error) {
 	return [sha256.Size]byte(hash.Sum(nil)), nil
 }
 
-// parseKey returns the key, or "" if it is malformed. A quoted key (RFC 8941) equals the bare one, whatever its parameters.
+// parseKey returns the key, or "" if it is malformed. It removes the quotes and any parameters from a quoted key (RFC
+// 8941), so that the key equals its unquoted form.
 func parseKey(value string) string {
 	if strings.HasPrefix(value, `"`) {
 		inner := quotedKey.FindStringSubmatch(value)

@@ -24,7 +24,8 @@ type Route struct {
 	classify              func(Response) Result
 
 	recovers, optional, allowEmpty, legacy bool
-	// strict means that a handler which writes no response has failed. In plain net/http, it would send 200.
+	// strict means that a handler which writes no response has failed. Otherwise such a handler responds with 200, as
+	// in plain net/http.
 	strict           bool
 	lease, ttl, wait time.Duration
 	limit            int64
@@ -140,8 +141,8 @@ func (s *Route) begin(ctx context.Context, tenant string) (*transaction, error) 
 	})
 }
 
-// borrow takes a connection, calls use with it, and retries after transient errors. If use returns keep, borrow returns
-// the connection instead of releasing it.
+// borrow takes a connection, calls use with it, and retries after transient errors. If use succeeds and keep is true,
+// borrow returns the connection instead of releasing it.
 func (s *Route) borrow(ctx context.Context, use func(context.Context, *transaction) (keep bool, err error)) (kept *transaction, err error) {
 	// The wait for a free connection gets a longer timeout than a call to a failing database does.
 	waiting, cancel := context.WithTimeout(ctx, s.limitPoolWait())

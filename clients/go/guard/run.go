@@ -22,19 +22,21 @@ const (
 )
 
 // Run calls work once for a scope and a key, stores its result as JSON, and returns that result to later calls.
-// It gives any function, such as a job that pays out, what Middleware gives a handler.
+// It protects any function, such as a payout job, in the same way that Middleware protects a handler.
 //
 // The key is a business ID of 1 to 255 characters. arguments are the values that a later call must repeat.
 // The options are Recovers, Lease, TTL (30 days by default), Limit, Wait and those that join a transaction.
-// The first call also returns the value that is decoded from the JSON, so all callers get the same:
-// unexported fields are zero, and a number in an interface is a json.Number. If work calls Claim.Release and returns
-// a value, Run returns that value, stores nothing and rolls its transaction back.
-// Inside a route or a job that has a transaction, work runs outside that transaction, and cannot use it.
-// Its writes then commit on a second connection. Take that from another pool, or a burst of requests can exhaust theirs.
+// Even the first call returns the value decoded from the stored JSON, so that all callers get the same value.
+// Unexported fields are therefore zero, and a number in an interface is a json.Number. If work calls Claim.Release and
+// returns a value, Run returns that value, stores nothing and rolls its transaction back.
+// If you call Run from a route or a job that has a transaction, work cannot use that transaction, and needs a second
+// connection for its writes. Take that connection from a separate pool. Otherwise a burst of requests can exhaust the
+// pool while each waits for its second connection.
 //
-// An error or a panic of work reaches the caller unchanged, and counts as a route's 500: the key is in doubt,
-// unless work has called Claim.Release or its transaction has rolled back. If ctx has ended by then, it counts as a 504.
-// Any other error is a *RunError, wraps ErrInvalidArgument, or is that of a ctx which ended before work began.
+// If work returns an error or panics, that reaches the caller unchanged. The guard treats it like a handler's 500
+// response: the key is in doubt, unless work has called Claim.Release or its transaction has rolled back. If ctx has
+// ended by then, the guard treats it like a 504. Run's own errors are a *RunError, an error that wraps
+// ErrInvalidArgument, or ctx.Err() if ctx ended before work began.
 func Run[T any](
 	ctx context.Context, g *Guard, scope, key string, arguments any, work func(context.Context, *Claim) (T, error), options ...Option,
 ) (value T, replayed bool, err error) {

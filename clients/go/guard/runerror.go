@@ -23,7 +23,7 @@ var (
 	// ErrResultNotStored means that the work is done, but its result was too large or could not be encoded or decoded. Acknowledge the job.
 	ErrResultNotStored = errors.New("the job has finished, but its result is not available")
 	// ErrCommitFailed means that the function returned, but its transaction could not commit, for example because of a
-	// deferred constraint or an ignored error. Treat it like an error of the function.
+	// deferred constraint or an ignored error. Handle it as if the function had returned an error.
 	ErrCommitFailed = errors.New("the transaction was rolled back")
 	// ErrSetup means that the work did not run because of a fault that no retry repairs, such as missing SQL or privileges.
 	ErrSetup = errors.New("the guard's setup is wrong")

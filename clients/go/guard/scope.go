@@ -9,7 +9,7 @@ import (
 
 // Scope makes one scope of several parts, such as a tenant and a user. A part is a string, an integer,
 // a fmt.Stringer such as a UUID, or a pointer to one; other types panic. If a part is nil or "", the
-// scope is "" and the request is rejected. One part is its own text, and several are a JSON array.
+// scope is "" and the request is rejected. A single part is returned as text, and several parts as a JSON array.
 func Scope(parts ...any) string {
 	texts := make([]string, len(parts))
 	for i, part := range parts {

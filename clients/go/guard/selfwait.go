@@ -23,7 +23,8 @@ const isBlockedBy = `WITH RECURSIVE blockers (pid) AS (
 ) SELECT EXISTS (SELECT FROM blockers WHERE pid = $2::int)`
 
 // WatchConn cancels a statement on another connection if it waits for a lock of the route's transaction, because that
-// wait would never end. Call it on the handler's goroutine; it needs pgx's driver. Call stop when you release conn.
+// wait would never end. Call it on the handler's goroutine. It works only with the pgx driver. Call stop when you
+// release conn.
 // Package guardgorm and Pool do this for their calls outside the transaction.
 func WatchConn(ctx context.Context, conn *sql.Conn) (stop func()) {
 	return watchSelfWait(ctx, listHolders(), findServer(&sqlConnection{pooled: conn}))

@@ -103,7 +103,7 @@ func (a *Attempt) End() {
 	}
 	response, result := a.Response(), a.classify()
 	var instead *outcome
-	// A handler that wrote nothing, or that failed, must not count as a success, whatever the status is.
+	// A handler that wrote nothing or that failed must not count as a success, whatever the status is.
 	if response.Status == 0 || a.failed && isSuccess(result, response.Status) {
 		if !a.failed || a.responded {
 			slog.ErrorContext(a.ctx, "payonce: a handler wrote no response, or failed after a successful one; "+

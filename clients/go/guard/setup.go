@@ -26,7 +26,8 @@ var (
 	otherDriver = regexp.MustCompile(`sqlite|libsql|mysql|mssql|go-ora|godror|clickhouse|duckdb|sqlmock`)
 )
 
-// findOtherURL names the database of a URL that is not for PostgreSQL.
+// findOtherURL returns the kind of database that a URL is for, such as "mysql". It returns "" unless the URL is clearly
+// not for PostgreSQL.
 func findOtherURL(databaseURL string) string {
 	scheme := urlScheme.FindStringSubmatch(databaseURL)
 	switch {

@@ -103,7 +103,8 @@ func (t *SQLTx) BeginTx(ctx context.Context, options *sql.TxOptions) (*SQLTx, er
 	return &SQLTx{level: inner, conn: t.conn, checkContext: ctx.Err}, nil
 }
 
-// Commit keeps the writes. They become durable when the response is stored, with or without this call.
+// Commit keeps the writes in the route's transaction, which the guard commits when it stores a successful response.
+// Calling Commit is optional.
 // As in database/sql, a nested transaction rolls back instead if the context of its BeginTx has ended.
 func (t *SQLTx) Commit() error {
 	return t.level.end(context.Background(), func(ctx context.Context) error {

@@ -28,8 +28,8 @@ var (
 	}
 
 	// Sealing a transaction makes any COMMIT statement that the handler sends fail. The guard unseals it before its own
-	// commit. A rollback of the handler's writes also removes the seal; unseal then fails, so the request cannot
-	// succeed.
+	// commit. If the handler ends the transaction itself, the seal ends with it. unseal then fails, so the request
+	// cannot succeed.
 	seal   = statement{text: contract.Statements["seal"]}
 	unseal = statement{text: contract.Statements["unseal"]}
 

@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// turns makes a handler's goroutines use its transaction one after another. Their nested transactions share one
-// connection, so database locks would not isolate them from each other.
+// turns makes a handler's goroutines use its transaction one after another. Holding the "turn" is like holding a mutex.
+// The goroutines' nested transactions share one connection, so database locks would not isolate them from each other.
 type turns struct{ current atomic.Pointer[turn] }
 
 type turn struct {

@@ -30,7 +30,7 @@ type queue struct {
 	length int
 }
 
-// SetMaxWaiters sets how many duplicates may Wait at once. Any further one is refused at once.
+// SetMaxWaiters sets how many duplicates may Wait at the same time. Further duplicates are refused without waiting.
 // The default is 256. A negative count panics.
 func (g *Guard) SetMaxWaiters(count int) {
 	if count < 0 {
@@ -81,8 +81,8 @@ func (q *queue) takeTurn(ctx context.Context, pause time.Duration) bool {
 }
 
 // open claims the key, or returns what to report instead of doing the work. While another attempt has the key, it
-// retries for as long as the route's Wait option allows. Cancelling the context caller stops the waiting, but never
-// interrupts a claim in progress.
+// retries for as long as the route's Wait option allows. Cancelling the context that is passed as `caller` stops the
+// waiting, but never interrupts a claim in progress.
 func (a *attempt) open(caller context.Context) *outcome {
 	s, ctx := a.route, context.WithoutCancel(caller)
 	if testmode.IsStandingIn() {

@@ -15,8 +15,8 @@ import (
 // identifies the caller, and a request with the scope "" is rejected. The handler gets its claim
 // from guard.Of(c.Request()). Invalid options panic.
 //
-// It passes a handler's error to the HTTPErrorHandler itself, to store the response, so outer
-// middleware does not get that error.
+// If the handler returns an error, Middleware calls Echo's HTTPErrorHandler itself, so that it can store the error
+// response. Outer middleware therefore does not get that error.
 func Middleware(g *guard.Guard, scope func(echo.Context) string, options ...guard.Option) echo.MiddlewareFunc {
 	if scope == nil {
 		panic("payonce: scope is required: it keeps one caller's responses from another")

@@ -24,7 +24,8 @@ type recording struct {
 }
 
 // Record lets guarded routes store the response that an error-handling middleware renders for c.Error. Register it just
-// before that middleware, and after any that replaces c.Writer, such as compression. It does nothing on other routes.
+// before that middleware, and after any middleware that replaces c.Writer, such as compression. It does nothing on
+// unguarded routes.
 func Record(c *gin.Context) {
 	pending := &recording{writer: c.Writer}
 	c.Set(recordingKey, pending)

@@ -21,8 +21,9 @@ import (
 // outside the transaction, so it cannot see the request's rows. If the handler's goroutine runs such a
 // statement, the calling line is logged.
 //
-// Pass the result of gorm.Open at startup. The explicit transactions of a session that was derived
-// before this call, and db.Connection, stay outside the route's transaction, and are logged too.
+// Call Join at startup, with the result of gorm.Open. Two kinds of statement stay outside the route's transaction even
+// with the request's context: those in db.Connection, and those in an explicit transaction of a session that was
+// created before Join. Both are logged too.
 // A test may pass the result of db.Begin instead, which works like guard.JoinTestSQL.
 func Join(db *gorm.DB) guard.Option { return join(db, false) }
 
@@ -32,8 +33,8 @@ func JoinAll(db *gorm.DB) guard.Option { return join(db, true) }
 
 type outsideKey struct{}
 
-// Outside returns a context whose statements run outside the route's transaction on purpose,
-// such as an audit record that must survive a rollback. A retry repeats them.
+// Outside returns a context whose statements run outside the route's transaction. Use it for a write that must survive
+// a rollback, such as an audit record. If a retry runs the handler again, it repeats those statements.
 func Outside(ctx context.Context) context.Context { return context.WithValue(ctx, outsideKey{}, true) }
 
 func join(db *gorm.DB, joinsAll bool) guard.Option {

@@ -23,7 +23,7 @@ const resetTimeout = 30 * time.Second
 
 // StandIn replaces every guard of the process until the test ends. Call it before building the routes.
 //
-// Handlers run with a stand-in claim, with or without a key and a scope, and nothing is de-duplicated.
+// Every request runs its handler with a fake claim, even if it has no key or scope. Nothing is de-duplicated.
 // A route's transaction still commits or rolls back, in any database. A GORM statement that runs outside that
 // transaction fails the test. Tests of the real guard must not run in parallel with this one.
 func StandIn(t testing.TB) {

@@ -8,7 +8,7 @@
  * @typedef {{ database: Database, layer?: Layer, durableClaim: boolean, ambient: boolean, legacy: boolean, recovers: boolean, classify?: Classify,
  *   lease: number, ttl: number, limit: number, wait: number, store: string[] }} Settings
  * @typedef {{ scope: unknown, key: string, target: string, hash: Buffer, previousHash: Buffer | null }} Identity
- * @typedef {{ status: number, headers: Map<string, unknown>, body: Buffer | null }} Reply If body is null, only the success is stored.
+ * @typedef {{ status: number, headers: Map<string, unknown>, body: Buffer | null }} Reply body is null if it could not be encoded.
  * @typedef {{ status: number, headers: Record<string, string>, body: Buffer | null, result: Result | 'by_status' }} Ending
  * @typedef {[status: number, headers: string, body: Buffer | null, result: Ending['result']]} Stored An Ending as SQL arguments.
  */
@@ -22,7 +22,7 @@
  * @property {Caller} caller
  * @property {string} downstreamKey
  * @property {boolean} recovered
- * @property {() => Promise<Row | null>} take Claims the key, or returns a refusal.
+ * @property {() => Promise<Row | null>} take Claims the key, or returns what to send instead.
  * @property {(response: Stored, state: string) => Step} bindClose
  * @property {() => Required<Step>} bindHold
  * @property {() => Promise<void>} [extend]
@@ -232,8 +232,8 @@ class Attempt {
   }
 
   /**
-   * The transaction state to report to the database: 'ended' if the handler's work was rolled back, and 'none' if the work may
-   * have been done elsewhere.
+   * The transaction state to report to the database: 'ended' if the handler's work was rolled back, and 'none' if the handler may
+   * have written outside the transaction.
    */
   get #state () {
     return this.transaction?.used || this.#lost ? 'ended' : 'none'

@@ -39,7 +39,7 @@ class Capture {
   /** @type {(response: Captured | null) => void} */
   #resolve = () => {}
 
-  /** @param {Response} res @param {() => void} onEnd Called at once when the response is complete. */
+  /** @param {Response} res @param {() => void} onEnd Called synchronously when the response is complete. */
   constructor (res, onEnd) {
     const { write, end, writeHead, flushHeaders, destroy } = res
     this.#res = res

@@ -136,7 +136,7 @@ class Connection {
  * @template T
  * @param {Source} source @param {number} timeout
  * @param {(connection: Connection, deadline: number) => Promise<T>} use
- * @param {number} patience A longer limit that applies until the pool has a free connection.
+ * @param {number} patience How long to wait for a free connection of the pool. It may exceed timeout.
  * @param {Connection} [held] The connection to try first.
  */
 async function withConnection (source, timeout, use, patience = timeout, held = undefined) {

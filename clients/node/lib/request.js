@@ -10,7 +10,8 @@ const PARAMETERS = new RegExp(`^(?:${contract.key_parameters_pattern})$`)
 const PRINTABLE = /^[ -~]{1,255}$/
 
 /**
- * Returns the key, or '' if it is malformed. A quoted key (RFC 8941) equals the bare one, and its parameters are ignored.
+ * Returns the key, or '' if it is malformed. It removes the quotes and any parameters from a quoted key (RFC 8941), so that the key
+ * equals its unquoted form.
  * @param {string} value
  */
 function parseKey (value) {
@@ -36,8 +37,8 @@ function readHeaderKey (req) {
 }
 
 /**
- * Calls one of the route's option functions, and rejects one that reads the body before a body parser has run. `req.body?.id`
- * would then be undefined, and an optional route would run unguarded.
+ * Calls one of the route's option functions. It throws if that function reads the body before a body parser has run. Without this
+ * check, `req.body?.id` would be undefined, and an optional route would run unguarded.
  * @type {<T>(req: Request, name: string, find: (req: Request) => T) => Promise<Awaited<T>>}
  */
 async function callOption (req, name, find) {

@@ -14,7 +14,10 @@ const TEST_DATABASE = /(?:^|[^a-z])test(?:s|ing|db)?(?:[^a-z]|$)/i
 
 const claimed = testing.claimed = new ClaimedKeys()
 const warnOnce = createWarner()
-/** @type {WeakSet<object>} Guards that were reset on a non-test database. A later run could not delete their last keys. */
+/**
+ * @type {WeakSet<object>} Guards that were reset on a non-test database. They delete their last keys when they close, because a
+ * later run could not recognize those keys.
+ */
 const cautious = new WeakSet()
 /** @type {Map<string, Guard>} For each non-test database and schema, the guard that deletes the leftover keys at exit. */
 const atExit = new Map()

@@ -8,7 +8,7 @@ const isPart = (part) => (typeof part === 'string' && part !== '') || typeof par
 const listParts = (scope) => Array.isArray(scope) ? Array.from(scope) : [scope]
 
 /**
- * Returns one part as its text and several as a JSON array, or undefined if the scope is not valid.
+ * Returns a scope as text, or undefined if it is not valid. A single part is returned as it is, and several parts as a JSON array.
  * @param {unknown} scope
  */
 function formatScope (scope) {

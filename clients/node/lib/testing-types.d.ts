@@ -2,7 +2,8 @@ import type { Claim, Guard } from './types'
 
 /**
  * Runs guarded handlers without the guard's SQL, with or without a key, and de-duplicates nothing. Call it before the app is built.
- * A route's transaction still commits or rolls back, unless its client is a mock or `tx` is given, which then becomes `claim.tx`.
+ * A route's transaction still commits or rolls back. If you pass `tx`, or the route's client is a mock, no transaction is opened, and that
+ * object becomes `claim.tx`.
  * Returns a function that turns the stand-in off. With `NODE_ENV=production`, it throws outside a test runner.
  */
 export function useStandIn (options?: { tx?: unknown }): () => void
@@ -10,9 +11,9 @@ export function useStandIn (options?: { tx?: unknown }): () => void
 export function createClaim<Tx = Claim['tx']> (values?: Partial<Claim<Tx>>): Claim<Tx>
 /**
  * Deletes the test's keys and closes the guard's connections. The guard must connect as the owner of its schema.
- * In a test database, it deletes every key. A test database is the one that `database` names or, without that option, one with the word
- * `test` in its name, such as `shop_test`.
- * In any other database, it warns once and deletes only the keys that this process has claimed. It deletes those again when the guard
+ * In a test database, it deletes every key. Use the option `database` to name the test database. Without that option, any database with the
+ * word `test` in its name counts, such as `shop_test`.
+ * In any other database, it warns once and deletes only the keys that this process has claimed. It repeats that cleanup when the guard
  * closes or the process ends.
  */
 export function reset (guard: Guard, options?: { database?: string }): Promise<void>

@@ -221,8 +221,9 @@ class Transaction {
   }
 
   /**
-   * Returns an open transaction that runs in parallel with this one, and does not enclose it. If the transactions have no callbacks, that
-   * is known only while the other one's BEGIN has not returned.
+   * Returns a sibling of the given nested transaction: an open one that runs in parallel with it, and does not enclose it. For
+   * transactions with callbacks, the marks (see markCall) show this. Without callbacks, a sibling is recognized only while its
+   * BEGIN has not returned.
    * @param {Nested} nested
    */
   #findSibling ({ parent, calls }) {
@@ -231,8 +232,8 @@ class Transaction {
   }
 
   /**
-   * Makes the siblings wait for current to end. A timer starts them anyway if current sits idle, because it may be waiting for
-   * one of them.
+   * Makes the siblings wait until the transaction `current` ends. If `current` sits idle, a timer starts them anyway, because it
+   * may be waiting for one of them.
    * @param {Nested} current @param {Nested['siblings']} siblings
    */
   #queueSiblings (current, siblings) {

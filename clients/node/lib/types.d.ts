@@ -30,7 +30,7 @@ export type Scope = ScopePart | readonly ScopePart[]
 export type ScopeFunction = RequestFunction<ScopePart | readonly (ScopePart | null | undefined)[] | null | undefined>
 export type Key = string | number | bigint | null | undefined
 export type KeyFunction = RequestFunction<Key>
-/** A function returns text, bytes or a JSON value. If it returns nothing, the bytes of the body are compared. */
+/** A fingerprint function returns text, bytes or a JSON value to compare. If it returns nothing, the bytes of the body are compared. */
 export type Fingerprint = 'raw' | 'json' | RequestFunction<unknown>
 
 /**
@@ -52,9 +52,9 @@ export interface Register {}
 export interface Claim<Tx = Register extends { tx: infer Registered } ? Registered : Client> {
   /** Empty if the key is optional and the request has none. */
   readonly key: string
-  /** A UUID for a provider's idempotency key: the same for every attempt at this request. */
+  /** A UUID to send to a provider as its idempotency key. It is the same for every attempt at this request. */
   readonly downstreamKey: string
-  /** An earlier attempt may have done the work: check before repeating it. */
+  /** True if an earlier attempt may have done the work. Check whether it did before you repeat the work. */
   readonly recovered: boolean
   /** The data layer's own transaction object, on a route with `transaction`. The guard commits it. */
   readonly tx: Tx
@@ -74,7 +74,8 @@ export interface RouteOptions {
   scope: Scope | ScopeFunction
   /**
    * Commits the handler's writes together with the response. After a failure the handler runs again.
-   * Every call on the given client joins the transaction. With `true`, only calls on `claim.tx` do. A function picks the request's client.
+   * If you pass a client, every call on it joins the transaction. If you pass `true`, only calls on `claim.tx` do. You can also pass a
+   * function that returns the client for each request.
    */
   transaction?: boolean | DataLayer | RequestFunction<DataLayer>
   /** With false, only calls on `claim.tx` join the transaction. Use it if requests share a queue or a batch. Default true. */
@@ -87,11 +88,17 @@ export interface RouteOptions {
   key?: KeyFunction
   /** Runs a request without a key unguarded instead of rejecting it. */
   optional?: boolean
-  /** Tells what a response means. If it returns nothing, the status decides. If it throws, the result is unknown. */
+  /**
+   * Decides whether a response is a success, a failure or another Result. If it returns nothing, the status decides. If it throws, the
+   * result is unknown.
+   */
   classify?: Classify
   /** Set this if the handler checks `req.claim.recovered`. The handler may then run again for a key in doubt. */
   recovers?: boolean
-  /** Commits the claim even inside a test's transaction, as `recovers` does. Everywhere else, every claim commits before the handler runs. */
+  /**
+   * Matters only inside a test's transaction, where the claim normally rolls back with the test. With this option or `recovers`, the claim
+   * is committed there too. Everywhere else, every claim commits before the handler runs.
+   */
   durableClaim?: boolean
   /**
    * How many seconds a key stays claimed after its process has died. With `transaction`, a retry may take over from a handler that runs
@@ -132,7 +139,7 @@ export interface GuardOptions extends PoolConfig {
   schema?: string
   /** Seconds for connecting and claiming, after which a request gets 503. Default 2. */
   claimTimeout?: number
-  /** How many duplicates may use `wait` at a time. Any further one is refused at once. Default 256. */
+  /** How many duplicates may use `wait` at the same time. Further duplicates are refused without waiting. Default 256. */
   maxWaiters?: number
 }
 /** ttl is in seconds. Default 30 days. */
@@ -148,11 +155,14 @@ export class Guard {
   /** Returns middleware that runs a route once per Idempotency-Key. Put it after authentication. */
   express (options: RouteOptions): Middleware
   /**
-   * Runs work once per key, and replays its result. `args` are the values that must not change, as JSON.
-   * It rejects with work's own exception, with a RunError, or for bad input or missing SQL with a TypeError or RangeError.
+   * Runs work once per key, and replays its result. `args` is a JSON value that every call with this key must repeat. If work throws, the
+   * promise rejects with that exception. Bad input or missing SQL causes a TypeError or a RangeError. Any other failure is a RunError.
    */
   run<T, Tx = Claim['tx']> (scope: Scope, key: string, args: unknown, work: (claim: Claim<Tx>) => T, options?: RunOptions): Promise<RunResult<Awaited<T>>>
-  /** Runs work in a new transaction unless the key was seen before. Returns whether it ran. It covers only writes to this database; see `run`. */
+  /**
+   * Runs work in a new transaction unless the key was seen before. Returns whether it ran. It covers only writes to this database; for
+   * other work, use `run`.
+   */
   once (options: Omit<OnceOptions, 'schema'>, work: (tx: Client) => unknown): Promise<boolean>
   /** Installs or upgrades the guard's SQL. */
   install (): Promise<void>

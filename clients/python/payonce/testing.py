@@ -107,9 +107,9 @@ def _is_imported_outside_tests() -> bool:
 
 
 def stand_in(enabled: bool = True, *, tx: Any = None) -> StandIn:
-    """Makes every guard run its handlers and jobs with a stand-in claim, with or without a key, and without the guard's SQL.
+    """Makes every guard run its handlers and jobs with a fake claim. Requests then need no key, and the guard's SQL is not used.
 
-    Nothing is de-duplicated, and once always returns True. A route's transaction still commits or rolls back.
+    Nothing is de-duplicated, and once() always returns True. A route's transaction still commits or rolls back.
     stand_in(False) brings the real guard back for some tests. tx becomes claim.tx of FastAPI routes with transaction=True.
     """
     return StandIn(enabled, tx)
@@ -118,9 +118,9 @@ def stand_in(enabled: bool = True, *, tx: Any = None) -> StandIn:
 def reset(guard: "Guard | django.Guard", *, install: bool = False, database: str | None = None) -> None:
     """Deletes the test's keys from the guard's database, in a commit of its own, and closes the guard's idle connections.
 
-    In a test database, it deletes every key. That is Django's test database, one with the word test in its name, or the one that
-    the argument database names. In any other database, it deletes only the keys that this process has claimed, and does so again
-    at exit.
+    In a test database, it deletes every key. Use the argument `database` to name the test database. Without it, Django's test database
+    counts, and so does any database with the word "test" in its name. In any other database, it deletes only the keys that this process
+    has claimed, and repeats that cleanup at exit.
     The database role must own the guard's schema. With install=True, it first installs the SQL if that is missing or old.
     """
     if guard._database.supplied:

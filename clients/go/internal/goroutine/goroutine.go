@@ -23,7 +23,8 @@ func ReadID() string {
 	return string(bytes.Fields(trace[:runtime.Stack(trace, false)])[1])
 }
 
-// Mark calls handler. While handler runs, ListMarks on the same goroutine includes value.
+// Mark calls handler, and attaches value to the current goroutine as a "mark" until handler returns. ListMarks returns
+// those values.
 //
 //go:noinline
 func Mark(value any, handler func()) {

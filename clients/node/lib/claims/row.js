@@ -71,14 +71,14 @@ class RowClaim {
       if (isKeyLocked(error) || !isTransient(error)) unanswered--
       throw error
     } finally {
-      // Cancel a claim whose result was lost. Try twice, because the claim may still be running the first time.
+      // Cancel a claim whose result was lost. Try twice, because the first try may arrive before the claim has committed.
       for (const delay of unanswered > 0 ? [500, 5000] : []) setTimeout(() => this.#cancel(token), delay)
     }
   }
 
   /**
-   * Cancels a claim. The call may block while that claim waits for a standby, so it gets a long timeout only on the guard's own
-   * pool.
+   * Cancels a claim. The call may block for as long as that claim waits for a standby. On the guard's own pool, it therefore gets a
+   * long timeout. On the application's pool it does not, so that it cannot occupy a connection for long.
    * @param {Buffer} token
    */
   async #cancel (token) {

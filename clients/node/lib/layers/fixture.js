@@ -1,6 +1,6 @@
 'use strict'
-// Supports tests that pass an open transaction in place of the application's client, and roll it back afterwards. The handler's
-// statements already run in that transaction, so the guard only adds a savepoint and its own calls.
+// Supports tests that pass an open transaction (a "fixture") in place of the application's client, and roll it back afterwards. The
+// handler's statements already run in that transaction, so the guard only adds a savepoint and its own calls.
 /** @import { Source } from '../connection' */
 /** @import { Layer } from '../transaction' */
 

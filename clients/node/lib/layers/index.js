@@ -26,7 +26,7 @@ function findLayer (value) {
 }
 
 /**
- * Returns the name of the database of a client or a URL, if it is known not to be PostgreSQL.
+ * If a client or a URL is clearly for a database other than PostgreSQL, returns the kind of that database, such as 'mysql'.
  * @type {(value: any) => string | undefined}
  */
 function findOtherDatabase (value) {
@@ -40,8 +40,8 @@ function findOtherDatabase (value) {
 }
 
 /**
- * Whether the value is a function that chooses a request's client, and not a class or a client that is itself a function, such as
- * Knex.
+ * Whether the value is a function that chooses a request's client. Classes do not count. Neither do clients that are themselves
+ * functions, such as a Knex instance.
  * @param {unknown} value
  * @returns {value is (req: Request) => unknown}
  */

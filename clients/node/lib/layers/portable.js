@@ -1,5 +1,6 @@
 'use strict'
-// For the stand-in only: the request's transaction on a database other than PostgreSQL, through the data layer's own API.
+// Runs the request's transaction on a database other than PostgreSQL, through the data layer's own API. Only tests that call
+// useStandIn() use this.
 /** @import { Layer, Session } from '../transaction' */
 /** @typedef {(work: (tx: any) => Promise<void>) => Promise<unknown>} Transact */
 
@@ -57,8 +58,8 @@ function interceptKnex (dialect) {
 }
 
 /**
- * A Prisma session for databases other than PostgreSQL. They accept one statement at a time, and their transactions cannot be
- * sealed.
+ * A Prisma session for databases other than PostgreSQL. They accept one statement at a time, and the guard cannot block a handler's
+ * COMMIT there (see seal.js).
  */
 class PortablePrismaSession extends PrismaSession {
   /** @param {string | null} savepoint */

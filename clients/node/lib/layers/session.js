@@ -54,8 +54,8 @@ class PgSession {
   #claimDeadline = 0
   #patience
   /**
-   * True if the transaction must begin at once, because the guard does not see the handler's statements and so cannot wait for
-   * the first one.
+   * True if the transaction must begin before the handler runs. That is necessary if the guard does not see the handler's
+   * statements, and so cannot wait for the first one.
    */
   #eager = false
   #begun = false
@@ -184,7 +184,8 @@ class PgSession {
   }
 
   /**
-   * If connecting fails, the handler's statement is lost, so this rejects its later statements, which must not commit without it.
+   * Waits for a connection. If connecting fails, one of the handler's statements is lost. Its later statements must not commit
+   * without that one, so they are rejected.
    * @param {Promise<unknown>} connecting
    */
   #await (connecting) {

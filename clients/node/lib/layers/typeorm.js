@@ -45,8 +45,8 @@ function interceptReplicas (driver) {
 const belongsToTest = (dataSource, runner) => runner.isTransactionActive || runner === dataSource.manager.queryRunner
 
 /**
- * Gets connections through a TypeORM query runner, because a test keeps its transaction there, and an application its tenant's
- * search path.
+ * Gets connections through a TypeORM query runner, because that is where a test keeps its transaction, and where an application
+ * sets its tenant's search path.
  * @type {(dataSource: any) => Source}
  */
 const describeDataSource = (dataSource) => ({
@@ -92,8 +92,8 @@ function joinTypeOrm (dataSource) {
     open: (timeout) => PgSession.open(source, timeout, begin),
     async join (session) {
       const transaction = new Transaction(session, findMaster(dataSource))
-      // Assume that the transaction is used if a test's query runner has it, because that runner's statements bypass the pool, so
-      // the guard does not see them.
+      // The statements of a test's query runner bypass the pool, so the guard does not see them. If such a runner has the
+      // transaction, assume that the handler uses it.
       transaction.used = runners.get(/** @type {any} */ (session).client).isTransactionActive
       transaction.tx = createManager(dataSource, transaction)
       return transaction

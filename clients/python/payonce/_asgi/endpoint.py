@@ -55,12 +55,12 @@ def joins_session(transaction: object) -> bool:
 
 
 def _is_routed(args: Sequence[Any], context: object) -> bool:
-    """Tells a call by FastAPI or Starlette from a direct one."""
+    """Reports whether FastAPI or Starlette made the call, as opposed to code that calls the handler directly."""
     return bool(context) or (bool(args) and isinstance(args[-1], Request) and not {"endpoint", "payonce"}.isdisjoint(args[-1].scope))
 
 
 class Endpoint:
-    """guard finds the request's exchange."""
+    """Wraps one guarded handler. The argument guard is the key under which each request's Exchange is found."""
 
     def __init__(self, guard: object, handler: Handler, scope: list[Any], transaction: Any, options: Options) -> None:
         check_handler(handler)
@@ -74,7 +74,10 @@ class Endpoint:
         self._injected: dict[str, str] = {}  # the parameter that has the value of each dependency
         self._has_checked_tasks = False
         self.is_threaded = self._is_joined and not self._is_async
-        """FastAPI then applies the response model in a thread, where loading an attribute may wait for a connection."""
+        """True for a `def` handler that joins a session.
+
+        FastAPI must apply its response model in a worker thread, because loading an attribute may wait for a connection.
+        """
         self.function = self._build_function()
         if find_spec("fastapi"):
             self._declare_dependencies()
@@ -87,17 +90,17 @@ class Endpoint:
             return await result if self._is_async else result
 
         def guarded_def(*args: Any, payonce_context: dict[str, Any] | None = None, **kwargs: Any) -> Any:
-            """A test calls a `def` handler without awaiting it."""
+            """Wraps a `def` handler. It is not a coroutine function, so that a test can call it without await."""
             if not _is_routed(args, payonce_context):
                 return self._call_directly(args, kwargs, {})
             work = self._serve(args, kwargs, payonce_context)
-            return drive(work) if self.is_threaded else work  # driven, the claim and the handler share this thread
+            return drive(work) if self.is_threaded else work  # drive runs the claim and the handler in this thread
 
         function: Handler = guarded_def if self.is_threaded else guarded
         if _mark_as_async and not (self._is_async or self.is_threaded):
             function = _mark_as_async(guarded_def)
         functools.update_wrapper(function, self._handler)
-        vars(function).pop("__wrapped__")  # or FastAPI would judge by the handler whether to await
+        vars(function).pop("__wrapped__")  # otherwise FastAPI would inspect the handler to decide whether to await
         vars(function)["_payonce_options"] = self._options
         return function
 

@@ -9,12 +9,12 @@ from .exchange import Exchange
 
 
 class ErrorWatch:
-    """One request's way out of the app."""
+    """Intercepts one request's response after it has passed all middleware, including Starlette's error handling."""
 
     def __init__(self, send: Send) -> None:
         self.is_watching = True
         self.exchanges: list[Exchange] = []
-        """Those whose exception is on its way to the error handler."""
+        """The exchanges whose exception is on its way to the error handler."""
         self._send = send
 
     async def send(self, message: Message) -> None:
@@ -47,7 +47,8 @@ def watch_errors(app: Starlette) -> None:
 
     def build_stack() -> ASGIApp:
         stack = build_plain_stack()
-        # Instrumentation that has wrapped this function expects Starlette's own stack. Then the first event adds the watch.
+        # If instrumentation has wrapped this function, it expects Starlette's own stack. add_watch_later then adds the watch on the first
+        # ASGI call.
         return _WatchedStack(stack) if app.build_middleware_stack is build_stack else stack
 
     def add_watch_later(app: ASGIApp) -> ASGIApp:

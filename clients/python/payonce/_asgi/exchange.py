@@ -28,13 +28,13 @@ from .tasks import PostponedTasks
 
 
 class Exchange:
-    """Passes everything through until begin claims a key."""
+    """One request and its response. ASGI messages pass through unchanged until begin claims a key."""
 
     def __init__(self, scope: Scope, receive: Receive, send: Send, limit: int, engine: object = None) -> None:
         self.attempt: Attempt | None = None
         self.tasks: PostponedTasks | None = None
         self.responds_early = False
-        """The response must be stored before dependencies with yield close, because one of them has the transaction."""
+        """True if the response must be stored before dependencies with yield close, because the transaction uses their session."""
         self._scope, self._receive, self._send, self._limit, self._engine = scope, receive, send, limit, engine
         self._body = bytearray()
         self._has_body = self._disconnected = self._has_given_up = self._has_sent_response = False
@@ -48,7 +48,7 @@ class Exchange:
     ) -> Response | None:
         """Claims the request's key, or returns what to send instead of running the handler.
 
-        owner has the value of each part of the scope, and injected that of each option that is a dependency.
+        owner holds the value of each part of the scope. injected holds the values of the options that are FastAPI dependencies.
         """
         if "idempotency_claim" in request.scope:
             if self.attempt:
@@ -93,7 +93,10 @@ class Exchange:
         return None
 
     def _count_places(self, attempt: Attempt, request: Request) -> int | None:
-        """The guard sees only a session that it joins. Another one, from a dependency or middleware, may hold a connection too."""
+        """Returns how many duplicates may wait if each holds a thread or a connection, and otherwise None.
+
+        The guard sees only a session that it joins. It assumes that a dependency or middleware may hold a connection in another session.
+        """
         places = [attempt.count_places(), None if is_in_loop() else count_share(drive(run_in_loop(count_threads())))]
         dependant = getattr(request.scope.get("route"), "dependant", None)
         has_session = any(hasattr(value, "in_transaction") for value in request.scope.get("state", {}).values())
@@ -102,7 +105,10 @@ class Exchange:
         return min(filter(None, places), default=None)
 
     async def _pause(self, seconds: float) -> bool:
-        """Reports whether the client is still there. The body has arrived, so the next message tells that it has left."""
+        """Sleeps, and reports whether the client is still connected.
+
+        The whole body has already arrived, so any further ASGI message means a disconnect.
+        """
 
         async def listen() -> None:
             with anyio.move_on_after(seconds):
@@ -115,7 +121,10 @@ class Exchange:
         return not (self._disconnected or self._has_given_up)
 
     def _give_answer(self, answer: http.Response) -> Response:
-        """The caller returns the result. Whatever the application's decorators make of it, the client gets the answer."""
+        """Converts a replay or a refusal into the response for the endpoint to return.
+
+        It also keeps the original, which the client gets even if the application's decorators change the returned response.
+        """
         self._answer = answer
         return _to_starlette(answer)
 
@@ -192,7 +201,7 @@ class Exchange:
                 self.tasks.close_uploads()
 
     async def _serve(self, app: ASGIApp, can_respond_early: Callable[[], bool], gate: asyncio.Semaphore | None) -> None:
-        """The response is normally stored and sent when the app returns, after its sessions have committed."""
+        """Runs the app. The response is normally stored and sent when the app returns, after the app's sessions have committed."""
 
         async def send(message: Message) -> None:
             if self._answer:
@@ -203,7 +212,7 @@ class Exchange:
         is_watched = False
         try:
             if gate:
-                await self.receive_body(self._limit)  # first, or slow clients could occupy every place
+                await self.receive_body(self._limit)  # before taking the semaphore, which slow clients could otherwise exhaust
             async with gate or nullcontext():
                 await app(self._scope, self._deliver, send)
             if self._has_response() and not self._answer:
@@ -221,7 +230,7 @@ class Exchange:
             await self._send_answer(self._answer)
 
     async def _pass_error_on(self) -> bool:
-        """Rolls back, and leaves the key to the ErrorWatch if there is one."""
+        """Rolls back after an exception. Returns True if an ErrorWatch will record the error response and end the attempt."""
         if not (attempt := self.attempt):
             return False
         if attempt.raised and self._has_response():  # from the error handler of a mounted app

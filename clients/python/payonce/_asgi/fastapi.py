@@ -21,7 +21,7 @@ def build_signature(
         return values
 
     async def collect_and_watch(**values: Any) -> AsyncIterator[dict[str, Any]]:
-        """Rolls back before other dependencies and error handlers see an exception, also one from the response model."""
+        """Rolls back before other dependencies and error handlers see an exception, even if the response model raised it."""
         try:
             yield values
         except Exception:
@@ -55,7 +55,7 @@ def _declares(parameter: Parameter, dependency: Any) -> bool:
 
 
 def describe_in_openapi(app: Any) -> None:
-    """Completes the app's document. Call it again after the application may have replaced app.openapi."""
+    """Adds the guard's header and responses to the app's OpenAPI document. Call it again if app.openapi may have been replaced."""
     generate = app.openapi
 
     def openapi() -> Any:

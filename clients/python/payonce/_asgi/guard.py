@@ -30,7 +30,7 @@ from .routes import get_thread_gate, list_routes, match_path_end
 
 
 class Guard(jobs.Guard):
-    """Runs a route once per Idempotency-Key, after its dependencies, and a job once per key."""
+    """Runs a route once per Idempotency-Key, and a job once per key. A route's key is claimed after its dependencies have run."""
 
     def __init__(
         self, database: Any, *, schema: str = "guard", pool_size: int = 10, claim_timeout: float | timedelta = CLAIM_TIMEOUT,
@@ -64,7 +64,7 @@ class Guard(jobs.Guard):
         _describe_in_openapi(app)
 
     async def _check_at_startup(self) -> None:
-        """An application may start before its database or its migration, so this never stops it."""
+        """Only logs a setup problem, because an application may start before its database is up or migrated."""
         database = self._database
         if not (self._is_checked or switch.is_on or (database.supplied and not database.supplied.is_open())):
             self._is_checked = True
@@ -72,7 +72,7 @@ class Guard(jobs.Guard):
                 log.error("%s", problem)
 
     def _serve(self, app: ASGIApp, threaded: list[re.Pattern[str]], scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
-        """It is no coroutine itself, because the event loop passes through each of those whenever the request resumes."""
+        """Handles one ASGI call. It is a plain function, because each nested coroutine costs time whenever the request resumes."""
         if scope["type"] == "lifespan":
             send = call_before(call_before(send, "lifespan.shutdown.", self.close), "lifespan.startup.complete", self._check_at_startup)
         if scope["type"] != "http" or scope["method"] in SAFE_METHODS:
@@ -93,11 +93,12 @@ class Guard(jobs.Guard):
         scope identifies the caller: Depends(...), a function of the request or a constant, or a tuple such as (tenant, user).
         transaction commits the handler's writes together with the response. Depends(get_db) or payonce.join(...) joins the
         application's SQLAlchemy session. True, or a function whose context manager commits on exit, opens claim.tx.
-        durable_claim commits the claim even inside a test's transaction, or beside an open one above READ COMMITTED, as recovers does.
+        durable_claim always commits the claim as a row. recovers implies it. Otherwise the guard holds the key with a lock in two cases:
+        inside a test's transaction, and when a transaction above READ COMMITTED is already open.
         key replaces the Idempotency-Key header: Depends(...) or a function of the request that returns the key or None.
         optional lets a request without a key run unguarded.
-        classify tells what a response means where its status does not.
-        fingerprint is what a retry must repeat of the body: "raw" bytes, the meaning of its "json", or the result of a function or Depends.
+        classify decides whether a response is a success or a failure, for APIs whose status does not show that.
+        fingerprint sets how a retry's body is compared: "raw" (as bytes), "json" (as JSON), or by the result of a function or Depends.
         wait is how long a duplicate waits for the response of the first request before it gets 409.
         """
         require_scope(scope)

@@ -19,7 +19,7 @@ from .routes import has_yield
 class IdempotencyGuard:
     """Guards every unsafe request, before dependencies run. Prefer Guard, which runs after authentication.
 
-    A scope of None leaves a request unguarded, and a 408 is stored.
+    Unlike Guard, it leaves a request unguarded if its scope is None, and stores a 408 response for replay.
     """
 
     def __init__(
@@ -50,7 +50,7 @@ class IdempotencyGuard:
         self._options.database.close()
 
     def _may_commit_later(self, scope: Scope) -> bool:
-        """Custom middleware and dependencies with yield can still roll back after the response."""
+        """Reports whether custom middleware or a dependency with yield may still commit or roll back after the response."""
         app: Any = self.app
         while not hasattr(app, "routes"):
             if not type(app).__module__.startswith(("starlette.", "fastapi.", "payonce.")):

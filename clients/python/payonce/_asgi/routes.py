@@ -22,7 +22,7 @@ def list_own_routes(router: Any) -> Iterator[Any]:
 
 
 def list_routes(router: Any) -> Iterator[Any]:
-    """Also yields the routes of mounted apps."""
+    """Like list_own_routes, but also yields the routes of mounted apps."""
     for route in list_own_routes(router):
         yield route
         yield from list_routes(route)
@@ -46,9 +46,9 @@ async def count_threads() -> float:
 
 
 def get_thread_gate() -> asyncio.Semaphore:
-    """Admits fewer requests than there are worker threads.
+    """Returns a semaphore that admits fewer requests than there are worker threads.
 
-    Each synchronous dependency waits for a thread of its own. In a burst, every thread would wait for a database
+    Each synchronous dependency needs a worker thread. Without this limit, a burst could deadlock: every thread would wait for a database
     connection, while the requests that have the connections would wait for a thread.
     """
     try:

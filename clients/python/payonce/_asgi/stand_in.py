@@ -17,7 +17,7 @@ from .._transactions.choice import is_real
 
 
 class DirectCall:
-    """A call of a handler that no guard's middleware has seen. What the handler returns or raises ends the transaction."""
+    """A call of a handler that bypasses the guard's middleware. The transaction ends as soon as the handler returns or raises."""
 
     def __init__(self, options: Options, transaction: Transaction | None, session: Any, request: Request | None) -> None:
         self._attempt, self._request = Attempt(options, transaction), request
@@ -61,7 +61,7 @@ class DirectCall:
     async def _finish(self, result: Any) -> None:
         self._attempt.leave_handler(raised=False)
         session = self._session
-        if session is not None:  # the test reads the returned objects after this commit, and FastAPI would have read them before it
+        if session is not None:  # do not expire the returned objects, which the test reads after this commit
             expires, session.expire_on_commit = session.expire_on_commit, False
         try:
             if await self._attempt.finish(_describe(result)):

@@ -199,8 +199,8 @@ class Attempt:
     def _looks_successful(self, response: Response, result: str) -> bool:
         """Reports whether the response to an exception looks like a success.
 
-        Raising a redirect is a normal way to end a handler. It counts here only if the route has a transaction, which it rolls
-        back.
+        Raising a redirect is a normal way to end a handler. It is a misleading success only if the route has a transaction, because the
+        exception rolls that transaction back.
         """
         return result == "success" or (result == "by_status" and response.status < (400 if self.transaction else 300))
 

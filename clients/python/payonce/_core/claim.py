@@ -19,11 +19,11 @@ class Claim:
     key: str
     """Empty if the route is optional and the request has no key."""
     downstream_key: str
-    """A UUID for a provider's idempotency key: the same for every attempt at this request."""
+    """A UUID to send to a provider as its idempotency key. It is the same for every attempt at this request."""
 
     def __init__(self, recovered: bool) -> None:
         self.recovered = recovered
-        """An earlier attempt may have done the work: check before repeating it."""
+        """True if an earlier attempt may have done the work. Check whether it did before you repeat the work."""
         self.released = False
         self.abandoned = False
         self._tx: Any = None

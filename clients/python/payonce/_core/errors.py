@@ -18,7 +18,10 @@ class BusyError(Exception):
 
 
 class SetupError(Exception):
-    """The database is not PostgreSQL, its guard's SQL is missing or too old, or a job's claim fails permanently."""
+    """A fault that no retry repairs.
+
+    The database is not PostgreSQL, the guard's SQL is missing or too old, or a job's claim failed with another permanent error.
+    """
 
 
 def require_postgresql(vendor: str) -> None:

@@ -115,7 +115,7 @@ def join_headers(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
 
 
 def parse_key_header(values: Sequence[str]) -> str | None:
-    """A quoted key (RFC 8941) equals the bare one, whatever parameters follow it."""
+    """Returns the header's key. A quoted key (RFC 8941) loses its quotes and parameters, so that it equals its unquoted form."""
     if len(values) > 1:
         raise RefusedError("key_repeated")
     if values and values[0].startswith('"'):

@@ -19,20 +19,20 @@ if TYPE_CHECKING:
     from .attempt import Options
 
 Commit = Callable[[Call, Deadline], Awaitable[Row]]
-"""Runs and commits one call on a connection of the application's."""
+"""Runs and commits one call on one of the application's connections."""
 Fetch = Callable[[Call], Awaitable[Row]]
 _CANCEL_TIMEOUT = 60.0
 _MAX_EXTENSIONS = 30  # a limit, so that a hung handler cannot keep its key forever
 _NO_PRIVILEGE = "42501"
-_cancellations = threading.Semaphore(100)  # bounds the threads during an outage; the lease frees the other keys
+_cancellations = threading.Semaphore(100)  # limits threads during an outage; skipped claims end with their lease
 
 
 class Key:
     """Claims one key and ends that claim.
 
-    Normally the claim is a row that commits before the handler runs (claim_here, claim_apart). It is a lock instead if the
-    handler's transaction must not or cannot see such a row (lock_inside, lock_apart). Each of these four methods tries once, and
-    returns the outcome, status, headers and body.
+    Normally the claim is a row that commits before the handler runs (claim_here, claim_apart). In two cases, the guard holds the key with
+    a lock instead: inside a test's transaction (lock_inside), and when the handler's transaction could not see a new row (lock_apart).
+    Each of these four methods tries once, and returns the outcome, status, headers and body.
     """
 
     def __init__(self, options: "Options", scope: str, name: str, request: Request, is_transactional: bool) -> None:
@@ -95,8 +95,10 @@ class Key:
         return row
 
     async def claim_here(self, commit: Commit, suffix: str = "") -> Row:
-        """Claims the key on one of the application's connections, under the handler's schema. suffix is appended to the schema's
-        name, and identifies anything else that selects the handler's tables.
+        """Claims the key on one of the application's connections, under the handler's schema.
+
+        suffix is appended to the stored schema name. It describes any other setting that selects the handler's tables, such as
+        SQLAlchemy's schema_translate_map.
         """
         try:
             row = await commit((self._statements["open_under"], (suffix, *self._list_open_args())), self.deadline)

@@ -1,4 +1,4 @@
-"""Describes a guarded route in an OpenAPI document, whichever framework made that."""
+"""Describes a guarded route in an OpenAPI document, whichever framework generated the document."""
 
 from copy import deepcopy
 from typing import Any

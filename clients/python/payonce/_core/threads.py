@@ -164,7 +164,10 @@ def _get_alarms(process_id: int) -> _Alarms:
 
 
 def set_alarm(seconds: float, function: Callable[[], object]) -> Callable[[], bool]:
-    """Calls function after a delay, in its own thread. Returns a function that cancels the call and reports whether it was in time."""
+    """Calls function after a delay, in its own thread.
+
+    It returns a function that cancels the call. That function returns False if the call has already started.
+    """
     return _get_alarms(os.getpid()).set(time.monotonic() + seconds, function)
 
 

@@ -46,7 +46,7 @@ class Waiters:
     ) -> Response | None:
         """Retries begin until there is no conflict or the time is up. If too many duplicates are waiting, it calls begin only once.
 
-        count_places returns how many duplicates may wait if each holds a thread or connection of the application, and otherwise None.
+        count_places returns the limit for waiting duplicates that hold a thread or a connection, or None if this one holds neither.
         pause sleeps, and returns whether the client is still connected.
         """
         answer = await begin()

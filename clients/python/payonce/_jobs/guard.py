@@ -23,8 +23,9 @@ class Guard(Runner):
         """database is a PostgreSQL URL, a SQLAlchemy engine, or an async psycopg or asyncpg pool reserved for the guard.
 
         pool_size limits each pool of connections that the guard opens itself.
-        claim_timeout limits each claim. Raise it for a database that is suspended when idle.
-        max_waiters limits the duplicates that wait at once. By default it is 256, or less where a waiter holds a thread or a connection.
+        claim_timeout limits the time for connecting and claiming a key. Raise it for a database that is suspended when idle.
+        max_waiters limits how many duplicates may wait at the same time. The default is 256, or less if each waiting duplicate holds a
+        thread or a connection.
         """
         settings = (schema, pool_size, to_seconds(claim_timeout))
         vendor = getattr(database, "name", None) if hasattr(database, "pool") else None  # only an engine has both

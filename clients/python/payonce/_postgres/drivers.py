@@ -66,7 +66,7 @@ class Link(ABC):
         return bool((await self.fetch((_PID, ())))[0] == self.raw.info.backend_pid)
 
     def close_if_broken(self) -> None:
-        """Makes the application's pool discard the connection."""
+        """Closes the connection if it is broken, so that the application's pool discards it."""
         if self.is_broken:
             self.close()
 
@@ -104,7 +104,7 @@ class Link(ABC):
         return await self.confirm(self._commit(call, role or self.role), deadline)
 
     async def commit_with(self, call: Call, script: str) -> None:
-        """Runs call, which raises unless the transaction may commit, and then script, which ends with COMMIT."""
+        """Runs a call and then a script that ends with COMMIT. The call raises an error if the transaction must not commit."""
         await self.fetch(call)
         await self.execute(script)
 

@@ -1,8 +1,7 @@
 """The guard's connection pools.
 
-The drivers' own pools are not used, because they cost a round trip or several task switches for each use, hand out stale
-connections one by one
-after a restart, and report a full pool and a dead server with the same error.
+The drivers' own pools are not used, for three reasons. They cost a round trip or several task switches for each use. After a restart,
+they hand out their stale connections one by one. They also report a full pool and a dead server with the same error.
 """
 
 import asyncio
@@ -55,7 +54,8 @@ class Pool(ABC):
     async def take(self, deadline: Deadline, serves_handlers: bool = False) -> Link:
         """Takes a connection, which the caller returns with put.
 
-        If no connection is returned in time, the database is assumed to hang, unless handlers are holding the connections.
+        If the pool is full and no connection comes back within the deadline's length, the database is assumed to hang. That rule does not
+        apply if serves_handlers is true, because handlers may hold their connections for a long time.
         """
         remaining = deadline.get_remaining()
         await self._reserve(POOL_TIMEOUT if serves_handlers else min(deadline.seconds, POOL_TIMEOUT))

@@ -25,9 +25,9 @@ _NO_SNAPSHOT = re.compile(r"\s*(?:/\*[^*]*\*/\s*)?(?:SET|SHOW|LOCK|SAVEPOINT|REL
 
 
 class _PendingCheck:
-    """The awaitable that once returns.
+    """The awaitable that the function once() returns.
 
-    It is not a plain coroutine, because that is truthy, so a forgotten await would let every duplicate through.
+    It is not a plain coroutine, because a coroutine is truthy, so a forgotten await would let every duplicate through.
     """
 
     def __init__(self, tx: Any, call: Call) -> None:

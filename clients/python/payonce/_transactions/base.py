@@ -49,7 +49,7 @@ class Transaction(ABC):
             raise TypeError("run needs an asynchronous transaction, and run_sync a synchronous one")
 
     def count_places(self) -> int | None:
-        """Returns how many duplicates may wait at once if each holds one of the application's connections, and otherwise None."""
+        """Returns how many duplicates may wait at the same time, or None if a waiting one holds none of the application's connections."""
         return None
 
     @abstractmethod
@@ -82,7 +82,7 @@ class Transaction(ABC):
 
     @abstractmethod
     async def commit(self, close: Call | None) -> Ending:
-        """Runs close, and commits if it returns completed. This always ends the transaction."""
+        """Runs the SQL call `close`, and commits if its outcome is "completed". This always ends the transaction."""
 
     @abstractmethod
     async def rollback(self) -> None: ...

@@ -49,9 +49,8 @@ def protect_outer_transaction(session: Any, connection: Any) -> None:
 def borrow_connection(session: Any, bind: Any, has_listeners: bool) -> tuple[Any, Callable[[], object]]:
     """Returns a connection like the handler's, for a session that has none, and a function to roll it back and release it.
 
-    Applications set a tenant's search path or role in listeners, so a transaction is begun to trigger them. That happens on a
-    copy of the session, because the handler may want to begin its own transaction, and a rollback would expire the session's
-    objects.
+    Applications set a tenant's search path or role in listeners, so a transaction is begun to trigger them. It is begun on a copy of the
+    session, for two reasons: the handler may want to begin its own transaction, and a rollback would expire the real session's objects.
     """
     try:
         if not (has_listeners or isinstance(bind, Connection)):

@@ -32,8 +32,8 @@ def _count_statements(base: Any, counter: list[int]) -> Any:
 def _count_calls(connection: Any, counter: list[int]) -> list[int]:
     """Wraps connection.commit to count its calls.
 
-    It skips psycopg2's connection, which accepts no attributes (a pool's proxy around it does), and a tracer's proxy, where the
-    wrapper would recurse.
+    Two kinds of object are left unwrapped. psycopg2's connection accepts no new attributes, although a pool's proxy around it does. On a
+    tracer's proxy, the wrapper would call itself.
     """
     if not (type(connection).__module__.partition(".")[0] in ("psycopg", "sqlalchemy") and hasattr(connection, "__dict__")):
         return counter

@@ -19,7 +19,8 @@ _IS_UNWRITTEN: Call = ("SELECT pg_catalog.pg_current_xact_id_if_assigned() IS NU
 class Opening:
     """Handles statements that must run before the transaction takes its snapshot, such as LOCK or SET TRANSACTION.
 
-    The guard's seal has already taken the snapshot, so the transaction is restarted with those statements, and then sealed again.
+    The guard has already sent its seal, the statement that makes a handler's COMMIT fail, and that took the snapshot. So the transaction
+    is restarted with the handler's statements first, and then sealed again.
     """
 
     def __init__(self, link: Link) -> None:

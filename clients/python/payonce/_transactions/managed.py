@@ -136,8 +136,8 @@ class ManagedTransaction(Transaction):
     async def _commit_call(self, call: Call, deadline: Deadline) -> Row:
         """Commits a call on a connection from the application's function.
 
-        The connection is kept only if the function has not begun a transaction, because the commit would discard the settings
-        that it made there.
+        If the function began a transaction, the commit discards any settings that the function made in it. The connection is then given
+        back, and the handler gets a new one from the function.
         """
         provided = await self._open(deadline)
         link = provided.link

@@ -26,10 +26,10 @@ from .schema import claim_beside, describe_translation, read_surroundings
 
 
 class SessionTransaction(Transaction, Watcher):
-    """The handler may commit the session itself.
+    """The transaction of the application's session, which the handler may commit itself.
 
-    The guard then checks the claim and marks the key as having effects. Whatever is still uncommitted at the end, the guard
-    commits.
+    Before such a commit, the guard checks that this attempt still has the key, and records that the request has had effects. At the end,
+    the guard commits whatever is still uncommitted.
     """
 
     _claim: Claim

@@ -168,9 +168,10 @@ def _restore_session(request: Any, earlier_key: str | None) -> None:
 class Guard(Runner):
     """Runs a view once per Idempotency-Key, and a job once per key.
 
-    using names the entry of DATABASES that has the guard's schema. Where Django's connection cannot make a call,
-    the guard opens up to pool_size connections of its own to it, or to url if that is given. claim_timeout limits each claim.
-    max_waiters limits the duplicates that wait at once. A waiting view holds its thread, so by default at most 2 do.
+    using names the entry of DATABASES that has the guard's schema. For calls that cannot use Django's connection, the guard opens up to
+    pool_size connections of its own. They go to the same database, or to url if that is given. claim_timeout limits the time for
+    connecting and claiming a key.
+    max_waiters limits how many duplicates may wait at the same time. A waiting view holds its thread, so by default at most 2 views wait.
     """
 
     def __init__(
@@ -240,7 +241,7 @@ class Guard(Runner):
             self.close()  # otherwise the test runner could not drop its database
 
     def _count_places(self) -> int:
-        """Returns how many duplicates may wait. The server's thread count is unknown, so it is the default, or less for a small pool."""
+        """Returns how many duplicates may wait. The server's thread count is unknown, so the limit is 2, or 1 for a small pool."""
         pool = getattr(connections[self._using], "pool", None) if self._using in connections else None
         return min(count_share(None), count_share(getattr(pool, "max_size", None)))
 
@@ -254,12 +255,12 @@ class Guard(Runner):
 
         scope identifies the caller: a function of the request or a constant. Either may give a tuple, such as (tenant, user).
         transaction commits the view's writes together with the response.
-        durable_claim commits the claim even inside a TestCase, or when a transaction above READ COMMITTED is already open. recovers
-        implies it.
+        durable_claim always commits the claim as a row. recovers implies it. Otherwise the guard holds the key with a lock in two cases:
+        inside a TestCase, and when a transaction above READ COMMITTED is already open.
         key replaces the Idempotency-Key header: a function of the request that returns the key or None.
         optional lets a request without a key run unguarded.
-        classify decides what a response means if its status does not show that.
-        fingerprint is what a retry must repeat of the body: "raw" bytes, the meaning of its "json", or the result of a function.
+        classify decides whether a response is a success or a failure, for APIs whose status does not show that.
+        fingerprint sets how a retry's body is compared: "raw" (as bytes), "json" (as JSON), or by the result of a function.
         wait is how long a duplicate waits for the response of the first request before it gets 409.
         """
         require_scope(scope)

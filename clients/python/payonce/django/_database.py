@@ -27,9 +27,9 @@ class DjangoDatabase(Database):
         require_postgresql(connections[self._using].vendor)
 
     def require_access(self) -> None:
-        """Opens a Django cursor, which test runners forbid if there is no test database.
+        """Opens a Django cursor, which raises if the test runner forbids database access.
 
-        The settings would then still name the real one.
+        Such a test may have no test database, in which case the settings still name the real database.
         """
         self.check_vendor()
         connections[self._using].cursor().close()
@@ -40,7 +40,10 @@ class DjangoDatabase(Database):
         return bool(chosen and re.fullmatch(re.escape(chosen) + r"(_\d+|_gw\d+)?", name))
 
     def _create_connection(self) -> Any:
-        """Reads the settings each time: the backend may fetch a new password, and the test runner changes the database's name."""
+        """Creates a Django connection from the current settings.
+
+        They are read each time, because the backend may fetch a new password, and the test runner changes the database's name.
+        """
         database = connections.create_connection(self._using)
         require_postgresql(database.vendor)
         return database

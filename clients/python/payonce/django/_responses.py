@@ -74,7 +74,7 @@ def convert_response(response: Response, request: Any) -> HttpResponse:
 
 
 def restore_answer(answer: Response, request: Any, sent: HttpResponseBase) -> HttpResponseBase:
-    """Restores a replay or a refusal that code between the view and the middleware has changed. Headers that it added are kept."""
+    """Restores a replay or a refusal that code between the view and the middleware has changed. Added headers are kept."""
     restored = convert_response(answer, request)
     for name, value in sent.items():
         if name not in restored and (sent.status_code, getattr(sent, "content", None)) == (answer.status, answer.body):

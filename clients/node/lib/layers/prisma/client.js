@@ -22,7 +22,7 @@ const transactions = new WeakMap()
 /** @type {WeakMap<Transaction, Held>} */
 const holds = new WeakMap()
 /**
- * @type {WeakSet<object>} Nested transactions whose callback got claim.tx. Only calls on claim.tx belong to them, not calls on the client.
+ * @type {WeakSet<object>} Nested transactions whose callback got claim.tx. Calls on the Prisma client itself are not part of them.
  */
 const exclusive = new WeakSet()
 

@@ -76,8 +76,8 @@ class PrismaSession {
   }
 
   /**
-   * Commits or rolls back. It never returns the call's row, because Prisma hides the warning that the standby did not confirm the
-   * commit.
+   * Commits or rolls back. It never returns the call's row, so the caller confirms the commit with a second call. That is needed
+   * because Prisma hides the warning that no standby confirmed the commit.
    * @param {boolean} keep @param {Step} [call]
    */
   async end (keep, call) {

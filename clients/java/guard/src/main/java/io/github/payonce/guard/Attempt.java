@@ -64,7 +64,7 @@ abstract class Attempt {
     /** Blocks takeovers until the given transaction ends. Returns false if another attempt has the key. */
     abstract boolean hold(Connection own) throws SQLException;
 
-    /** Commits the fact that the request has effects. Returns false if another attempt has the key. */
+    /** Records, in a separate commit, that the request may have had effects outside its transaction. Returns false if another attempt has the key. */
     abstract boolean recordEffects() throws SQLException;
 
     /** Ends the transaction and records the response. PostgreSQL decides what it means for the key. */
@@ -165,8 +165,8 @@ abstract class Attempt {
     }
 
     /**
-     * Records whether the handler has used the transaction, because that cannot be seen after a rollback. The stand-in stores no key, so it skips
-     * this.
+     * Records whether the handler has used the transaction, because that cannot be seen after a rollback. A {@link StandInAttempt} has no route and
+     * stores no key, so it records nothing.
      */
     final void noteUse() {
         if (connection != null && route != null) {

@@ -11,9 +11,9 @@ import java.util.UUID;
 public class Claim {
     /** The idempotency key, or null if it is optional and the request has none. */
     public final String key;
-    /** A UUID for a provider's idempotency key: the same for every attempt at this request. */
+    /** A UUID to send to a provider as its idempotency key. It is the same for every attempt at this request. */
     public final String downstreamKey;
-    /** An earlier attempt may have done the work: check before repeating it. */
+    /** True if an earlier attempt may have done the work. Check whether it did before you repeat the work. */
     public final boolean recovered;
     final String scope;
     final Attempt attempt;

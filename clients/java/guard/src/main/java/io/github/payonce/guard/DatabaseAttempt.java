@@ -14,8 +14,10 @@ import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * An attempt whose claim is committed as a row before the handler runs. With a null key, it runs without a claim. The claim is made on the connection
- * of the route's transaction if no statement has run there yet, and otherwise on the guard's pool.
+ * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim. Normally the claim is a committed
+ * row. It is made on the connection of the route's transaction if no statement has run there yet, and otherwise on the guard's pool. With recovers or
+ * durableClaim, it is always made on the guard's pool. Without those options, a {@link KeyLock} replaces the row if the transaction could not see a
+ * new row and cannot be restarted.
  */
 final class DatabaseAttempt extends Attempt {
     /** Claims the key, and also returns the settings of READ_SETTINGS that the next transaction on this connection will have. */
@@ -121,7 +123,8 @@ final class DatabaseAttempt extends Attempt {
     }
 
     /**
-     * Records, inside the given transaction, that the request has had effects once that transaction commits. Throws if another attempt has the key.
+     * Records that the request has had effects. The record is part of the given transaction, so it counts only if that transaction commits. Throws if
+     * another attempt has the key.
      */
     void recordCommit(Connection db) throws SQLException {
         if (id.key() != null) {
@@ -163,7 +166,7 @@ final class DatabaseAttempt extends Attempt {
             responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
         }
         if (!row.outcome().equals("claimed") && sent.get() > responses) {
-            // Cancel twice, because the claim whose result was lost may still be running the first time.
+            // Cancel the claim whose result was lost. Try twice, because the first try may arrive before the claim has committed.
             for (int delay : List.of(500, 5000)) {
                 CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS, Pools.WORKERS)
                     .execute(() -> guard.tryCall(CANCEL_TIMEOUT_MS, Contract.CANCEL, id.scope(), id.key(), token));
@@ -196,8 +199,9 @@ final class DatabaseAttempt extends Attempt {
     }
 
     /**
-     * Claims the key on the transaction's connection if no statement has run there, since the claim's commit would also commit earlier statements.
-     * Returns the transaction's settings, together with the claim's result or, without a claim, the schema.
+     * Claims the key on the transaction's connection, unless a statement has already run there, because the claim's commit would commit that
+     * statement too. The result always has the transaction's settings. It also has the claim's outcome if a claim was made, and otherwise the current
+     * schema.
      */
     private Row claimIfIdle(AtomicInteger sent, Object... arguments) throws SQLException {
         claimedHere = !transaction.hasEarlierWork(connection);

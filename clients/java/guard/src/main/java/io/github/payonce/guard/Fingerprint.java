@@ -14,6 +14,9 @@ public interface Fingerprint {
      */
     Fingerprint JSON = request -> CanonicalJson.format(request.getInputStream().readAllBytes());
 
-    /** Returns bytes, a string, a number, a UUID, a list of strings, numbers, UUIDs and nulls, or null for {@link #RAW}. It may read the body. */
+    /**
+     * Returns the value to compare: bytes, a string, a number, a UUID or a list. A list may hold strings, numbers, UUIDs and nulls. If the result is
+     * null, the body's raw bytes are compared. This method may read the body.
+     */
     Object select(HttpServletRequest request) throws IOException;
 }

@@ -25,7 +25,10 @@ public final class Guard {
      */
     static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
     private static final long BUSY_TIMEOUT_MS = 10_000;
-    /** The number of statements in progress. If it is zero and the pool gives no connection, the pool is not full but unable to connect. */
+    /**
+     * The number of the guard's statements in progress. If the pool gives no connection while this is zero, the pool cannot be full, so the database
+     * must be unreachable.
+     */
     private static final AtomicInteger RUNNING = new AtomicInteger();
 
     final long claimTimeoutMs;
@@ -52,7 +55,10 @@ public final class Guard {
         qualifier = schema.equals("guard") ? null : " \"" + schema.replace("\"", "\"\"") + "\".";
     }
 
-    /** Returns true the first time a key is seen within keep. It covers only writes in the same transaction; for other work, use {@link Jobs#run}. */
+    /**
+     * Returns true the first time a key is seen, and remembers the key for the duration {@code keep}. It covers only writes in the same transaction;
+     * for other work, use {@link Jobs#run}.
+     */
     public boolean once(Connection tx, String scope, String key, Duration keep) throws SQLException {
         return GuardTesting.isStandInActive() || check(tx, Contract.ONCE, scope, key, toSeconds(keep));
     }
@@ -84,8 +90,8 @@ public final class Guard {
     }
 
     /**
-     * For adapters: cancels any statement on waiter that blocks on a lock of holder, where the claim's thread uses both connections. Run the returned
-     * Runnable to stop watching.
+     * For adapters: call this when the claim's thread uses two connections, {@code waiter} and {@code holder}. A statement on {@code waiter} that
+     * waits for a lock of {@code holder} would never finish, so the guard cancels it. Run the returned Runnable to stop watching.
      */
     public static Runnable watchForSelfWait(Claim claim, Connection waiter, Connection holder) throws SQLException {
         return claim.attempt.watchForSelfWait(waiter, holder);

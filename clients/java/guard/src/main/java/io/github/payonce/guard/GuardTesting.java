@@ -15,8 +15,8 @@ public final class GuardTesting {
     }
 
     /**
-     * Until the result is closed, every guarded handler and job of this process runs with a stand-in claim, with or without a key,
-     * and once returns true. Nothing is de-duplicated. A route's transaction still commits only with a success.
+     * Replaces the guard in this process until the result is closed. Every guarded handler and job then runs with a fake claim, even without a key,
+     * and the method {@code once} always returns true. Nothing is de-duplicated. A route's transaction still commits only with a success.
      */
     public static StandIn startStandIn() {
         StandIn standIn = new StandIn();

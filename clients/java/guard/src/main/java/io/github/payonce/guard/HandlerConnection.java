@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 
 /**
  * Wraps the connection that a handler gets, so that the handler cannot commit. The guard "seals" the transaction with a statement that makes a later
- * COMMIT fail. Sealing also begins the transaction and takes its snapshot, so where that matters, it is postponed until the handler's first statement
- * that would take the snapshot anyway.
+ * COMMIT fail. Sealing also begins the transaction and takes its snapshot, which is too early above READ COMMITTED, or if idle transactions time out.
+ * In those cases, the guard seals just before the handler's first statement that would take the snapshot anyway.
  */
 final class HandlerConnection {
     /** Reads the transaction's settings with SHOW, which does not take a snapshot. */
@@ -52,7 +52,9 @@ final class HandlerConnection {
         return settings.text("transaction_isolation").startsWith("read ");
     }
 
-    /** Seals the transaction now, or postpones that and returns true. wasIdle means that only the guard has used the transaction so far. */
+    /**
+     * Seals the transaction, now or later. Returns true if the seal is postponed. wasIdle means that only the guard has used the transaction so far.
+     */
     boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {
         boolean isWatched = attempt.transaction.lend(proxy);
         awaitsSeal = isWatched && !(isReadCommitted(settings) && settings.text("idle_in_transaction_session_timeout").equals("0"));

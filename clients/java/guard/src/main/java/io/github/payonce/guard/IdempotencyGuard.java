@@ -59,7 +59,7 @@ public class IdempotencyGuard implements Filter {
     public Duration claimTimeout = Guard.CLAIM_TIMEOUT;
     /** How long a duplicate waits for the request that is running, before it gets 409. */
     public Duration waitFor = Duration.ZERO;
-    /** The maximum number of duplicates that wait at once. Each blocks a server thread, so keep this far below the number of threads. */
+    /** The maximum number of duplicates that may wait at the same time. Each blocks a server thread, so keep this far below the number of threads. */
     public int maxWaiters = Waiting.MAX_HOLDING_WAITERS;
 
     private final DataSource pool;
@@ -85,7 +85,10 @@ public class IdempotencyGuard implements Filter {
         return guard;
     }
 
-    /** Returns true the first time a key is seen within keep. It covers only writes in the same transaction; for other work, use {@link Jobs#run}. */
+    /**
+     * Returns true the first time a key is seen, and remembers the key for the duration {@code keep}. It covers only writes in the same transaction;
+     * for other work, use {@link Jobs#run}.
+     */
     public boolean once(Connection tx, String owner, String id, Duration keep) throws SQLException {
         return new Guard(pool, schema).once(tx, owner, id, keep);
     }

@@ -55,8 +55,8 @@ final class JdbcTransaction implements Transaction {
     }
 
     /**
-     * Returns false for a connection that came without auto-commit: it may belong to a test whose DataSource intercepts commit(), and a COMMIT
-     * statement would bypass that.
+     * Returns false if auto-commit was already off when the pool supplied the connection. Such a connection may come from a test's DataSource that
+     * intercepts commit(), and a COMMIT statement would bypass the interception.
      */
     @Override
     public boolean allowsCommitStatement() {

@@ -20,14 +20,17 @@ public class Jobs {
     public Duration claimTimeout = Guard.CLAIM_TIMEOUT;
     /** Encodes and decodes results. By default, Jackson does that if the application has it. */
     public Json json;
-    /** The maximum number of calls that wait at once. Any further duplicate throws {@link InProgressException} at once. */
+    /** The maximum number of calls that may wait at the same time. Further duplicates throw {@link InProgressException} without waiting. */
     public int maxWaiters = Waiting.MAX_FREE_WAITERS;
 
     private final DataSource pool;
     private final AtomicInteger waiters = new AtomicInteger();
     private final AtomicBoolean warnedOfUnused = new AtomicBoolean();
 
-    /** Reserve the pool for the guard, which extends a job's lease while the job uses its own connections. The stand-in accepts null. */
+    /**
+     * The pool must be reserved for the guard, which needs a free connection to extend the lease while a job runs. In a test that uses {@link
+     * GuardTesting#startStandIn}, the pool may be null.
+     */
     public Jobs(DataSource pool) {
         this.pool = pool;
         transactionPool = pool;

@@ -4,8 +4,8 @@ import java.sql.Connection;
 import java.sql.SQLException;
 
 /**
- * Claims a key by holding a lock on one of the guard's connections, instead of committing a row. This is used when the handler's transaction is above
- * READ COMMITTED, is already open and cannot be restarted, because it would never see a row that is committed now.
+ * Claims a key by holding a lock on one of the guard's connections, instead of committing a row. Above READ COMMITTED, a transaction that already has
+ * its snapshot would never see a newly committed row. The guard uses a lock if the handler's transaction is in that state and cannot be restarted.
  */
 record KeyLock(Attempt attempt, Connection holder, Row row) {
     /** Claims the key. The connection stays open only if the row's outcome is claimed. */

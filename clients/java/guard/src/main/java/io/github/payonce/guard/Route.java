@@ -6,7 +6,7 @@ import java.util.List;
 /** The options of a guarded route, for adapters. {@link IdempotencyGuard} describes them. */
 public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
         Classifier classify, boolean store408, boolean durableClaim) {
-    /** Creates a route with a durable claim. Such a route works with a {@link Transaction} that overrides none of the default methods. */
+    /** Creates a route with durableClaim set. For such a route, an adapter's {@link Transaction} need not override any of the default methods. */
     public Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store, Classifier classify, boolean store408) {
         this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
     }
@@ -16,7 +16,7 @@ public record Route(boolean recovers, boolean optional, Duration lease, Duration
         return new Route(recovers, optional, lease, ttl, limit, store, classify, store408);
     }
 
-    /** Returns whether the claim must be committed as a row on the guard's pool before the transaction begins, and never held as a mere lock. */
+    /** Returns whether the claim must be committed as a row on the guard's pool before the transaction begins. */
     public boolean needsDurableClaim() {
         return recovers || durableClaim;
     }

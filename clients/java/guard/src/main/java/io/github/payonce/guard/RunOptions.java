@@ -31,7 +31,10 @@ public final class RunOptions {
         return change(copy -> copy.transaction = value);
     }
 
-    /** For a job with a transaction: commits the claim on the guard's pool before the transaction begins, and never holds it as a mere lock. */
+    /**
+     * For a job with a transaction: always commits the claim on the guard's pool before the transaction begins. Without this option, the guard
+     * normally claims on the transaction's connection, and in rare cases holds the key with a lock instead of a committed row.
+     */
     public RunOptions durableClaim(boolean value) {
         return change(copy -> copy.durableClaim = value);
     }

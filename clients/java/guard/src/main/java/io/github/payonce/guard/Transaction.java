@@ -38,8 +38,8 @@ public interface Transaction {
     }
 
     /**
-     * Routes the handler's statements through the given wrapper of the connection, so that the guard can leave taking the snapshot to the handler's
-     * first statement. Returns false if that is not possible.
+     * Routes the handler's statements through the given wrapper of the connection, so that the guard can postpone the transaction's snapshot until
+     * the handler's first statement. Returns false if that is not possible.
      */
     default boolean lend(Connection view) {
         return false;

@@ -42,7 +42,7 @@ public final class Values {
         return parts;
     }
 
-    /** Returns one part as it is, several as a JSON array, and "" if a part is missing. */
+    /** Returns a scope as text. A single part is returned as it is, and several parts as a JSON array. If a part is missing, the result is "". */
     public static String formatScope(Object scope) {
         List<String> parts = listParts(scope);
         if (parts.isEmpty() || parts.contains(null) || parts.contains("")) {

@@ -10,7 +10,7 @@ import java.util.function.Supplier;
  *
  * @param time the longest wait
  * @param waiters the duplicates of one guard that are waiting now
- * @param maxWaiters the count at which this duplicate does not wait
+ * @param maxWaiters the limit for waiters; if it is already reached, this duplicate does not wait
  */
 public record Waiting(Duration time, AtomicInteger waiters, int maxWaiters) {
     /** The default limit for waiting duplicates that block only their caller's own thread. */

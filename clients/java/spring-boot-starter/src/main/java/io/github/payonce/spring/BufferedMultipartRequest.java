@@ -11,7 +11,7 @@ import org.springframework.util.MultiValueMap;
 import org.springframework.web.multipart.MultipartFile;
 import org.springframework.web.multipart.MultipartHttpServletRequest;
 
-/** Keeps a buffered request a MultipartHttpServletRequest, because handlers cast to that type to find their uploads. */
+/** Makes a buffered request implement MultipartHttpServletRequest, because handlers cast to that type to find their uploads. */
 final class BufferedMultipartRequest extends HttpServletRequestWrapper implements MultipartHttpServletRequest {
     private final MultipartHttpServletRequest original;
 

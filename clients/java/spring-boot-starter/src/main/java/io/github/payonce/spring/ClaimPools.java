@@ -45,7 +45,7 @@ final class ClaimPools {
         configured = properties.url() == null ? null : openConfigured();
     }
 
-    /** Logs what would make requests fail, and throws if the guard cannot make a pool. */
+    /** Logs setup problems that would make requests fail, such as missing SQL. Throws if the guard cannot create its own pool. */
     void checkAtStartup(boolean hasTransactions) {
         if (configured != null) {
             GuardSql.checkAtStartup(newConfiguredSource(), properties.schema());

@@ -39,7 +39,10 @@ public @interface Idempotent {
     /** The isolation level of that transaction. A service that joins it cannot choose another. */
     Isolation isolation() default Isolation.DEFAULT;
 
-    /** For a method with a transaction: commits the claim on the guard's pool before the transaction begins, and never holds it as a mere lock. */
+    /**
+     * For a method with a transaction: always commits the claim on the guard's pool before the transaction begins. Without this option, the guard
+     * normally claims on the transaction's connection, and in rare cases holds the key with a lock instead of a committed row.
+     */
     boolean durableClaim() default false;
 
     /** Set this if the method checks Claim.recovered. The method may then run again for a key in doubt. */

@@ -13,12 +13,12 @@ import org.springframework.util.Assert;
  * The settings under {@code payonce}.
  *
  * @param schema where the guard's SQL is installed
- * @param poolSize the connections of the guard's own pool
+ * @param poolSize the maximum number of connections in the guard's own pool
  * @param url the JDBC URL of the application's database; needed only if the application's pool is not HikariCP
  * @param username the account for that URL
  * @param password the password for that URL
  * @param claimTimeout the timeout for connecting and claiming a key; raise it for a database that is suspended when idle
- * @param maxWaiters the most duplicates that wait at one time; by default, a quarter of the threads or connections that they hold
+ * @param maxWaiters how many duplicates may wait at the same time; by default, they may occupy a quarter of the threads or connections
  */
 @ConfigurationProperties("payonce")
 public record PayonceProperties(@DefaultValue("guard") String schema, @DefaultValue("10") int poolSize,
@@ -33,12 +33,12 @@ public record PayonceProperties(@DefaultValue("guard") String schema, @DefaultVa
         Assert.isTrue(claimTimeout.toMillis() >= 500 && claimTimeout.toHours() < 24, "payonce.claim-timeout must be between 500ms and a day");
     }
 
-    /** Makes the settings with the default limit for waiters. */
+    /** Creates the settings with the default limit for waiters. */
     public PayonceProperties(String schema, int poolSize, String url, String username, String password, Duration claimTimeout) {
         this(schema, poolSize, url, username, password, claimTimeout, null);
     }
 
-    /** Makes the settings with the default claim timeout. */
+    /** Creates the settings with the default claim timeout. */
     public PayonceProperties(String schema, int poolSize, String url, String username, String password) {
         this(schema, poolSize, url, username, password, null);
     }

@@ -202,7 +202,10 @@ class SpringTransaction implements Transaction {
         }
     }
 
-    /** Runs a job in this transaction. outerConnection is that of the transaction which this one has suspended, or null. */
+    /**
+     * Runs a job in this transaction. If this transaction has suspended another one, outerConnection is the suspended transaction's connection.
+     * Otherwise it is null.
+     */
     <T, E extends Exception> T runJob(Job<T, E> job, Connection outerConnection) throws E {
         Runnable stop;
         try {

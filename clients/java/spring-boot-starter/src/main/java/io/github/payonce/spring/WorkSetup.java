@@ -41,9 +41,9 @@ final class WorkSetup {
     }
 
     /**
-     * Returns whether the claim must be made before the transaction begins. In a transactional test, it must precede the call's savepoint to survive
-     * a failure. With open-in-view, rolling back after a refused claim would detach the request's entities, which matters if the caller continues
-     * afterwards (goesOn), as a waiting duplicate or a job's caller does.
+     * Returns whether the claim must be made before the transaction begins. There are two such cases. In a transactional test, the claim must precede
+     * the call's savepoint, so that it survives a failure. With open-in-view, the rollback after a refused claim would detach the request's entities.
+     * That matters only if the caller continues after a refusal (goesOn), as a waiting duplicate or a job's caller does.
      */
     boolean needsDurableClaim(boolean goesOn) {
         return isInTest() || hasTransaction() && goesOn && SpringTransaction.hasSession();
