@@ -61,7 +61,8 @@ func TestSynchronousFailover(t *testing.T) {
 	require.Equal(t, 1, report.Faults["database: failover"])
 }
 
-// An asynchronous standby lacks the last commits. No money moves twice, and the orders that lost nothing keep every invariant.
+// An asynchronous standby lacks the last commits. No money moves twice, and every invariant holds for the orders that
+// lost no commits.
 func TestAsynchronousFailover(t *testing.T) {
 	report := run(t, chaos.Options{Seed: 3, Duration: 10 * time.Second, Failover: chaos.Asynchronous})
 	require.Empty(t, report.Broken())

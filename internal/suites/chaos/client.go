@@ -51,7 +51,7 @@ func newClient(w *world, number int) *client {
 
 func (c *client) chance(percent int) bool { return c.random.IntN(100) < percent }
 
-// shop buys until the context ending is done, and then finishes the order that is in progress.
+// shop buys until the `ending` context is done, and then finishes the order that is in progress.
 func (c *client) shop(ctx, ending context.Context) {
 	defer c.background.Wait()
 	for ending.Err() == nil {

@@ -247,8 +247,9 @@ func (d *database) loseStandby(ctx context.Context, after time.Duration) error {
 	return standby.Restart(context.WithoutCancel(ctx))
 }
 
-// failOver kills the primary permanently, promotes the standby, and creates a new standby. A synchronous standby is
-// stopped shortly before, so that the commits which only the primary had are lost with it.
+// failOver kills the primary permanently, promotes the standby, and creates a new standby. If the standby is
+// synchronous, it is stopped shortly before the primary is killed. The commits that were still waiting for the standby
+// are then lost with the primary.
 func (d *database) failOver(ctx context.Context) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

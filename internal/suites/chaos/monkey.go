@@ -56,7 +56,7 @@ var troubles = []trouble{
 	{1, (*monkey).abandonConnections},
 }
 
-// rage injects faults, and undoes them again, until the context ending is done.
+// rage injects faults, and undoes them again, until the `ending` context is done.
 func (m *monkey) rage(ctx, ending context.Context) error {
 	total := 0
 	for _, t := range troubles {
@@ -130,9 +130,9 @@ var providerFaults = map[string][]string{
 	"refund": {"error_before", "error_after", "drop_after", "delay", "decline"},
 }
 
-// armProvider makes a provider's next calls fail. An injected delay may exceed the servers' timeout, so that the money
-// moves after they have queried the status. It stays within the time for which the servers still expect that, which is
-// twice their provider deadline.
+// armProvider makes a provider's next calls fail. An injected delay may exceed the payonce servers' timeout, so that
+// the money moves only after they have queried the status. The delay never exceeds twice their provider deadline, which
+// is how long they allow for a late call to take effect.
 func (m *monkey) armProvider(context.Context) {
 	op := []string{"charge", "charge", "charge", "query", "query", "refund"}[m.random.IntN(6)]
 	faults := providerFaults[op]

@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// These statements all use the same named arguments. The argument "handle" is the attempt's fencing token or its
-// ticket.
+// These statements all use the same named arguments. The argument "handle" identifies the claim: it is the ticket that
+// enter_request returned, or else the fencing token.
 var (
 	claimStatements = map[pair]string{
 		rowPair: `SELECT outcome, recovered, status, headers::jsonb, body, fence, downstream_key
@@ -56,7 +56,8 @@ func (a *attemptCalls) query(ctx context.Context, statements map[pair]string, e 
 	})
 }
 
-// claim claims the key. If the claim is a row, it commits; if it is a lock, it leaves the transaction open.
+// claim claims the key. It commits a claim that is stored as a row. If the key is held with a lock instead, it leaves
+// the transaction open.
 func (a *attemptCalls) claim(ctx context.Context) error {
 	var stored guard.Response
 	err := a.query(ctx, claimStatements, ending{}).

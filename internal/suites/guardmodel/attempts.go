@@ -128,8 +128,8 @@ func (c attemptCase) check(ctx context.Context, owner, app, other *pgx.Conn) err
 	return err
 }
 
-// install stores the state's row. If the state is locked, the connection other takes the lock for request 1, with a lease
-// length that differs from every route's.
+// install stores the state's row. If the state is locked, the connection `other` takes the lock for request 1, with a
+// lease length that differs from every route's.
 func (s attemptState) install(ctx context.Context, owner, other *pgx.Conn) error {
 	if s.locked {
 		request := requestOf(0, 1)

@@ -214,8 +214,8 @@ func (h *history) transact(ctx context.Context, by client, c call, random *rand.
 // lockNotAvailable is the SQLSTATE of open_request's lock timeout, which can occur on a busy machine.
 const lockNotAvailable = "55P03"
 
-// refused accepts a lock timeout, and a serialization failure above READ COMMITTED.
-// The transaction then had no effect.
+// refused rolls back a failed transaction. Two errors are expected, and count as having had no effect: a lock timeout
+// and, above READ COMMITTED, a serialization failure.
 func (h *history) refused(ctx context.Context, tx pgx.Tx, level pgx.TxIsoLevel, err error) error {
 	if rollback := tx.Rollback(ctx); rollback != nil && !errors.Is(rollback, pgx.ErrTxClosed) {
 		return fmt.Errorf("roll back: %w", rollback)

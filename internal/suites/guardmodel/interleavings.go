@@ -158,8 +158,8 @@ func (s *schedule) play(ctx context.Context) error {
 	return s.judge(ctx)
 }
 
-// ready lists the sessions that can take a step. If two sessions run the same program, only the first may start,
-// because the opposite order is equivalent.
+// ready lists the sessions that can take a step. If two sessions run the same program, the second may not start before
+// the first, because the opposite order is equivalent.
 func (s *schedule) ready() []int {
 	var ready []int
 	for i, p := range s.progress {

@@ -221,7 +221,7 @@ func (a *acknowledgements) work(ctx context.Context, conn *pgx.Conn, key string)
 
 var errLost = errors.New("acknowledged, and lost")
 
-// verify retries every request twice: at once, and again after its lease has ended.
+// verify retries every request twice: immediately, and again after its lease has ended.
 func (a *acknowledgements) verify(ctx context.Context, target Target) (claims, completions int, err error) {
 	conn, err := pgx.ConnectConfig(ctx, target.Owner)
 	if err != nil {

@@ -102,8 +102,8 @@ func (s state) holds(fence int64) bool {
 	return s.exists && s.fence == fence && s.response == 0
 }
 
-// step returns every state that may follow if call c returns a in state s. An empty result means that a violates the
-// contract.
+// step returns every state that may follow state s if call c gets answer a. An empty result means that the answer
+// violates the contract.
 func step(s state, c call, a answer) []state {
 	switch c.do {
 	case claim:

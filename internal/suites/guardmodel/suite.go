@@ -74,7 +74,7 @@ func runHistories(t *testing.T, target Target, level pgx.TxIsoLevel, count int) 
 // overlap with another.
 var usualSize = historySize{sessions: 5, transactions: 14, keys: 3}
 
-// desk is one test's key and connections.
+// desk is a test fixture that holds one test's key and connections.
 type desk struct {
 	*testing.T
 	target  Target

@@ -15,8 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// newLaggingWorld has a simulated Stripe whose event list lags so much that it shows none of the test's events. The server
-// waits for the list until the test calls passListLag.
+// newLaggingWorld has a simulated Stripe whose event list lags so much that it shows none of the test's events. The
+// payonce server keeps waiting for that list to catch up until the test calls passListLag.
 func newLaggingWorld(t *testing.T) (*world, *pgtest.Instance) {
 	primary := pgtest.Server(t)
 	w := newWorld(t, primary.New(t))

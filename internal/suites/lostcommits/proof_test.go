@@ -153,8 +153,8 @@ func TestHarmlessCrashKeepsAnOpenWindow(t *testing.T) {
 	require.Equal(t, opened, w.ask("detected_at FROM payments.get_recovery()"))
 }
 
-// The lost charge comes after the server's last check-in, so only the server's receipt for that charge can show that a
-// snapshot lacks it.
+// The lost charge is made after the payonce server's last periodic check-in with the database. Only the receipt that
+// the server keeps for that commit can therefore show that a restored snapshot lacks it.
 func TestNoCardIsChargedTwiceOnAnyStorage(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t)

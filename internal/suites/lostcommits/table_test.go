@@ -52,7 +52,7 @@ var situations = []situation{
 	{name: "cancellation; a charge follows", kept: "order", lost: "cancel", after: "charge pay"},
 }
 
-// TestLostCommits runs every situation with every payment method across one loss. The retries
+// TestLostCommits runs every situation with every payment method, with one loss of commits in the middle. The retries
 // come before any background work, and no operator acts.
 func TestLostCommits(t *testing.T) {
 	t.Parallel()

@@ -79,8 +79,8 @@ func TestPaymentCodeWaitsUntilQueriesCanShowALostDebit(t *testing.T) {
 	require.Len(t, w.simulator.Ledger(), 1)
 }
 
-// The lost debit has no passback metadata, so recovery cannot adopt it, and a new payment page reuses its merchant
-// reference.
+// The lost debit has no passback metadata, so recovery cannot prove that it is ours, and does not restore its record. A
+// new payment page then reuses its merchant reference.
 func TestLostUnmarkedDebitIsNotRepeatedUnderAnotherReference(t *testing.T) {
 	t.Parallel()
 	for page, want := range map[method]int{
@@ -153,7 +153,7 @@ func TestSweepKeepsToTheRateLimit(t *testing.T) {
 	require.NoError(t, recovery.New(service, slog.New(slog.DiscardHandler)).Recover(t.Context()))
 	calls := w.simulator.Requests()["wechat/query"]
 	require.Equal(t, 4*orders, calls)
-	// On a busy machine the limit only grows, so this cannot fail because of timing.
+	// The allowed number of calls grows with the elapsed time, so this cannot fail because of timing.
 	require.LessOrEqual(t, float64(calls), slowRate*(1+time.Since(began).Seconds()))
 }
 
@@ -290,8 +290,8 @@ func TestRejectedKeyHoldsOnlyItsMerchant(t *testing.T) {
 	require.Equal(t, before, w.countQueries())
 	require.Equal(t, "recovery_in_progress", w.sendAs(otherKey, http.MethodPost, "/v1/charges", "k3", card.body("order3")).Code)
 
-	// After a second loss, the lists are read from the latest heartbeat, except the list that was never read, which
-	// keeps its earlier start.
+	// After a second loss, recovery reads the providers' lists starting at the time of the latest heartbeat. The one
+	// list that it never read after the first loss keeps its earlier start time.
 	w.openOldWindow("1 minute")
 	w.settle()
 	require.Equal(t, "other/stripe", w.ask(`string_agg(account || '/' || provider, ' ') FROM payments.recovery_lists

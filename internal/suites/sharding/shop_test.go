@@ -23,7 +23,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
-// shop is a listed merchant with its own Stripe account and webhook endpoint.
+// shop is a merchant from the merchants file, with its own Stripe account and webhook endpoint.
 type shop struct {
 	*platform
 

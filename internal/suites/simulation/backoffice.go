@@ -11,9 +11,9 @@ import (
 // backOfficeKinds are the actions that only histories with a back office have.
 var backOfficeKinds = []string{"take a voucher", "start a refund in dashboard", "replace a refund in dashboard"}
 
-// withBackOffice turns a setup into one in which orders get paid, refunds hang and fail, buyers dispute and take vouchers,
-// and staff act. It uses a separate random generator, so that it does not change the history that the same seed has
-// without a back office.
+// withBackOffice turns a setup into one in which orders get paid, refunds stay pending or fail, buyers open disputes
+// and take vouchers, and staff work in the provider's dashboard. It uses a separate random generator, so that it does
+// not change the history that the same seed has without a back office.
 func (s setup) withBackOffice(seed uint64) setup {
 	r := newRandom(seed, "back office setup")
 	s.backOffice, s.providers, s.methods = true, pickSome(r, pick(r, 1, 1, 2), stripe, stripe, stripe, stripe, twoctwop, wechat), nil

@@ -24,7 +24,7 @@ type offer struct {
 	dead   bool
 }
 
-// link returns the signed Alipay link of an offer, which has no trade before it is opened.
+// link returns the offer's signed Alipay link. Alipay creates a trade only when the buyer opens that link.
 func (o *offer) link() string {
 	for _, value := range o.next {
 		if strings.Contains(value, "gateway.do") {

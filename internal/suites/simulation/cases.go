@@ -117,9 +117,9 @@ func (t *trade) excess() int64 {
 	return max(t.transferred-t.Kept(), 0)
 }
 
-// isTrueExcess checks the excess that a case reports after a lost dispute, which always takes the whole payment. For an open
-// case, it must equal the ledger's current excess. If the case is closed, or payonce lacks a webhook, it need only be a sum of
-// repayments that were really made.
+// isTrueExcess checks the excess that a case reports after a lost dispute, which always takes the whole payment. For an
+// open case, the excess must equal the ledger's current excess. If the case is closed, or payonce has missed a webhook,
+// the excess need only be a sum of repayments that were really made.
 func (w *world) isTrueExcess(c ledger.Case) bool {
 	t := w.findTrade(c.Detail.TradeNo)
 	if t == nil || !t.everLost {

@@ -24,8 +24,9 @@ var exemptions = []struct {
 	{"a late second payout failed", func(signature string) bool { return signature == failedRepeat }, (*world).hasOverdueRefund},
 }
 
-// failedRepeat is the signature for a shop whose refund total is too high by exactly the duplicate payouts that a case
-// reported and that failed afterwards. No event reports such a failure, because the refund itself has still succeeded.
+// failedRepeat is the signature of this violation: a case reported a duplicate payout of a refund, the shop booked it,
+// and that payout failed afterwards. The shop's refund total is then too high by exactly that amount. No event reports
+// such a failure, because the refund itself has still succeeded.
 const failedRepeat = "shop_state/failed_repeat"
 
 // hasOverdueRefund reports whether the provider has applied a refund of the order after its in-flight window.
@@ -34,8 +35,9 @@ func (w *world) hasOverdueRefund(o *order) bool {
 }
 
 // notPromisedAfterLoss matches the violations that docs/failover.md allows after lost commits. They are unavoidable because no
-// provider has a record of cancellations, responses, delivered webhooks or requests in flight. Three guarantees remain: a second
-// debit is refunded or has a case, a retry never causes one, and two Stripe cards are never both debited.
+// provider has a record of cancellations, responses, delivered webhooks or requests in flight. Three guarantees remain.
+// A second debit is refunded or gets a case. A retry never causes a second debit. Two Stripe cards are never both
+// debited.
 var notPromisedAfterLoss = regexp.MustCompile(
 	`^(confirmed_after_cancel|double_debit/(payment_code|bank_debit)|false_denial/charge|shop_state|refund_lost|false_case/(unknown_|paid_after_close))`)
 

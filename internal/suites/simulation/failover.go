@@ -16,8 +16,8 @@ import (
 // failoverKinds are the actions that only histories with a harmless failover have.
 var failoverKinds = []string{"fail over", "end recovery"}
 
-// withFailovers turns a setup into one whose database fails while buyers are debited and refunded. It loses commits
-// up to twice, or fails over to a synchronous standby, or both.
+// withFailovers turns a setup into one whose database fails while buyers are debited and refunded. The database may
+// lose commits up to twice. It may also fail over to a synchronous standby, which loses none.
 func (s setup) withFailovers(seed uint64) setup {
 	r := newRandom(seed, "failover setup")
 	s.methods = nil
@@ -99,7 +99,8 @@ func (w *world) endRecovery() {
 // hasRecovered reports whether a recovery window was ever opened, with or without a loss.
 func (w *world) hasRecovered() bool { return !w.lostAt.IsZero() || !w.failover.at.IsZero() }
 
-// wasLossPossible reports whether a moment came after a loss, or between a failover and its verdict.
+// wasLossPossible reports whether payonce had reason to suspect lost commits at the given time. That is so after a real
+// loss, and after a failover until the operator ends the recovery window.
 func (w *world) wasLossPossible(at time.Time) bool {
 	f := w.failover
 	return len(w.lost) > 0 && !at.Before(w.lost[0].to) || !f.at.IsZero() && !at.Before(f.at) && (!f.ended || !at.After(f.endedAt))

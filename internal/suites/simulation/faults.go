@@ -43,7 +43,8 @@ type trouble struct {
 	fault string
 	// The fault leaves the first `skip` calls alone, and then hits the next `times` calls.
 	skip, times int
-	// aimed applies skip and times to a pspsim fault too, counting all provider calls whatever their operation.
+	// aimed means that skip and times also apply to a pspsim fault. All provider calls are then counted, whatever their
+	// operation.
 	aimed bool
 	// holds allows webhooks to be delayed.
 	holds bool

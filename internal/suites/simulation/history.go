@@ -48,8 +48,8 @@ type history struct {
 	chosen *[stepsPerHistory]choice
 	// stopAt is the signature of a violation that ends the history.
 	stopAt string
-	// ending is what the clients do after the faults stop. Histories whose ending checks progress also get database
-	// faults.
+	// ending is what the clients do after the faults stop. If the ending includes the progress check (checkProgress),
+	// the history also gets database faults.
 	ending ending
 	theme  theme
 }

@@ -28,8 +28,8 @@ type order struct {
 	// debitUnwritten means that the direct debit's result may exist only in the server's memory, and not yet in the
 	// database.
 	debitUnwritten bool
-	// claimUnwritten means that a request's claim stays in the database until its lease ends, unless the server writes
-	// what it still has in memory.
+	// claimUnwritten means that a fault may have kept a request from ending its claim. The claim lasts until the server
+	// writes the result that it still has in memory, or else until the lease ends.
 	claimUnwritten bool
 	touchedAt      []time.Time
 	hadVoucher     bool
@@ -74,7 +74,7 @@ type trade struct {
 	seemRepeated []int64
 	// reportedAt is when payonce last received a new webhook about the trade.
 	reportedAt time.Time
-	// repayments has the amount of every transfer and successful refund, also of those that failed later.
+	// repayments has the amount of every transfer and successful refund, including refunds that failed later.
 	repayments []int64
 	// disputeLost is true from the loss of a dispute until the bank reverses its decision. everLost stays true after
 	// that.

@@ -138,9 +138,9 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 	}
 }
 
-// isSeparateRefund reports whether payonce cannot link a repayment to refund i, in which case the shop must stop retrying i. If i
-// still has the status failed, the repayment should have replaced it. The shop then keeps retrying, and a second payout is a
-// violation.
+// isSeparateRefund reports whether payonce sees a repayment as unrelated to refund i. If so, the shop must stop
+// retrying i. A refund that merely still has the status failed does not qualify, because the repayment should have
+// replaced it. In that case the shop keeps retrying, and a second payout counts as a violation.
 func (w *world) isSeparateRefund(i *intent, replacedID string) bool {
 	id, hasID := i.body["refund_id"].(string)
 	return i.startedOver || hasID && id != replacedID && w.get(i.order.shop, "refunds", id).Status != "failed"

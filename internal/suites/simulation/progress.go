@@ -70,8 +70,8 @@ func (w *world) noteFault(fault string) {
 		sent.intent.order.debitUnknown = true
 	}
 	// An unpaid WeChat Pay payment code ends only when the reconciler has reversed it, and the reconciler backs off
-	// after a fault. A fault justifies that delay only if it hit a call about this payment, or was WeChat Pay's rate
-	// limit, which pauses all calls.
+	// after a fault. Only two kinds of fault justify that delay: a fault in a call about this payment, and WeChat Pay's
+	// rate limit, which pauses all calls.
 	isPaused := fault == "rate_limit" && strings.Contains(w.calling, "/v3/")
 	for _, t := range w.trades {
 		if sent == nil && t.Provider == wechat && t.debit != nil && t.Paid == 0 && (isPaused || strings.Contains(w.calling, t.OutTradeNo)) {

@@ -16,7 +16,7 @@ import (
 // renewalKinds are the actions that only histories with renewals have.
 var renewalKinds = []string{"change the price", "change the card"}
 
-// renewalCards are saved cards that are debited at once, after days, or not at all.
+// renewalCards are saved cards that are debited immediately, after days, or not at all.
 var renewalCards = []method{
 	directDebits[0],
 	{stripe, "slow renewal", true, map[string]any{"payment_method": "pm_card_indiaRecurringMandateSetupAndRenewalsSuccess", "off_session": true}},
@@ -108,9 +108,9 @@ func (w *world) checkReplacement(o *order, cases []ledger.Case) {
 // buyerVisit is how long an off-session charge must leave a buyer's own charge open, as docs/orders.md states.
 const buyerVisit = time.Hour
 
-// mustWait reports whether it is correct for a charge to wait although no direct debit is in progress. That is so if an
-// expired or cancelled order is not closed yet, a voucher is outstanding, or an off-session charge finds the buyer's own
-// payment open.
+// mustWait reports whether it is correct for a charge to wait although no direct debit is in progress. That is so in
+// three cases. The order has expired or was cancelled, but is not closed yet. A voucher is outstanding. Or the charge
+// is off-session, and the buyer has their own payment open.
 func (w *world) mustWait(i *intent) bool {
 	o, now := i.order, clock.Now()
 	others := slices.DeleteFunc(slices.Clone(w.intents), func(other *intent) bool { return other.order != o || other.op != opCharge })

@@ -94,7 +94,8 @@ type setup struct {
 	singleRefund bool
 	// neighbor adds a second installation with the same accounts and order ids.
 	neighbor, prefixes bool
-	// listed are further merchants of the first installation, also with the same accounts and order ids.
+	// listed names the additional merchants in the first installation's merchants file. They too have the same accounts
+	// and order ids.
 	listed         []string
 	stripeVersion  string
 	readStatements bool

@@ -21,7 +21,7 @@ import (
 // shop is a merchant's program: it calls the API and receives merchant webhooks.
 type shop struct {
 	name string
-	// account is the name of a listed merchant, and empty otherwise.
+	// account is the shop's name if it is listed in the merchants file, and empty otherwise.
 	account      string
 	installation *installation
 	refunds      int
@@ -31,7 +31,7 @@ type shop struct {
 	stored  []event
 	// sequences has the newest applied event of each refund and dispute.
 	sequences map[string]int64
-	// announced has every case, and inbox those that may still be open.
+	// announced holds every case that the shop was told about. inbox holds those that may still be open.
 	announced, inbox []*reportedCase
 }
 

@@ -49,7 +49,8 @@ type search struct {
 	part, parts int
 }
 
-// walk makes a path's moves, with the fault last armed during the final move. It calls before just ahead of that move.
+// walk makes a path's moves, and injects the fault `last` during the final move. It calls the function `before` just
+// ahead of that move.
 func (l *lab) walk(p path, last trouble, before func(*world)) *world {
 	w := l.newWorld(1, p.setup())
 	for n := range p.moves {

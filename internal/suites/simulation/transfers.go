@@ -52,7 +52,8 @@ func (w *world) addTransferActions(a actions) {
 	}
 }
 
-// transfer repays the buyer by bank transfer, and records that twice, as after a lost response. i may be nil.
+// transfer repays the buyer by bank transfer, and records the transfer twice, as an operator would after a lost
+// response. i is the refund that the transfer replaces, or nil.
 func (w *world) transfer(t *trade, amount int64, i *intent) {
 	if w.losses > 0 && w.backedUpAt.IsZero() { // Back up now. A backup at a random time would rarely lose only the transfer's record.
 		w.backUp()

@@ -61,8 +61,8 @@ type world struct {
 	timers        []timer
 	transfers     []*bankTransfer
 
-	// returned receives true when a handler has responded, and false when it has crashed. Closing over releases the
-	// goroutines of crashed handlers.
+	// returned receives true when a handler has responded, and false when it has crashed. Closing the channel `over`
+	// releases the goroutines of crashed handlers.
 	returned chan bool
 	over     chan struct{}
 	handlers sync.WaitGroup

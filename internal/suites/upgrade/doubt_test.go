@@ -16,8 +16,8 @@ import (
 )
 
 // A released server leaves three things at each provider: a charge and a refund in doubt,
-// and a refund that it recorded as failed although the provider applied it. The new
-// version finishes all under their old references, so no money moves twice.
+// and a refund that it recorded as failed although the provider applied it. The new version finishes all three under
+// their old references, so no money moves twice.
 func TestWorkInDoubt(t *testing.T) {
 	forEachRelease(t, listReleasesToRun(), func(t *testing.T, release Release) {
 		r := startReleased(t, release)

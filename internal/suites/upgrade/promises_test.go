@@ -335,7 +335,8 @@ func (f facts) server(t *testing.T, program, url string, calls map[string]call, 
 			require.NoError(t, err)
 		}
 	}
-	// The restored dump has opened a recovery window, in which a card waits for the final reading of Stripe's list.
+	// The restored dump has opened a recovery window, in which a card charge must wait until recovery has finished
+	// reading Stripe's event list.
 	counted := call{Method: http.MethodPost, Path: "/v1/charges", Key: "counted", Body: `{"order_id":"counted",
 		"provider":"stripe","payment_method":"pm_card_visa","amount":1000,"currency":"USD","subject":"Tea"}`}
 	require.Eventually(t, func() bool {

@@ -252,7 +252,7 @@ func (r *recorder) makeRenewals() {
 	r.send(orderCall("saved"), http.StatusOK)
 }
 
-// makeRepayments records two repayments outside the provider, and takes one back.
+// makeRepayments records two repayments outside the provider, and reverses one of them.
 func (r *recorder) makeRepayments() {
 	r.pay("by-hand", "wechat")
 	for _, args := range []string{"record-repayment by-hand 2.00 --reference t1", "record-repayment by-hand 3.00 --reference t2", "reverse-repayment by-hand --reference t1"} {
