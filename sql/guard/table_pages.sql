@@ -1,5 +1,4 @@
--- This function exists because purge runs with its caller's privileges, and
--- that caller may have no access to the table.
+-- Reports the size of the key table, even to a caller that has no access to the table. stats and the install script use it.
 CREATE OR REPLACE FUNCTION guard.table_pages()
 RETURNS bigint
 LANGUAGE plpgsql
@@ -13,4 +12,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.table_pages() IS
-'Internal: the size of the key table in pages, for the procedure purge.';
+'Internal: the size of the key table in pages.';
