@@ -2,6 +2,7 @@ package guard_test
 
 import (
 	"io/fs"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -421,3 +422,23 @@ SELECT concat_ws(': ', p.oid::regprocedure, c.lineno, c.level, c.message, c.deta
    AND p.prolang = (SELECT l.oid FROM pg_language AS l WHERE l.lanname = 'plpgsql')
    AND NOT (coalesce(obj_description(p.oid, 'pg_proc'), '') LIKE 'Of schema version %' AND c.level IN ('warning extra', 'performance'))
  ORDER BY 1`
+
+// Each function of the guard is called by a test of this package, or is an internal part of another function.
+func TestEveryFunctionHasATest(t *testing.T) {
+	t.Parallel()
+	files, err := filepath.Glob("*_test.go")
+	require.NoError(t, err)
+	tests := stepHelpers
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		if file != "catalog_test.go" { // It lists functions without calling them.
+			tests += string(text)
+		}
+	}
+	require.Empty(t, rows(t, pgtest.New(t).Conn(t), `
+		SELECT p.proname::text FROM pg_proc AS p
+		 WHERE p.pronamespace = 'guard'::regnamespace AND $1 !~ format('guard\.%1$s\(|call\("%1$s"', p.proname)
+		   AND NOT (obj_description(p.oid, 'pg_proc') ^@ 'Internal:'
+		            AND EXISTS (SELECT FROM pg_proc AS q WHERE q.oid <> p.oid AND strpos(q.prosrc, 'guard.' || p.proname || '(') > 0))`, tests))
+}

@@ -4,6 +4,7 @@ package guard_test
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,7 +22,10 @@ func TestManualsTransactionStoresItsResponse(t *testing.T) {
 	script, _, _ := strings.Cut(rest, "```")
 	file, db := filepath.Join(t.TempDir(), "manual.sql"), pgtest.New(t)
 	require.NoError(t, os.WriteFile(file, []byte(script), 0o600))
-	require.Equal(t, "completed\n", psql(t, db, "read committed", file))
-	require.Equal(t, "replay 201\n", psql(t, db, "read committed", file))
+	for _, want := range []string{"completed\n", "replay 201\n"} {
+		output, err := exec.CommandContext(t.Context(), "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-d", db.URL, "-f", file).CombinedOutput()
+		require.NoError(t, err, "%s", output)
+		require.Equal(t, want, string(output))
+	}
 	require.Equal(t, []string{"the response"}, rows(t, db.Conn(t), "SELECT encode(response_body, 'escape') FROM guard.idempotency_keys"))
 }

@@ -1,9 +1,9 @@
-# PostgreSQL for the tests: Debian's 15 with pg_cron, pgTAP and plpgsql_check.
+# PostgreSQL for the tests: Debian's 15 with pg_cron and plpgsql_check.
 FROM debian:bookworm-slim
 
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        postgresql-15 postgresql-15-cron postgresql-15-pgtap postgresql-15-plpgsql-check \
+        postgresql-15 postgresql-15-cron postgresql-15-plpgsql-check \
     && rm -rf /var/lib/apt/lists/*
 
 USER postgres
