@@ -45,9 +45,8 @@ BEGIN
     PERFORM pg_catalog.set_config('client_min_messages', 'warning', true),
             pg_catalog.set_config('standard_conforming_strings', 'on', true);
     EXECUTE $install$
--- Runs before the tables and functions are created, in the same transaction. It refuses to
--- install into a schema that is not payonce's, and records which objects already exist, for
--- install.sql.
+-- Runs before the tables and functions are created, in the same transaction. It refuses to install into a schema that
+-- is not payonce's. It also records which objects already exist, so that install.sql can keep their grants.
 DO $do$
 DECLARE
     v_schema    record;
@@ -489,12 +488,12 @@ COMMENT ON FUNCTION guard.check_operator(text, text) IS
 'Internal: raises IK014 unless the name and the reason fit the operators'' log.';
 
 -- Locks: the key's row, only if the outcome is claimed. The other outcomes write nothing.
--- Waits: only for another open transaction that has claimed or changed this key. Bound that with lock_timeout.
--- Standbys: a commit whose wait for the synchronous standby was cancelled is visible here, but a failover
--- can lose it. So a function that bases its result on a row that it does not write emits an empty WAL
--- message. The commit of that message waits until the standby has everything before it.
--- Plans: a session keeps a plan that it made while the table was small. Every function that looks up
--- one key therefore turns enable_seqscan off.
+-- Waits: only for another open transaction that has claimed or changed this key. Set lock_timeout to limit that wait.
+-- Standbys: if a commit's wait for the synchronous standby was cancelled, its rows are visible here, but a failover can
+-- still lose them. A function that bases its result on a row without writing to it therefore emits an empty WAL
+-- message. The caller's commit then waits until the standby has everything before that message, including the row.
+-- Plans: a session caches its query plans, and a plan that was made while the table was small may scan the whole table.
+-- Every function that looks up one key therefore turns enable_seqscan off.
 CREATE OR REPLACE FUNCTION guard.claim(
     p_scope        text,
     p_key          text,
@@ -517,8 +516,8 @@ DECLARE
     v_same    boolean;
     v_fence   bigint;
     v_result  guard.result;
-    -- Under SERIALIZABLE a lookup locks a whole index page, which would make two new keys
-    -- collide. There the insert comes first.
+    -- Under SERIALIZABLE a lookup locks a whole index page, so claims of two different new keys could fail each other.
+    -- At that isolation level, the insert is therefore tried before the lookup.
     v_look    boolean := current_setting('transaction_isolation') <> 'serializable';
 BEGIN
     IF (p_lease > interval '0' AND p_lease <= interval '1 day' AND p_ttl >= p_lease AND p_ttl <= interval '3600 days') IS NOT TRUE THEN
@@ -596,8 +595,8 @@ BEGIN
             END IF;
         END IF;
 
-        -- Only a new key needs validation. A text that is short in bytes is also short in
-        -- characters, so the usual arguments skip the call.
+        -- The key may be new, so validate the arguments before inserting it. A text that is short in bytes is also
+        -- short in characters, so this cheap test lets the usual arguments skip check_claim.
         IF ('' NOT IN (p_scope, p_key, p_request_path) AND octet_length(p_scope || p_key || p_request_path) <= 255
             AND octet_length(p_request_hash) = 32) IS NOT TRUE
         THEN
@@ -623,7 +622,7 @@ BEGIN
     IF v_fence IS NULL THEN
         RAISE EXCEPTION 'the key changed hands 100 times during one claim; try again' USING ERRCODE = 'IK010';
     END IF;
-    -- If the write waited for another transaction, part of the lease has passed. Start it again.
+    -- If the write waited for another transaction, part of the lease has already passed, so restart the lease.
     IF clock_timestamp() > v_now + p_lease / 10 THEN
         PERFORM guard.extend(p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_lease => p_lease);
     END IF;
@@ -674,9 +673,9 @@ BEGIN
         RAISE EXCEPTION 'p_headers must be a JSON object or null' USING ERRCODE = 'IK009';
     END IF;
 
-    -- The TTL restarts at completion, so that the response is replayed even if the work took longer
-    -- than the TTL. The sum is computed in UTC, because Citus rejects arithmetic on a column that
-    -- depends on the session's time zone.
+    -- The TTL restarts at completion, so that the response is replayed even if the work took longer than the TTL. The
+    -- new expiry is computed in UTC, because Citus rejects arithmetic on a column if the result depends on the
+    -- session's time zone.
     IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
         PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
@@ -762,9 +761,9 @@ BEGIN
         database := current_database()::text;
         RETURN;
     END IF;
-    -- This view hides the setting if pg_cron is not loaded, or if the role lacks pg_read_all_settings.
-    -- But every role can see pg_cron's process. It runs as the bootstrap superuser, OID 10, so no
-    -- other user's session can imitate it.
+    -- pg_settings hides the setting if pg_cron is not loaded, or if the role lacks pg_read_all_settings. But every role
+    -- can see pg_cron's process in pg_stat_activity. That process runs as the bootstrap superuser, OID 10, so no other
+    -- user's session can imitate it.
     database := coalesce(
         (SELECT s.setting FROM pg_settings AS s WHERE s.name = 'cron.database_name'),
         (SELECT a.datname FROM pg_stat_activity AS a
@@ -793,13 +792,14 @@ COMMENT ON FUNCTION guard.cron_place() IS
 not_loaded (not in shared_preload_libraries). While pg_cron starts, an owner who may not read its setting gets elsewhere
 and a null database, even if it is this one.';
 
--- Commits may be lost if the continuity row
+-- Detects that the database may have lost commits. The unlogged table guard.continuity has one row, which records its
+-- own xmin (stamp), the cluster and timeline (lineage), and when PostgreSQL started. Commits may be lost if that row
 --   - is missing: a crash, promotion or physical restore has emptied the unlogged table;
---   - has another xmin than its stamp: a dump was restored;
+--   - has an xmin that differs from its stamp: a dump was restored;
 --   - has another lineage: this is a promoted standby or another cluster;
---   - predates a restart, on storage that keeps the row in a crash or a snapshot.
+--   - predates a restart, on storage that keeps the row through a crash or the restore of a snapshot.
 --
--- Locks: the continuity row, only after a restart or a loss. Concurrent callers get the same time.
+-- Locks: the continuity row, only after a restart or a loss. Concurrent callers all get the same time of detection.
 CREATE OR REPLACE FUNCTION guard.detect_loss()
 RETURNS timestamptz
 LANGUAGE plpgsql
@@ -828,7 +828,8 @@ BEGIN
     END IF;
 
     v_replaced := v_replaced OR (v_row.lineage <> guard.get_lineage()) IS TRUE;
-    -- Aurora's unlogged tables are crash-safe. Other services turn them into logged ones.
+    -- The row survives a crash on Aurora, whose unlogged tables are crash-safe, and on services that turn unlogged
+    -- tables into logged ones. There, every restart counts as a possible loss.
     SELECT c.relpersistence <> 'u' OR (guard.detect_platform() = 'aurora') IS TRUE INTO v_survives
       FROM pg_class AS c WHERE c.oid = 'guard.continuity'::regclass;
     IF v_emptied OR v_replaced OR v_survives AND v_row.started_at IS NOT NULL THEN
@@ -914,10 +915,10 @@ BEGIN
            AND p.proname NOT LIKE 'operator\_%'
            -- open_request reads the continuity row, which is on the coordinator too.
            AND p.proname <> 'open_request'
-           -- These functions need the locks and the standby of the node that runs the application's
-           -- transaction.
+           -- These functions must run on the same node as the application's transaction, because they rely on that
+           -- node's advisory locks and synchronous standby.
            AND p.proname NOT IN ('enter_request', 'store_request', 'record_claim', 'pin_claim')
-         ORDER BY p.proname <> 'claim', p.proname -- its result type must reach the workers first
+         ORDER BY p.proname <> 'claim', p.proname -- claim is first: the others need its result type on the workers
     LOOP
         IF v_function.by_key THEN
             EXECUTE format('SELECT create_distributed_function(%L, %L, %L)', v_function.signature, 'p_' || v_by, c_table);
@@ -1060,7 +1061,8 @@ The outcome is one of:
 Raises IK016 for another p_transaction, IK018 for another p_result, and the errors of complete.';
 
 -- Locks: the rows that it completes. It skips locked rows, so it never waits and cannot deadlock.
--- Plans: the settings and the lateral lookup keep a plan that was made for a small table from reading a whole index.
+-- Plans: a session may keep a plan that it made while the table was small. The planner settings and the lateral lookup
+-- keep such a plan from reading a whole index.
 CREATE OR REPLACE FUNCTION guard.close_requests(
     p_scopes   text[],
     p_keys     text[],
@@ -1145,8 +1147,8 @@ $function$;
 COMMENT ON FUNCTION guard.hold_request(text, text, text) IS
 'The same as hold, for a claim that open_request made.';
 
--- Locks: with p_transactional, those of lock_key, and then those of claim. The short lock_timeout keeps a blocked call
--- from claiming the key long after its caller gave up.
+-- Locks: the same as claim. With p_transactional, it first takes the advisory locks of lock_key. The short lock_timeout
+-- keeps a blocked call from claiming the key long after its caller gave up.
 CREATE OR REPLACE FUNCTION guard.open_request(
     p_scope            text,
     p_key              text,
@@ -1182,8 +1184,8 @@ DECLARE
     v_path  text;
     v_claim guard.result;
 BEGIN
-    -- Shortcuts for a new key and for a replay, with ordinary arguments. They do what claim_request would do.
-    -- PL/pgSQL prepares each expression again in every transaction, so they use as few as they can.
+    -- Shortcuts for a new key and for a replay, with ordinary arguments. They do what claim_request would do. PL/pgSQL
+    -- prepares each expression again in every transaction, so the shortcuts use as few expressions as they can.
     IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
         AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
@@ -1243,9 +1245,9 @@ BEGIN
     END IF;
 
     v_path := guard.request_path(p_target);
-    -- Another server may be running this request through enter_request, which claims the key with advisory locks and
-    -- writes no row, so check those locks. That is unnecessary if the key has a row with an active lease, because
-    -- claim_request then refuses the request.
+    -- Another server may be running this request through enter_request, which holds the key with advisory locks and
+    -- writes no row, so check those locks. The check is skipped if the key has a row with an active lease, because
+    -- claim_request then refuses the request anyway.
     IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
              THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
     THEN
@@ -1424,8 +1426,8 @@ or invalid arguments, or the table is distributed: call open_request for it afte
 Unlike open_request, it returns no downstream key. Arrays of different lengths are invalid arguments.
 Raises 55P03 after waiting 250 ms for a transaction that is inserting one of the keys.';
 
--- Locks: the key's row until the transaction ends, so a takeover either happens before this call or
--- sees that has_effects is set.
+-- Locks: the key's row until the transaction ends. A takeover therefore either happens before this call, or waits and
+-- sees has_effects once the transaction commits.
 CREATE OR REPLACE FUNCTION guard.record_commit(p_scope text, p_key text, p_fence text, OUT ok boolean)
 LANGUAGE plpgsql
 VOLATILE
@@ -1489,7 +1491,8 @@ DECLARE
     v_path  text := guard.request_path(p_target);
     v_claim guard.result;
 BEGIN
-    -- The earlier packages set p_recovers for a route with a transaction, which another server may run with enter_request.
+    -- Earlier releases of the packages set p_recovers for a route that runs in one transaction. Another server may be
+    -- running the same request through enter_request, so check the advisory locks of that function.
     IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
         v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     END IF;
@@ -1598,8 +1601,9 @@ COMMENT ON FUNCTION guard.extend(text, text, bigint, interval) IS
 was taken over. Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Stop working in that case. Raises IK001, IK002, IK005 and IK007 for invalid arguments.';
 
--- A restore into another cluster changes the system identifier, and a promotion or point-in-time recovery the timeline.
--- Some managed services refuse these functions: Aurora does so for WAL positions unless wal_level is logical.
+-- Identifies the cluster and its timeline. A restore into another cluster changes the system identifier. A promotion or
+-- a point-in-time recovery changes the timeline. Some managed services refuse to report these values, and the timeline
+-- is then "unknown". For example, Aurora reports no WAL position unless wal_level is logical.
 CREATE OR REPLACE FUNCTION guard.get_lineage()
 RETURNS text
 LANGUAGE plpgsql
@@ -1661,9 +1665,10 @@ Raises IK001, IK002 and IK007 for invalid arguments.';
 
 -- Finds the lease holder's row in transactions above READ COMMITTED.
 --
--- Under SERIALIZABLE a lookup locks a whole index page, so transactions on different keys would fail
--- each other with 40001. A unique check takes no such lock, and a ctid names one row. The unique check
--- also sees a claim that committed after the snapshot and raises 40001, where a lookup would miss the key.
+-- Under SERIALIZABLE a lookup locks a whole index page, so transactions on different keys would fail each other with
+-- 40001. This function therefore finds the row with INSERT ... ON CONFLICT, whose unique check takes no such lock. It
+-- returns the row's ctid, so that the caller needs no index lookup either. If a claim committed after this
+-- transaction's snapshot, the unique check raises 40001, whereas a lookup would miss the key.
 CREATE OR REPLACE FUNCTION guard.holder_row(p_scope text, p_key text, p_fence bigint)
 RETURNS tid
 LANGUAGE plpgsql
@@ -1828,12 +1833,12 @@ COMMENT ON FUNCTION guard.mark_loss(timestamptz) IS
 
 -- Claims need none of these indexes. They keep purge, stats and operator_list fast in a large table.
 --
--- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. So an
--- install builds them only in a small table, and `payonce migrate` or an operator does so otherwise.
+-- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
+-- builds them only if the table is small. Otherwise `payonce migrate` or an operator builds them.
 --
--- The planner must not prefer them to the primary key. Lookups of one key therefore test completed_at
--- instead of response_status, and never use the collation POSIX, which is equivalent to "C". The
--- indexes have no expressions, which PostgreSQL would plan again for each row.
+-- The planner must not choose these indexes over the primary key to look up one key. Two of them have a condition on
+-- response_status, so such lookups test completed_at instead. The third uses the collation POSIX, which sorts like "C"
+-- but which such lookups never use. The indexes have no expressions, which PostgreSQL would plan again for each row.
 CREATE OR REPLACE FUNCTION guard.missing_indexes()
 RETURNS SETOF text
 LANGUAGE plpgsql
@@ -2148,8 +2153,8 @@ earlier holder''s fencing token becomes stale. The outcome is one of:
   gone       The key does not exist.
 Raises IK001, IK002, IK005 and IK014 for invalid arguments.';
 
--- A procedure that commits can be neither SECURITY DEFINER nor set its search_path. So it runs as
--- its caller, qualifies every name, and leaves all access to the table to purge_batch.
+-- A procedure that commits can neither be SECURITY DEFINER nor set its search_path. This one therefore runs with its
+-- caller's privileges, qualifies every name, and leaves all access to the table to purge_batch.
 CREATE OR REPLACE PROCEDURE guard.purge(
     p_batch          int DEFAULT 100,
     p_max_batches    int DEFAULT NULL,
@@ -2171,7 +2176,8 @@ DECLARE
     v_from   pg_catalog.timestamptz := '-infinity'::pg_catalog.timestamptz;
     v_batch  record;
     v_began  pg_catalog.timestamptz := pg_catalog.clock_timestamp();
-    -- An earlier position of the purge and the time when it was reached. They measure how fast the purge advances.
+    -- v_mark is an earlier position of the purge, and v_marked is when the purge reached it. Together they measure how
+    -- fast the purge advances.
     v_mark   pg_catalog.timestamptz;
     v_marked pg_catalog.timestamptz;
     -- Stop before the caller's statement_timeout would raise an error.
@@ -2209,8 +2215,9 @@ BEGIN
             EXIT;
         END IF;
 
-        -- Pause, because claims need the same disk and CPU. A batch that waited for the disk took
-        -- long without doing much, so a pause is at most 5 seconds.
+        -- Pause, because claims need the same disk and CPU. The pause is proportional to the time that the batch took.
+        -- It is limited to 5 seconds, because a batch that only waited for the disk took long without causing much
+        -- load.
         v_share := COALESCE(p_share, CASE WHEN v_behind THEN 1.0::pg_catalog.float8 ELSE c_share END);
         IF v_share OPERATOR(pg_catalog.<) 1.0::pg_catalog.float8 THEN
             PERFORM pg_catalog.pg_sleep(LEAST(
@@ -2249,9 +2256,9 @@ p_share is the fraction of the time that it works (more than 0, at most 1); it p
 claims. With null it works a twentieth of the time, or without pause and in batches of 5000 if that would not catch up
 within a minute. No result of claim depends on whether it has run. Raises IK011 for invalid arguments.';
 
--- Each batch continues where the last one ended, because the deleted rows are still in the index.
--- The header of stats explains why enable_bitmapscan is off. Locks: the deleted rows, until the
--- caller commits. It skips locked rows.
+-- Each batch continues where the previous one ended. Deleted rows stay in the index until a vacuum, so a scan from the
+-- start would read them again. The header of stats explains why enable_bitmapscan is off.
+-- Locks: the deleted rows, until the caller commits. It skips locked rows.
 CREATE OR REPLACE FUNCTION guard.purge_batch(
     p_batch          int,
     p_from           timestamptz,
@@ -2274,8 +2281,8 @@ DECLARE
 BEGIN
     IF guard.is_distributed() THEN
         PERFORM 'pragma:disable:check'; -- plpgsql_check runs without Citus
-        -- Citus cannot lock rows across shards, so each shard commits a batch of its own. The next
-        -- batch starts at the shard that is furthest behind. A worker that is down is left out.
+        -- Citus cannot lock rows across shards, so each shard commits a batch of its own. The next batch starts from
+        -- the position of the shard that is furthest behind. A worker that is down is left out.
         SELECT coalesce(sum((b.batch ->> 0)::int), 0), min((b.batch ->> 1)::timestamptz) FILTER (WHERE (b.batch ->> 0)::int = p_batch),
                CASE WHEN NOT bool_or(s.success) THEN min(s.result) END
           INTO deleted, last, v_error
@@ -2409,7 +2416,8 @@ COMMENT ON FUNCTION guard.release(text, text, bigint) IS
 Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Raises IK001, IK002 and IK007 for invalid arguments.';
 
--- The planner evaluates this, so a prepared statement pays for it only once.
+-- This function is IMMUTABLE, so the planner evaluates it, and a prepared statement does not call it on every
+-- execution.
 CREATE OR REPLACE FUNCTION guard.require_version(p_version int)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -2489,8 +2497,9 @@ $function$;
 COMMENT ON FUNCTION guard.check_replay(text, text, text, guard.result) IS
 'Internal: returns p_result, unless it replays a response that was stored under another schema than p_schema.';
 
--- Decides whether a request may run. The functions that begin a request call this for everything but a new key and a
--- replay. Locks: the same as claim.
+-- Decides whether a request may run. The functions that begin a request have shortcuts for a new key and for a replay,
+-- and call this function in all other cases.
+-- Locks: the same as claim.
 CREATE OR REPLACE FUNCTION guard.claim_request(
     p_scope         text,
     p_key           text,
@@ -2534,9 +2543,9 @@ BEGIN
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key;
         IF v_row.app_schema <> p_schema OR (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
-            -- This request will not run, so restore the previous fencing token: an earlier holder that has only
-            -- stalled can then still finish. After the TTL the token is not restored, because the row may by then
-            -- describe a different request.
+            -- This request will not run, so restore the previous fencing token. An earlier holder that has only stalled
+            -- can then still finish. If the key's TTL had expired, the token is not restored, because the takeover may
+            -- have rewritten the row for a different request.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
@@ -2546,8 +2555,8 @@ BEGIN
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
-        -- After a takeover of an expired key, the row looks like a first claim. Store no claim token then, or
-        -- cancel_request would delete the row although the earlier attempt is still in doubt.
+        -- After a takeover of an expired key, the row looks like a first claim. Do not store a claim token in that
+        -- case. With the token, cancel_request would delete the row, although the earlier attempt is still in doubt.
         IF v_row.created_at = v_row.locked_at THEN
             RETURN v_claim;
         END IF;
@@ -2595,7 +2604,8 @@ DECLARE
 BEGIN
     PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
                               p_request_hash => p_request_hash, p_lease => v_lease, p_ttl => v_ttl);
-    -- Unlike a lookup, this waits for a commit in progress, and does not make unrelated keys collide; see holder_row.
+    -- Try the insert first. Unlike a lookup, it waits for a commit in progress, and under SERIALIZABLE it does not make
+    -- transactions on unrelated keys fail each other; see holder_row.
     INSERT INTO guard.idempotency_keys AS k (
         scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
     VALUES (
@@ -2609,14 +2619,14 @@ BEGIN
         RETURN v_claim;
     END IF;
 
-    -- If another attempt completed the key after this one began, that attempt's result stands, even if its TTL has
-    -- passed since.
+    -- If another attempt completed the key after this attempt began, keep the other attempt's result, even if its TTL
+    -- has passed since.
     PERFORM 1 FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key AND k.completed_at >= v_entered;
     IF FOUND THEN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- The claim is repeated for real only if the preview succeeded, because an in_doubt outcome would erase the claim
+    -- Make the real claim only if the preview succeeded. A real claim with the outcome in_doubt would erase the claim
     -- token of the row's current holder.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(
@@ -2679,8 +2689,8 @@ $function$;
 COMMENT ON FUNCTION guard.downstream_key(text, text, text, bytea) IS
 'Internal: a version 8 UUID that is the same for every attempt at one request.';
 
--- Decides whether a handler's result stores the response, releases the key or leaves it in doubt.
--- The functions that end a request call this for everything but the lease holder's success.
+-- Decides whether a handler's result stores the response, releases the key or leaves it in doubt. The functions that
+-- end a request have a shortcut for a lease holder that reports a success, and call this function in all other cases.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.end_request(
     p_scope        text,
@@ -2723,8 +2733,8 @@ BEGIN
         RETURN v_result;
     END IF;
 
-    -- A successful response is not stored if the handler's transaction has already ended, because it must commit
-    -- together with the rows that it reports.
+    -- A successful response must commit together with the rows that it reports. It is therefore not stored if the
+    -- handler's transaction has already rolled back.
     IF v_final AND NOT (v_meaning = 'success' AND p_transaction = 'ended') THEN
         IF p_body IS NULL THEN
             p_status := 409;
@@ -2768,7 +2778,8 @@ BEGIN
         THEN
             PERFORM guard.release(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
             v_result.outcome := 'released';
-        -- A timeout middleware may have responded while the handler still runs. Keep its lease, or a retry would run beside it.
+        -- A timeout middleware may have sent this error while the handler is still running. Keep the lease in that
+        -- case, or a retry would run concurrently with the handler.
         ELSIF (p_recovers AND v_meaning = 'error' AND p_status IN (408, 503, 504)) IS NOT TRUE THEN
             PERFORM guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         END IF;
@@ -2831,16 +2842,18 @@ $function$;
 COMMENT ON FUNCTION guard.find_downstream_key(text, text, text, bytea, bytea, boolean) IS
 'Internal: returns the downstream key for the hash under which the key was claimed.';
 
--- The advisory locks that keep duplicates out while a request runs without a row. If two attempts run all the same,
--- the primary key lets only one of them commit. A holder has four kinds of lock:
+-- Manages the advisory locks that keep duplicates out while a request runs without a row for its key. If two attempts
+-- run despite these locks, the primary key lets only one of them commit. The holder of a key has four kinds of lock:
 --
---   periods   Time is divided into periods of one lease, and the holder locks that of p_at and the next. Of the duplicates
---             that have the same lease, exactly one gets both. A frozen holder stops blocking after one to two leases.
---   presence  A shared lock that names only the key, so attempts meet whatever their leases and clocks. open_request takes
---             it exclusively while it commits a new row.
---   deadline  A shared lock whose lower half is the end of the lease, in hundredths of a second. It tells
---             whether a session that is present still has the key.
---   marker    Its two numbers name the key and the request, which tells a duplicate from another request.
+--   periods   Time is divided into periods as long as the lease. The holder locks the period that contains p_at and the
+--             next one. Among concurrent duplicates with the same lease length, exactly one gets both locks.
+--             Later requests lock later periods, so a frozen holder stops blocking them after one to two leases.
+--   presence  A shared lock that depends only on the key, so attempts see each other even if their leases or clocks differ.
+--             open_request takes this lock exclusively while it commits a new row.
+--   deadline  A shared lock whose number has the end of the lease, in hundredths of a second, as its lower 32 bits.
+--             It shows whether the lease of a session that holds the presence lock has expired.
+--   marker    A lock whose two numbers are hashes of the key and of the request. It distinguishes a duplicate from a
+--             different request with the same key.
 CREATE OR REPLACE FUNCTION guard.lock_key(
     p_scope         text,
     p_key           text,
@@ -2903,11 +2916,11 @@ BEGIN
 
     IF p_action = 'unpin' THEN
         PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next), pg_advisory_unlock_shared(v_deadline), pg_advisory_unlock_shared(v_presence);
-    -- Usually no other session holds the presence lock, and getting it exclusively proves that. One expression takes
-    -- and releases it, so a cancelled query cannot leave it locked.
+    -- Usually no other session holds the presence lock. Getting the lock exclusively proves that, and saves reading
+    -- pg_locks. A single expression takes and releases the lock, so a cancelled query cannot leave it held.
     ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
-        -- A session that holds the presence lock but no deadline lock is writing the key's row. It blocks the action
-        -- take, because that claim could not see the uncommitted row.
+        -- A session that holds the presence lock but no deadline lock is writing the key's row. Such a session makes
+        -- the action 'take' fail, because the new claim could not see the uncommitted row.
         v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
         v_locked := NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
@@ -2967,8 +2980,9 @@ $function$;
 COMMENT ON FUNCTION guard.preview_claim(text, text, text, bytea, bytea, interval, interval, text) IS
 'Internal: returns what claim_request would decide for a transactional route, and leaves the key unchanged.';
 
--- A ticket is hexadecimal. Its first 16 bytes are the claim token: the time of enter_request in microseconds since 1970, and 8 random bytes.
--- A zero byte and the name of the application's schema may follow, so that the name survives a change of connection or search_path.
+-- A ticket is a hexadecimal string. Its first 16 bytes are the claim token: 8 bytes for the time of enter_request, in
+-- microseconds since 1970, and 8 random bytes. A zero byte and the name of the application's schema may follow. The
+-- ticket carries that name, because the connection or the search_path may change before the request ends.
 CREATE OR REPLACE FUNCTION guard.read_ticket(
     p_ticket text
 )
@@ -2989,8 +3003,9 @@ $function$;
 COMMENT ON FUNCTION guard.read_ticket(text) IS
 'Internal: returns the time at which a ticket was issued. Raises IK017.';
 
--- Decides the outcome for a key that another transaction has locked. If the key has a stored row, the row decides,
--- because the lock's holder may only be replaying its response. Locks: the same as lock_key.
+-- Decides the outcome for a key that another transaction has locked. If the key has an unexpired row, the outcome
+-- follows from that row, because the other transaction may only be replaying the stored response. Locks: the same as
+-- lock_key.
 CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
     p_scope         text,
     p_key           text,
@@ -3011,7 +3026,8 @@ DECLARE
     v_same   boolean;
     v_result guard.result;
 BEGIN
-    -- The marker is compared first, so that the lookup sees the row of a holder that commits in between.
+    -- Compare the marker lock (see lock_key) before reading the row. If the holder commits between the two steps, the
+    -- lookup then sees its row.
     v_same := guard.lock_key(p_scope, p_key, p_target, p_request_hash, 1, v_now, 'compare');
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k
@@ -3071,8 +3087,9 @@ AS $function$
 -- plpgsql_check cannot see that the dynamic statements write.
 -- @plpgsql_check_options: performance_warnings = off
 DECLARE
-    -- There are two jobs, because purge commits and must be a statement of its own. pg_cron before
-    -- 1.6.3 records no time for a run that could not connect, so such rows are limited by count.
+    -- The purge and the cleanup of its run log are separate jobs, because purge commits and must be a statement of its
+    -- own. The cleanup deletes log rows by age. pg_cron before 1.6.3 records no time for a run that could not connect,
+    -- so those rows are deleted once 10,000 newer runs have followed.
     c_trim     CONSTANT text :=
         'DELETE FROM cron.job_run_details AS d USING cron.job AS j '
         'WHERE j.jobid = d.jobid AND j.jobname LIKE ''payonce-purge%'' '
@@ -3091,9 +3108,9 @@ BEGIN
     SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
     CASE v_place
         WHEN 'elsewhere' THEN
-            -- Job names are unique per user across the cluster, so the name includes the database. Only a
-            -- superuser may schedule for another role, and a superuser's job would run the owner's code
-            -- with its rights. So the caller switches to the owner first.
+            -- Job names are unique per user across the cluster, so the name includes the database. Only a superuser may
+            -- schedule a job for another role, and a job of the superuser's own would run the owner's code with
+            -- superuser rights. The hint therefore switches to the owner's role before it schedules the jobs.
             RAISE EXCEPTION 'pg_cron is not in database %: nothing is scheduled', current_database()
                 USING ERRCODE = 'IK012',
                       HINT = concat_ws(E'\n',
@@ -3215,10 +3232,13 @@ $function$;
 COMMENT ON FUNCTION guard.state(timestamptz, timestamptz, timestamptz, timestamptz) IS
 'Internal: held, in_doubt, completed or expired, as inspect and stats report it.';
 
--- Unfinished keys are always counted, through their index. The others are counted up to c_pages pages
--- and c_expired expired keys, and estimated beyond that.
--- Between vacuums that index has a dead entry for every completed request. A plain index scan marks
--- each as dead once, whereas a bitmap scan would read all their rows on every call.
+-- Unfinished keys are always counted exactly, through their partial index. Completed keys are counted exactly if the
+-- table has at most c_pages pages. In a larger table, at most c_expired expired keys are counted, and the other figures
+-- are estimates.
+--
+-- enable_bitmapscan is off because, between vacuums, the index of unfinished keys has a dead entry for every completed
+-- request. A plain index scan marks each such entry as dead and skips it from then on. A bitmap scan would read all
+-- their rows on every call.
 CREATE OR REPLACE FUNCTION guard.stats()
 RETURNS TABLE (
     total                 bigint,
@@ -3290,8 +3310,7 @@ COMMENT ON FUNCTION guard.stats() IS
 without a response, and since when a key has been in doubt, even if a retry now holds it. held and in_doubt are exact.
 completed and total are estimates if the table exceeds 32 MB, and so is expired above 20,000.';
 
--- This function exists because purge runs with its caller's privileges, and
--- that caller may have no access to the table.
+-- Reports the size of the key table, even to a caller that has no access to the table. stats and the install script use it.
 CREATE OR REPLACE FUNCTION guard.table_pages()
 RETURNS bigint
 LANGUAGE plpgsql
@@ -3305,7 +3324,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.table_pages() IS
-'Internal: the size of the key table in pages, for the procedure purge.';
+'Internal: the size of the key table in pages.';
 
 -- Locks: the advisory locks of lock_key, until the transaction ends. It leaves no row changed or locked.
 CREATE OR REPLACE FUNCTION guard.enter_request(
@@ -3355,8 +3374,9 @@ BEGIN
     IF v_locked AND octet_length(p_target) <= 2048 AND current_setting('transaction_isolation') = 'read committed'
         AND current_setting('transaction_read_only') = 'off'
     THEN
-        -- The lookup follows the lock, so it sees the previous holder's commit. At a higher isolation level
-        -- it could miss that commit, which the insert of preview_claim cannot.
+        -- The lookup runs after the lock is taken, so under READ COMMITTED it sees the previous holder's commit. At a
+        -- higher isolation level it could miss that commit. Those levels therefore use preview_claim, whose insert
+        -- detects the commit.
         SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
         IF NOT FOUND THEN
             outcome := 'claimed';
@@ -3545,8 +3565,8 @@ BEGIN
     IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN
-        -- A retry holds the key and may still succeed. This attempt's late failure is therefore stored only if
-        -- the attempt already has a row of its own.
+        -- This attempt has failed, but a retry now holds the key and may still succeed. The failure is therefore stored
+        -- only if this attempt has already written the key's row.
         v_token := decode(left(p_ticket, 32), 'hex');
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k
@@ -3712,11 +3732,11 @@ BEGIN
          WHERE n.nspname IN ('guard', 'payments')
            AND EXISTS (SELECT FROM pg_catalog.pg_proc AS p WHERE p.pronamespace = n.oid AND p.xmin = c_now)
     LOOP
-        -- Retire the functions that this version no longer has. Old servers may still call one:
-        -- drop it if the call resolves to its successor; otherwise replace it with a stub that
-        -- raises 57P03 (retry) until the next version. Skip functions without our search_path,
-        -- which are not ours. After a guard-only install, older payments functions may still need
-        -- the old ones.
+        -- Retire the functions that this version no longer has. Servers of the old version may still call them. A
+        -- function is dropped if the same call resolves to its successor. Otherwise it is replaced with a stub that
+        -- raises the retryable error 57P03, and the next version drops the stub. Functions without our search_path are
+        -- not ours, and are skipped. If only the guard was installed in a database that has the payments schema,
+        -- nothing is retired, because the older payments functions may still call the old guard functions.
         FOR v_old IN
             SELECT pg_catalog.format('%I.%I(%s)', v_schema, p.proname, pg_catalog.pg_get_function_identity_arguments(p.oid)) AS name,
                    pg_catalog.format('%I.%I(%s) RETURNS %s', v_schema, p.proname, pg_catalog.pg_get_function_arguments(p.oid),
@@ -3811,8 +3831,8 @@ BEGIN
 END;
 $do$;
 
--- Record the current server's identity in a new continuity row, so that a restore is detected even from a
--- backup taken right after the install.
+-- If the continuity row is new, record the identity of this PostgreSQL server in it. A restore is then detected even if
+-- its backup was taken right after the install.
 DO $do$
 BEGIN
     IF EXISTS (SELECT FROM guard.continuity AS c WHERE c.xmin = c.stamp AND c.started_at IS NULL) THEN
@@ -3842,8 +3862,8 @@ BEGIN
 END;
 $do$;
 
--- The functions that members of payonce_app may call. They have no other rights in this schema.
--- The role is missing if the owner may not create roles. Only the owner can then use the guard.
+-- Grants the functions that members of payonce_app may call. The members have no other rights in this schema. The role
+-- does not exist if the schema's owner may not create roles. Only the owner can then use the guard.
 DO $do$
 DECLARE
     v_function pg_catalog.regprocedure;
