@@ -3267,7 +3267,7 @@ BEGIN
     SELECT count(*) FILTER (WHERE k.lease_until > v_now),
            count(*) FILTER (WHERE k.lease_until <= v_now),
            min(k.lease_until) FILTER (WHERE k.lease_until <= v_now),
-           -- A key that was taken over is still in doubt while the new attempt runs.
+           -- in_doubt_since also covers a key that was taken over, while its new attempt runs.
            min(k.created_at) FILTER (WHERE k.lease_until <= v_now OR k.locked_at > k.created_at)
       INTO held, in_doubt, oldest_lease_past_due, in_doubt_since
       FROM guard.idempotency_keys AS k

@@ -122,7 +122,7 @@ func runOnlineSteps(ctx context.Context, conn *pgx.Conn, want int32) error {
 			indexes = append(indexes, strings.Replace(statement, " INDEX ", " INDEX CONCURRENTLY ", 1))
 		}
 	}
-	// Each text is one transaction.
+	// The gate and the columns are one transaction each. A backfill may commit in batches.
 	start := begin + holdCalls(have)
 	for _, text := range slices.Concat([]string{start + readOnline("gate.sql"), start + strings.Join(columns, "")}, backfills) {
 		if err := insist(ctx, func() error { return execAll(ctx, conn, text) }); err != nil {

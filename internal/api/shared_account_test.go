@@ -82,7 +82,7 @@ func TestAnotherInstallationsRefundChangesNothing(t *testing.T) {
 }
 
 // A QR code that nobody has scanned has no transaction ID, so the request to close it
-// names only the merchant reference.
+// names only the merchant reference. A late close can therefore end another installation's charge with that reference.
 func TestLateCloseEndsAnotherInstallationsChargeOnlyWithoutAPrefix(t *testing.T) {
 	t.Parallel()
 	opensTrade := payMethod{"alipay mini program", "alipay", "create", `,"buyer_id":"2088102146225135"`}

@@ -14,7 +14,7 @@ import (
 )
 
 // A correctly configured server, with pg_cron's job in this database, has no
-// findings. Each proof then causes its finding and is undone.
+// findings. Each subtest then breaks one thing, expects its finding, and restores the server.
 func TestFindingsOfAServer(t *testing.T) {
 	t.Parallel()
 	conn := healthy(t)

@@ -57,8 +57,7 @@ func withoutText(sql string) string {
 	return code.String()
 }
 
-// upTo returns the position just past the first occurrence of end after the
-// first skip bytes.
+// upTo searches sql[skip:] for the string end, and returns the position in sql just after it.
 func upTo(sql, end string, skip int) int {
 	at := strings.Index(sql[skip:], end)
 	if at < 0 {

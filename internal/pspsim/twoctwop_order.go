@@ -100,8 +100,8 @@ func (c twoctwopClaims) checkExpiry(order *twoctwopOrder) *twoctwopRefusal {
 }
 
 // twoctwopGroups matches the channel group codes that a payment token request accepts
-// (reference-payment-channels). Some are longer than the six characters that
-// api-payment-token-request-parameter allows.
+// (2C2P's page reference-payment-channels). Some exceed the limit of six characters
+// on its page api-payment-token-request-parameter.
 var twoctwopGroups = regexp.MustCompile(`^(CC|IPP|CWALLET|EWALLET|QRC?|BNPL|WEBPAY|IMBANK|OTCTR|APM|[A-Z]{2}QR|QR[A-Z]{2})$`)
 
 // checkChannels validates the payment channels. A payment by QR code requires a shorter

@@ -184,7 +184,7 @@ func classifyRejection(op operation, r refusal) psp.Result {
 	case refunding:
 		result.Verdict, result.Again = known.refund, known.again
 	case reversing:
-		// For a reversal, every verdict except InDoubt means that it was not applied.
+		// A reversal uses the verdicts of a charge. Any verdict but InDoubt means that the reversal was not applied.
 		if result.Verdict = known.charge; r.code == codeOrderNotExist || r.code == codeOrderNotExistOld {
 			result.Verdict = psp.NotFound
 		}

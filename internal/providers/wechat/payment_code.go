@@ -164,8 +164,8 @@ func lastSentAt(trade psp.Trade) time.Time {
 	return trade.StartedAt
 }
 
-// closePaymentCode only queries the charge. It marks the result as reversible unless the charge has ended, its state is
-// unknown, or it is too early for a reversal by WeChat Pay's advice.
+// closePaymentCode closes nothing itself. It queries the charge, and reports whether the caller may reverse it.
+// That needs a known state other than a failure, and the wait that WeChat Pay advises must have passed.
 func (p *Provider) closePaymentCode(ctx context.Context, trade psp.Trade) psp.Result {
 	status := p.Query(ctx, trade)
 	status.Reversible = status.Verdict != psp.Terminal && status.Verdict != psp.InDoubt && clock.Now().Sub(lastSentAt(trade)) >= earliestReversal

@@ -20,8 +20,7 @@ const (
 // failovers lists the runs that the page shows, in column order.
 var failovers = []Failover{NoFailover, Synchronous, Asynchronous}
 
-// Page returns page with the text between its markers replaced by the figures of the reports in dir, one for each kind
-// of failover.
+// Page updates the figures between the markers in page. It reads one report from dir for each kind of failover.
 func Page(page, dir string) (string, error) {
 	before, rest, ok := strings.Cut(page, figuresBegin)
 	_, after, closed := strings.Cut(rest, figuresEnd)

@@ -1,4 +1,4 @@
--- Sums payments.summaries by day. It reads at most 96 periods a day, however many orders there are.
+-- Sums the 15-minute totals in payments.summaries by day, so its cost does not grow with the number of orders.
 CREATE OR REPLACE FUNCTION payments.operator_summaries(p_bounds timestamptz[], p_merchant text DEFAULT NULL)
 RETURNS jsonb
 LANGUAGE plpgsql

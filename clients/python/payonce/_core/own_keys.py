@@ -18,7 +18,7 @@ from .errors import log
 from .threads import drive
 
 _started_at, _numbers = monotonic(), itertools.count(1)
-# Bounded, because a production application that scans its package may import its tests, and with them payonce.testing.
+# The bound protects production: an application that scans its package may import its tests, and so turn this tracking on.
 _claims: deque[tuple[int, object, object]] = deque(maxlen=100_000)
 _deleted_until: dict[tuple[Database, str], int] = {}  # keyed by the Database and the database's name
 

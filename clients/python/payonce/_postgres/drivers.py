@@ -256,9 +256,9 @@ class Psycopg2(Link):
         await run_in_thread(self._run, script)
 
     def _listen(self, note: Callable[[str], object]) -> Callable[[], object]:
-        """psycopg2 keeps only the text of a notice, which may be translated.
+        """Watches for PostgreSQL's warning that the wait for a standby was cancelled.
 
-        So every new notice is treated as the standby warning, unless it is clearly not a warning.
+        psycopg2 keeps only the text of a notice, which may be translated. Any new notice that could be a warning therefore counts.
         """
         earlier = list(self.raw.notices)
 
