@@ -9,6 +9,7 @@ from typing import Any
 from unittest.mock import AsyncMock, patch
 
 import asyncpg
+import fastapi
 import payonce
 import psycopg
 from fastapi import APIRouter, BackgroundTasks, Depends, FastAPI, HTTPException, UploadFile
@@ -29,6 +30,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 from support import URL, AppTest, read_example, with_driver
+
+CLOSES_BEFORE_THE_RESPONSE = 106 <= int(fastapi.__version__.split(".")[1]) <= 117
 
 
 async def read_request_no(request: Request) -> Any:
@@ -120,8 +123,8 @@ class APITest(AppTest):
         self.addCleanup(engine.dispose)
         self.route(transaction=Depends(open_session))(charge)
         with self.assertLogs("payonce", "WARNING"):
-            await self.expect("201", "201 replay")
-        self.assertEqual(mails, ["sent"])
+            await self.expect(*(("500", "409 outcome_unknown") if CLOSES_BEFORE_THE_RESPONSE else ("201", "201 replay")))
+        self.assertEqual(mails, [] if CLOSES_BEFORE_THE_RESPONSE else ["sent"])
 
     async def test_task_gets_its_upload_and_context(self) -> None:
         async def choose_tenant() -> Any:
