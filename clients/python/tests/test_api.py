@@ -119,7 +119,7 @@ class APITest(AppTest):
         def charge(tasks: BackgroundTasks) -> None:
             tasks.add_task(mails.append, "sent")
 
-        mails, engine = [], create_engine(with_driver("psycopg"))
+        mails, engine = [], create_engine(with_driver("psycopg2"))
         self.addCleanup(engine.dispose)
         self.route(transaction=Depends(open_session))(charge)
         with self.assertLogs("payonce", "WARNING"):
