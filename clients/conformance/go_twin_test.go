@@ -17,6 +17,7 @@ func TestGoTwins(t *testing.T) {
 			"deferred-constraint": {logged: "could not commit", guarded: "500 internal_error rows= balance=100"},
 			"write-while-reading": {listed: oneConnection, guarded: failed},
 		}
+		differences["cancelled-before-commit"] = difference{logged: "although its context has ended", guarded: "201 rows=a,b balance=100"}
 		if layer == "gorm" {
 			differences["after-the-response"] = difference{logged: "its request has ended", guarded: "201 rows=a balance=100"}
 		}

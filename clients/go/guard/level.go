@@ -198,3 +198,11 @@ func (l *level) undoWrites(ctx context.Context) error {
 	}
 	return l.tx.restart(ctx)
 }
+
+// reportLateCommit logs the commit of a nested transaction whose context has ended. The driver would roll it back. The
+// guard keeps its writes, because a failed request would be retried, and could call a provider again.
+func reportLateCommit(ctx context.Context, ended error) {
+	if ended != nil {
+		slog.WarnContext(ctx, "payonce: a nested transaction keeps its writes although its context has ended", "error", ended)
+	}
+}

@@ -1,7 +1,6 @@
 package guard
 
 import (
-	"cmp"
 	"context"
 	"reflect"
 	"strings"
@@ -48,10 +47,10 @@ func (t *pgxTx) nest(ctx context.Context, isolation string) (pgx.Tx, error) {
 
 func (t *pgxTx) Commit(ctx context.Context) error {
 	if t.level.nested {
-		if err := ctx.Err(); err != nil { // As in pgx, a commit whose context has ended fails, and the writes are lost.
-			return cmp.Or(t.Rollback(context.WithoutCancel(ctx)), err)
-		}
-		return t.level.end(ctx, t.level.keepWrites)
+		return t.level.end(ctx, func(ctx context.Context) error {
+			reportLateCommit(ctx, ctx.Err())
+			return t.level.keepWrites(ctx)
+		})
 	}
 	t.level.tx.mu.Lock()
 	defer t.level.tx.mu.Unlock()

@@ -105,16 +105,12 @@ func (t *SQLTx) BeginTx(ctx context.Context, options *sql.TxOptions) (*SQLTx, er
 
 // Commit keeps the writes in the route's transaction, which the guard commits when it stores a successful response.
 // Calling Commit is optional.
-// As in database/sql, a nested transaction rolls back instead if the context of its BeginTx has ended.
 func (t *SQLTx) Commit() error {
 	return t.level.end(context.Background(), func(ctx context.Context) error {
-		var err error
 		if t.checkContext != nil {
-			err = t.checkContext()
+			reportLateCommit(ctx, t.checkContext())
 		}
-		if err == nil {
-			err = t.level.keepWrites(ctx)
-		}
+		err := t.level.keepWrites(ctx)
 		if err != nil { // As after a failed commit, roll back the nested transaction, but not the outer one.
 			_ = t.level.undoWrites(ctx)
 		}
