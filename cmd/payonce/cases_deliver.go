@@ -48,7 +48,8 @@ confirmed, no such open case, or the provider rejects the account.`,
 	return cmd
 }
 
-// readAccount keeps the file's content out of its errors, because it holds account details.
+// readAccount reads an account from a JSON file. Its errors never quote the file, which holds bank
+// details.
 func readAccount(path string) (map[string]string, error) {
 	content, err := os.ReadFile(path) //nolint:gosec // the operator names the file
 	if err != nil {

@@ -7,9 +7,8 @@ import (
 	"golang.org/x/term"
 )
 
-// colour is a terminal's SGR colour code. Every code has two digits, so that
-// the cells of a column stay equally wide in a table that measures them in
-// bytes.
+// colour is an ANSI terminal colour code. Every code has two digits, because tables measure their cells
+// in bytes, and codes of different lengths would misalign a column.
 type colour string
 
 const (
@@ -19,11 +18,11 @@ const (
 	green  colour = "32"
 )
 
-// painter colours text if it is true.
+// painter colours text. A false painter leaves the text plain.
 type painter bool
 
-// painterFor colours only what goes to a terminal, and nothing where NO_COLOR
-// is set (https://no-color.org).
+// painterFor returns a painter that uses colour only if out is a terminal and NO_COLOR is not set
+// (https://no-color.org).
 func painterFor(out io.Writer) painter {
 	file, ok := out.(*os.File)
 	return painter(ok && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" && term.IsTerminal(int(file.Fd())))

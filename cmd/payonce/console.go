@@ -59,13 +59,14 @@ func (s *settings) consoleLine(address string) string {
 	return line
 }
 
-// These name the console's passwords in the environment.
+// The environment variables that hold the console's passwords.
 const (
 	consolePassword     = "PAYONCE_CONSOLE_PASSWORD"
 	consoleReadPassword = "PAYONCE_CONSOLE_READ_PASSWORD"
 )
 
-// variable is like os.Getenv, but returns the password file flags for the passwords' _FILE variables.
+// variable is like os.Getenv, except for the two passwords' _FILE variables. For those it returns the
+// value of --console-password-file or --console-read-password-file.
 func (c consoleSettings) variable(name string) string {
 	switch name {
 	case consolePassword + secret.FileSuffix:
@@ -126,9 +127,9 @@ func (s *settings) withConsole(
 	}), pool.Close, nil
 }
 
-// openConsolePool opens the console's database pool, which follows the primary through a switchover, as the
-// server's pool does. It accepts a read-only server only if the console's own database URL names a read
-// replica.
+// openConsolePool opens the console's database pool. Like the API's pool, it refuses read-only database
+// servers, so that it reconnects to the new primary after a switchover. The exception is a
+// --console-database-url that is already read-only at startup, which is taken to be a read replica.
 func (s *settings) openConsolePool(ctx context.Context, databaseURL string) (*pgxpool.Pool, error) {
 	var onReplica bool
 	if s.console.databaseURL != "" {

@@ -80,7 +80,7 @@ func TestTheConsoleLeavesAFormerPrimary(t *testing.T) {
 		require.NoError(t, err)
 		t.Cleanup(pool.Close)
 		setReadOnly("on")
-		pool.Reset() // A switchover ends the connections, and the name still leads to the former primary.
+		pool.Reset() // A switchover ends the connections, and the host name still leads to the former primary.
 		require.ErrorContains(t, pool.Ping(t.Context()), "read only")
 		setReadOnly("off")
 		_, err = pool.Exec(t.Context(), "UPDATE payments.cases SET kind = kind")

@@ -68,7 +68,7 @@ func TestDeployedCommandLines(t *testing.T) {
 	}
 }
 
-// variablesOf are the variables that stand for a command's flags.
+// variablesOf returns the environment variables that can set a command's flags.
 func variablesOf(command *cobra.Command) map[string]bool {
 	known := map[string]bool{}
 	command.Flags().VisitAll(func(flag *pflag.Flag) {
@@ -111,7 +111,8 @@ func providerVariables(t *testing.T, c container) []string {
 	return read
 }
 
-// deployed finds every container of the image payonce that runs payonce.
+// deployed returns the containers in compose.yaml and deploy/ that use the payonce image with its
+// default entrypoint.
 func deployed(t *testing.T) []container {
 	t.Helper()
 	files, err := filepath.Glob("../../deploy/*/*.yaml")
@@ -196,7 +197,7 @@ func containerOf(node map[string]any, key string) (container, bool) {
 	return c, true
 }
 
-// Every Kubernetes manifest has the fields of its kind and no others.
+// No Kubernetes manifest has a field that is unknown for its kind.
 func TestDeployedManifests(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("../../deploy/*/*.yaml")
@@ -215,7 +216,7 @@ func TestDeployedManifests(t *testing.T) {
 				"v1 Service": &corev1.Service{}, "policy/v1 PodDisruptionBudget": &policyv1.PodDisruptionBudget{},
 			}[kind]
 			if head.Kind == "" {
-				continue // a file of payonce or Compose
+				continue // not Kubernetes: a payonce or Compose file
 			}
 			require.True(t, ok, "%s: %s", file, kind)
 			require.NoError(t, strictyaml.UnmarshalStrict(document, into), "%s: %s", file, kind)

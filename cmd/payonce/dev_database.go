@@ -15,7 +15,8 @@ const (
 )
 
 const (
-	// listDataTablesSQL lists the tables that a migration leaves empty, an application's tables included.
+	// listDataTablesSQL lists the tables in which any row counts as data, including an application's own
+	// tables. It leaves out system tables, extension tables and payonce's bookkeeping tables.
 	listDataTablesSQL = `
 SELECT pg_catalog.format('%I.%I', n.nspname, c.relname)
   FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
@@ -25,8 +26,9 @@ SELECT pg_catalog.format('%I.%I', n.nspname, c.relname)
                                              'payments.recovery_lists', 'payments.servers')
  ORDER BY n.nspname <> 'payments', c.relname <> 'orders', 1`
 
-	// devWasFirstSQL checks that no data is older than the API key of payonce dev. That command stores its key
-	// before it serves a request, so older data is somebody else's. The query works on every released schema.
+	// devWasFirstSQL checks that no API key, order or idempotency key is older than the API key of payonce
+	// dev. That command stores its key before it serves a request, so older data is somebody else's. The
+	// second column says whether payments.installation exists. The query works on every released schema.
 	devWasFirstSQL = `
 SELECT d.first IS NOT NULL
        AND NOT EXISTS (SELECT FROM payments.api_keys WHERE created_at < d.first)
@@ -35,13 +37,14 @@ SELECT d.first IS NOT NULL
        pg_catalog.to_regclass('payments.installation') IS NOT NULL
   FROM (SELECT min(created_at) FROM payments.api_keys WHERE merchant = $1 AND label = $2) AS d (first)`
 
-	// servedSinceSQL checks whether a server with real providers has recorded its policy. Schemas before 14
-	// record no policy.
+	// servedSinceSQL checks whether a server with real providers has used the database. A server records in
+	// payments.installation whether its providers are simulated, but only from schema version 14 on.
 	servedSinceSQL = `SELECT EXISTS (SELECT FROM payments.installation AS i WHERE to_jsonb(i) #>> '{policy,simulated}' = 'false')`
 )
 
-// refuseRealData keeps payonce dev off a database that has data of somebody else. It would migrate that database,
-// deliver its merchant webhooks to the simulator, and leave a public API key in it.
+// refuseRealData returns an error if the database has data that payonce dev did not create. Otherwise
+// payonce dev would migrate a real database, send its merchant webhooks to the simulator, and add a
+// publicly known API key to it.
 func (s *settings) refuseRealData(ctx context.Context, url string) error {
 	var table string
 	err := withConnection(ctx, url, func(conn *pgx.Conn) (err error) {
@@ -62,7 +65,8 @@ func (s *settings) refuseRealData(ctx context.Context, url string) error {
 		"To serve this database, run `payonce serve`", table, advice)
 }
 
-// findRealData returns a table with rows, unless the database belongs to payonce dev.
+// findRealData returns the name of a table that has rows. It returns "" if all tables are empty, or if
+// the database belongs to payonce dev.
 func findRealData(ctx context.Context, conn *pgx.Conn) (string, error) {
 	rows, err := conn.Query(ctx, listDataTablesSQL)
 	if err != nil {

@@ -34,7 +34,8 @@ var devMethods = map[string]map[string]string{
 	"2c2p":   {"": "", "CC": ""},
 }
 
-// devDeadline is the only setting that differs from make run, so that a delay can outlast it.
+// devDeadline shortens --provider-deadline, so that a simulated delay can exceed it. All other timings
+// are those of `make run`.
 const devDeadline = 2 * time.Second
 
 // devServer is payonce dev in this process.
@@ -104,7 +105,8 @@ func (d devServer) listPayments(orderID string) (references []string) {
 	return references
 }
 
-// Without its webhook, the payment would be found by a status query, and the journal would lack this entry.
+// The simulator's webhooks must reach payonce dev on a random port. The test waits for the journal's
+// "notified" entry, because a status query would find the payment even without a webhook.
 func TestDevOnAnyPortGetsWebhooks(t *testing.T) {
 	t.Parallel()
 	d := startDev(t)
@@ -130,13 +132,13 @@ func (d devServer) charge(c *faultedCharge) {
 	c.status, c.response = d.send(http.MethodPost, d.api+"/v1/charges", c.orderID, c.body)
 }
 
-// chargeUnderFaults charges once for each combination of a fault and a method of the provider, and retries at
-// once.
+// chargeUnderFaults sends a charge for each combination of a simulator fault and a payment method of the
+// provider. It retries each charge immediately.
 func (d devServer) chargeUnderFaults(provider string) (charges []*faultedCharge) {
 	for method, fields := range devMethods[provider] {
 		for _, kind := range pspsim.FaultKinds() {
-			// A fault that applies the request late does so after the retry, and a delay lasts until payonce has
-			// timed out.
+			// Some faults apply the charge late. With DelayMS at 300, that happens after the retry. The "delay"
+			// fault must be longer, so that payonce times out.
 			fault := pspsim.Fault{Provider: provider, Op: "charge", Fault: kind, DelayMS: 300, RetryAfter: 1}
 			if kind == "delay" {
 				fault.DelayMS += int(devDeadline.Milliseconds())
@@ -149,7 +151,8 @@ func (d devServer) chargeUnderFaults(provider string) (charges []*faultedCharge)
 			c := &faultedCharge{name: provider + " " + method + " " + kind, orderID: fmt.Sprintf("%sorder%03d", provider, len(charges))}
 			c.body = fmt.Sprintf(`{"order_id":%q,"provider":%q,"method":%q,"amount":1000,"currency":"CNY","subject":"Tea"%s}`,
 				c.orderID, provider, method, fields)
-			// After a rate limit, payonce pauses its calls.
+			// An earlier rate limit fault may have made payonce pause its calls to the provider. So repeat the
+			// request until the simulator has received it.
 			before := d.countChargeCalls(provider)
 			if !assert.Eventually(d.t, func() bool { d.charge(c); return d.countChargeCalls(provider) > before }, time.Minute, 20*time.Millisecond, c.name) {
 				return nil
@@ -161,8 +164,8 @@ func (d devServer) chargeUnderFaults(provider string) (charges []*faultedCharge)
 	return charges
 }
 
-// awaitBuyers waits until a new QR code has been paid. By then, every earlier timer of the simulator has fired
-// too.
+// awaitBuyers creates a QR code charge and waits until the simulated buyer has paid it. By then, the
+// simulator's timers for all earlier charges have fired too.
 func (d devServer) awaitBuyers(orderID string) {
 	c := &faultedCharge{orderID: orderID, body: qrCharge(orderID)}
 	require.Eventually(d.t, func() bool { d.charge(c); return len(d.listPayments(orderID)) > 0 }, time.Minute, 50*time.Millisecond)

@@ -12,8 +12,9 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// simulateMerchant gives a listed merchant a simulator with its own keys, until ctx ends.
-// options are those of the shared simulator. It returns the merchant's provider settings.
+// simulateMerchant starts a separate simulator, with its own keys, for a merchant from the merchants
+// file. The simulator copies the shared simulator's options, and runs until ctx ends. The result is the
+// merchant's provider settings.
 func (s *settings) simulateMerchant(ctx context.Context, merchant string, options pspsim.Options) (map[string]string, error) {
 	keys, err := pspsim.LoadOrCreateKeys(filepath.Join(s.dataDir, "keys", fmt.Sprintf("merchant-%.8x", sha256.Sum256([]byte(merchant)))))
 	if err != nil {

@@ -47,7 +47,8 @@ func TestCommandLinesOfThePages(t *testing.T) {
 	require.Greater(t, lines, 10)
 }
 
-// payonceLine splits a line that calls payonce as the shell does.
+// payonceLine returns the arguments of a payonce command line, split by the shell. It returns false if
+// the line does not run payonce.
 func payonceLine(t *testing.T, line string) ([]string, bool) {
 	t.Helper()
 	words := regexp.MustCompile(`^(?:[A-Z0-9_]+=\S* )*payonce ([^|>;&]*)`).FindStringSubmatch(strings.TrimSpace(line))

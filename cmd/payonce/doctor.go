@@ -84,7 +84,8 @@ func (s *settings) examine(ctx context.Context, askProviders bool) (report docto
 		if err != nil || s.merchantsFile == "" || examined.HasNodeDown() {
 			return err
 		}
-		// Examine has already reported a schema of another version.
+		// The account checks need the current schema. If its version differs, skip them: Examine has already
+		// reported the mismatch.
 		if have, want, err := migrations.Versions(ctx, conn); err != nil || have != want {
 			return err
 		}

@@ -31,7 +31,7 @@ func (e exitError) Error() string {
 
 func (e exitError) Unwrap() error { return e.err }
 
-// exitCode returns an error's exit code, and whether the error should not be printed.
+// exitCode returns an error's exit code. silent is true if there is no message to print.
 func exitCode(err error) (code int, silent bool) {
 	var coded exitError
 	if errors.As(err, &coded) {

@@ -31,7 +31,8 @@ func forEachExtreme(cmd *cobra.Command, try func(flag, value string)) {
 	})
 }
 
-// Each extreme value either is refused by name at startup, or the server charges with it.
+// For each extreme flag value, the server must either refuse to start and name the flag, or start and
+// process charges.
 func TestServersWithExtremeSettings(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -51,7 +52,8 @@ func TestServersWithExtremeSettings(t *testing.T) {
 					return
 				}
 				if flag == "--drain-delay" && value[0] == '2' {
-					// This server would never stop, which is what the flag asks for.
+					// With the largest drain delay, the server would never stop, so do not start it. Check only that
+					// its shutdown timeout does not overflow.
 					require.Positive(t, parseServerFlags(t, flag, value).config.HaltAfter())
 					return
 				}

@@ -20,15 +20,15 @@ const (
 	formatCSV  = "csv"
 )
 
-// aliasFlag annotates the output flags, which resolveFormat reads. Its value names the
-// flag's environment variable, if it has one.
+// aliasFlag is the key of an annotation on --format, --json and --csv. The annotation's value is the
+// environment variable that resolveFormat reads for the flag, or empty if there is none.
 const aliasFlag = "alias"
 
 var formatFlags = []string{"format", formatJSON, formatCSV}
 
-// addFormatFlags adds --format, --json and --csv. Only the flags in withVariable can be set from
-// the environment, because a script that exports PAYONCE_JSON relies on the other commands
-// ignoring it.
+// addFormatFlags adds --format, --json and --csv. Only the flags in withVariable can be set from the
+// environment. This is for compatibility: a script that exports PAYONCE_JSON for one command may rely on
+// text output from the others.
 func addFormatFlags(cmd *cobra.Command, withVariable ...string) {
 	flags := cmd.Flags()
 	flags.String("format", formatText, "output format: text, json or csv")
@@ -87,7 +87,7 @@ func listChosenFormats(cmd *cobra.Command) (chosen []string) {
 
 func getFormat(cmd *cobra.Command) string { return cmd.Flag("format").Value.String() }
 
-// printRecords prints one JSON object or CSV row per record, or calls text.
+// printRecords prints one JSON object or CSV row per record. For the text format, it calls text.
 func printRecords[T any](cmd *cobra.Command, records []T, text func(io.Writer) error) error {
 	switch out := cmd.OutOrStdout(); getFormat(cmd) {
 	case formatJSON:
@@ -99,7 +99,8 @@ func printRecords[T any](cmd *cobra.Command, records []T, text func(io.Writer) e
 	}
 }
 
-// printDocument prints a nested result: all of it as JSON, or its main table as CSV.
+// printDocument prints a nested result. JSON shows the whole document, CSV shows only rows, and the text
+// format calls text.
 func printDocument[T any](cmd *cobra.Command, document any, rows []T, text func(io.Writer) error) error {
 	if getFormat(cmd) == formatJSON {
 		return printJSON(cmd.OutOrStdout(), "  ", document)
@@ -107,7 +108,7 @@ func printDocument[T any](cmd *cobra.Command, document any, rows []T, text func(
 	return printRecords(cmd, rows, text)
 }
 
-// printResult prints one record, whose text form is a message.
+// printResult prints one record as JSON or CSV. For the text format, it prints message.
 func printResult[T any](cmd *cobra.Command, result T, message string) error {
 	return printDocument(cmd, result, []T{result}, printLine(message))
 }

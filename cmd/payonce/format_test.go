@@ -17,7 +17,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// withoutData are the commands that serve, print a script, or only confirm an action.
+// withoutData lists the commands that have no JSON or CSV output. They run a server, print a script, or
+// only confirm an action.
 var withoutData = []string{
 	"serve", "dev", "proxy", "unguarded", "sql", "healthcheck", "migrate", "cases deliver", "events resend", "statement undo", "statement sign-off", "statement reopen", "statement empty",
 	"verify", // it prints as it goes, and writes JSON to a file
@@ -33,7 +34,8 @@ func listCommands(parent *cobra.Command) (names []string) {
 	return names
 }
 
-// runForOutput returns standard output alone. Exit code 2 still comes with data.
+// runForOutput runs a command and returns its standard output. It accepts exitFound, because a check
+// that finds something still prints its data.
 func runForOutput(t *testing.T, databaseURL, line string) string {
 	t.Helper()
 	root, args := newRoot(), strings.Fields(line)

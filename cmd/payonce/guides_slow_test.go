@@ -21,8 +21,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
-// guidePrelude defines two shell functions: start runs a command as if in a second terminal, and
-// await polls as a reader would wait.
+// guidePrelude defines shell functions for the guides' scripts. `start` runs a server in the background
+// and waits until it responds. `await` repeats a command until it succeeds.
 const guidePrelude = `set -euo pipefail
 trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
 curl() { command curl --fail-with-body "$@"; }
@@ -34,7 +34,7 @@ start() {
 }
 `
 
-// readBlock returns the first shell block of a page that contains text.
+// readBlock returns the page's first shell block that contains the given text.
 func readBlock(t *testing.T, page, text string) string {
 	t.Helper()
 	content, err := os.ReadFile("../../docs/" + page)
@@ -48,7 +48,8 @@ func readBlock(t *testing.T, page, text string) string {
 	return ""
 }
 
-// readCommands is readBlock for a page that runs its servers in other terminals.
+// readCommands is like readBlock, but starts servers in the background. A reader would run them in
+// another terminal.
 func readCommands(t *testing.T, page, text string) string {
 	t.Helper()
 	return strings.NewReplacer(
@@ -91,7 +92,7 @@ func TestGuides(t *testing.T) {
 	}
 }
 
-// runGuide points every address of the script at the test's own servers.
+// runGuide runs a guide's script, after replacing its addresses with those of the test's own servers.
 func runGuide(t *testing.T, path, script string) {
 	server, err := freeport.Address(t.Context())
 	require.NoError(t, err)
@@ -118,7 +119,8 @@ func TestDocumentedLogMessagesExist(t *testing.T) {
 	require.NoError(t, err)
 	page, err := os.ReadFile("../../docs/observability.md")
 	require.NoError(t, err)
-	// "charge" or "refund" is prepended at run time.
+	// Ignore a leading "charge " or "refund ". The program adds that word at run time, so the string in the
+	// binary lacks it.
 	const message = "`(?:charge |refund )?([^`…]+)…?`"
 	quotes := regexp.MustCompile(message+` \| (?:INFO|WARN|ERROR)|\blines?\s`+message).FindAllSubmatch(page, -1)
 	require.NotEmpty(t, quotes)

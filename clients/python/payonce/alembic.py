@@ -1,4 +1,4 @@
-"""The functions of an Alembic revision that installs or upgrades the guard's SQL. They do nothing on other databases."""
+"""Builds Alembic revisions that install or upgrade the guard's SQL. They do nothing unless the database is PostgreSQL."""
 
 from collections.abc import Callable
 
@@ -17,7 +17,10 @@ def install_guard(schema: str = "guard") -> tuple[Step, Step]:
 
 
 def upgrade_guard(schema: str = "guard") -> tuple[Step, Step]:
-    """Returns upgrade and downgrade for a later revision. The downgrade keeps the newer SQL, which older packages can use."""
+    """Returns upgrade and downgrade for a later revision.
+
+    The downgrade does nothing, because older versions of this package also work with the newer SQL.
+    """
     return _build_steps(sql(schema), None)
 
 

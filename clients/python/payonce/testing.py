@@ -74,9 +74,9 @@ class StandIn:
         return functools.wraps(test)(run_async if inspect.iscoroutinefunction(test) else run)
 
     def _cover_class(self, tests: Any) -> Any:
-        """Decorates a test class.
+        """Applies the stand-in to a test class.
 
-        A TestCase is covered from setUpClass to its last cleanup; in any other class, only the test methods are.
+        In a unittest.TestCase, it applies from setUpClass to the last cleanup. In any other class, it applies only inside the test methods.
         """
         if not issubclass(tests, unittest.TestCase):
             for name in dir(tests):
@@ -96,9 +96,9 @@ class StandIn:
 
 
 def _is_imported_outside_tests() -> bool:
-    """Reports whether an import outside a test runner led to this call.
+    """Reports whether this call comes from a module that is being imported outside a test runner.
 
-    That happens when an application scans its package for routes or providers, and so imports the tests inside it.
+    That happens when an application imports all of its modules to discover routes or services, including its test modules.
     """
     callers = {str(frame.f_globals.get("__name__")).partition(".")[0] for frame, _ in traceback.walk_stack(None)}
     # Also check sys.modules: the workers of Django's parallel runner import tests while unpickling, with no runner on their
@@ -118,9 +118,10 @@ def stand_in(enabled: bool = True, *, tx: Any = None) -> StandIn:
 def reset(guard: "Guard | django.Guard", *, install: bool = False, database: str | None = None) -> None:
     """Deletes the test's keys from the guard's database, in a commit of its own, and closes the guard's idle connections.
 
-    In a test database, it deletes every key. Use the argument `database` to name the test database. Without it, Django's test database
-    counts, and so does any database with the word "test" in its name. In any other database, it deletes only the keys that this process
-    has claimed, and repeats that cleanup at exit.
+    In a test database, it deletes every key. In any other database, it deletes only the keys that this process has claimed, and repeats
+    that cleanup at exit.
+    The argument `database` names the test database. By default, Django's test database and any database with the word "test" in its name
+    count as test databases.
     The database role must own the guard's schema. With install=True, it first installs the SQL if that is missing or old.
     """
     if guard._database.supplied:

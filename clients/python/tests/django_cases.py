@@ -1,4 +1,7 @@
-"""Django and REST framework, beyond the tutorial apps. Debian's run leaves this file out, because it has no Django."""
+"""Tests of Django and REST framework that the tutorial apps do not cover.
+
+The file is not named test_*.py, because those files also run on Debian's Python packages, where Django is not installed.
+"""
 
 import asyncio
 import io
@@ -53,7 +56,7 @@ class ViewCase(unittest.TestCase):
         connection.settings_dict["ATOMIC_REQUESTS"] = self.atomic_requests
 
     def serve(self, work: Callable[[HttpRequest], Any], outer: Any = lambda view: view, **options: Any) -> None:
-        """Serves a view that writes a row and then does work."""
+        """Serves a view that writes a row and then calls work()."""
 
         @outer
         @guard.route(**{"scope": "shop", "transaction": True, "durable_claim": self.durable_claim, **options})
@@ -519,12 +522,15 @@ class CredentialsTest(ViewCase):
         self.addCleanup(guard.close)
         for _ in range(2):
             with create_role() as role, patch.dict(connection.settings_dict, USER=role, PASSWORD=role):
-                # With this host name, the guard keeps its pool open as in production.
+                # With the default host name "testserver", the guard would close its pool after each request.
                 response = Client(SERVER_NAME="shop.test").post("/", HTTP_IDEMPOTENCY_KEY=role)
                 self.assertEqual((response.status_code, count_connections(role)), (200, 1))
 
     def test_assumed_role_is_no_startup_parameter(self) -> None:
-        """The role must not be set as a startup parameter, which poolers refuse. Without the role, the login may not call the guard."""
+        """The guard must apply assume_role with SET ROLE, because poolers refuse it as a startup parameter.
+
+        The login role has no privileges on the guard's functions, so the requests succeed only if assume_role is applied.
+        """
         self.write = lambda: None
         self.serve(lambda request: HttpResponse(), transaction=False)
         for is_direct in (True, False):

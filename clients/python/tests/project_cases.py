@@ -1,4 +1,4 @@
-"""Runs the README's own text with the real tools: Django's commands and runner, pytest, django-tenants and Alembic."""
+"""Runs the README's code examples with the real tools: Django's commands and test runner, pytest, django-tenants and Alembic."""
 
 import os
 import shutil
@@ -36,7 +36,10 @@ class ProjectCase(unittest.TestCase):
             return connection.execute(statement).fetchone()[0]
 
     def check_steps(self, up: str, back_one: str, back_all: str) -> None:
-        """The second migration is an upgrade. Reversing it keeps the keys, and reversing the first one removes the schema."""
+        """Applies and reverses two migrations: the first installs the guard's SQL, and the second upgrades it.
+
+        Reversing the upgrade must keep the keys. Reversing the installation must remove the schema.
+        """
         for _ in range(2):
             self.run_module(up)
             self.assertTrue(self.fetch("SELECT guard.once('jobs', '1')"))

@@ -30,7 +30,7 @@ def with_driver(driver: str, url: str = URL) -> str:
 
 
 def read_example(text: str) -> str:
-    """Returns the first code block of the README or its pages that contains text."""
+    """Returns the first code block that contains the given text, from the README or docs/*.md."""
     folder = Path(__file__).parent.parent
     pages = "".join(page.read_text("utf-8") for page in (folder / "README.md", *sorted(folder.glob("docs/*.md"))))
     blocks = re.findall(r"```\w+\n(.*?)```", pages, re.DOTALL)
@@ -74,7 +74,10 @@ def take_over(key: str) -> None:
 
 @contextmanager
 def create_role() -> Iterator[str]:
-    """Yields a login that stops working afterwards, like rotated credentials. Test servers may not check passwords."""
+    """Yields a login role and drops it afterwards, to simulate rotated credentials.
+
+    Changing only the password would not do, because the test's PostgreSQL may not check passwords.
+    """
     role = "rotated_" + uuid.uuid4().hex
     admin.execute(f"CREATE ROLE {role} LOGIN PASSWORD '{role}' IN ROLE payonce_app")
     try:

@@ -104,7 +104,7 @@ class APITest(AppTest):
             self.route(**options)(charge)
             await self.expect("201", "201 replay")
             self.assertEqual(events[:3], ["committed", "committed", "201 replay"])  # the task's retry also opens the dependency
-        events, fails = [], True  # as a commit after yield may
+        events, fails = [], True  # the dependency fails after its yield, as a commit there could
         self.start()
         self.route()(charge)
         await self.expect("500", "409 outcome_unknown")
@@ -270,7 +270,7 @@ class APITest(AppTest):
 
         source = read_example("# added").replace("# Call your payment provider here.", "call_provider()").replace('"/charges"', '"/"')
         names: dict[str, Any] = {"call_provider": call_provider}
-        with patch("sqlalchemy.make_url", make_url, create=True):  # this and the driver are for SQLAlchemy 1.4
+        with patch("sqlalchemy.make_url", make_url, create=True):  # SQLAlchemy 1.4 needs this patch, and psycopg2
             exec(source.replace("+psycopg", "+psycopg2"), names)
         self.app = names["app"]
         self.addAsyncCleanup(names["guard"].close)

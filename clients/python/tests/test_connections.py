@@ -153,7 +153,7 @@ class AsyncpgTest(PsycopgTest):
 
 
 class ApplicationPoolTest(AppTest):
-    """transaction= is the connection method of the application's psycopg pool."""
+    """Tests routes with transaction=pool.connection, where pool is the application's own psycopg pool."""
 
     driver, build_insert = "psycopg", PsycopgTest.build_insert
 

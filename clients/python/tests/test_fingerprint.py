@@ -33,7 +33,7 @@ def make_value(chance: random.Random, depth: int = 0) -> Any:
 
 
 def spell(value: Any, chance: random.Random) -> str:
-    """Writes a value with random order, spaces, escapes and exponents."""
+    """Serializes a value as JSON, with random member order, whitespace, escapes and exponents."""
     if isinstance(value, dict):
         members = chance.sample(list(value.items()), len(value))
         text = "{" + ",".join(f"{spell(name, chance)}:{spell(member, chance)}" for name, member in members) + "}"

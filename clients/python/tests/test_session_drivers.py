@@ -72,7 +72,7 @@ class Psycopg2Test(AppTest):
         self.route(**{"transaction": Depends(get_db), **options})(handle_async if self.is_async else handle)
 
     async def expect_alone(self, *summaries: str, writes: int) -> None:
-        """Also checks that the request left no connection in use, and no lock."""
+        """Like expect, but also checks that no connection is still checked out and no advisory lock is still held."""
         await self.expect(*summaries, writes=writes)
         self.assertEqual(self.sync_engine.pool.checkedout(), 0)
         locks = "SELECT FROM pg_locks JOIN pg_database AS d ON d.oid = database WHERE locktype = 'advisory' AND datname = current_catalog"
@@ -182,7 +182,7 @@ class Psycopg2Test(AppTest):
             await self.expect_alone("201", "201 replay", writes=1)
 
     async def test_statements_outlive_the_drivers_cache(self) -> None:
-        """psycopg prepares a statement after five uses, and deallocates all of them at a rollback."""
+        """The guard must keep working when psycopg prepares statements (after five uses) and deallocates them all (at a rollback)."""
         for _ in range(2):
             self.serve(*[self.write] * 7)
             await self.expect_alone("201", "201 replay", "201 replay", writes=7)
@@ -350,9 +350,9 @@ class Psycopg2Test(AppTest):
             self.assertEqual((await self.post_together(4), count_writes(self.key)), (["201", "402", "402", "402"], 1))
 
     async def test_buyers_take_their_snapshot_after_paying(self) -> None:
-        """Eight buyers pay at once, and then update one row in turn.
+        """Eight buyers pay concurrently under REPEATABLE READ, and then update the same row one after another.
 
-        With a snapshot from before the payment, the update would fail, and the retry would pay again.
+        If the guard took the snapshot before the payment, the update would fail with a serialization error, and the retry would pay again.
         """
         [row] = admin.execute("INSERT INTO writes (key) VALUES ('') RETURNING id").fetchone()
         pay, charges, turn = self.meet(8), [], threading.Lock()
@@ -390,7 +390,7 @@ class Psycopg2Test(AppTest):
             await self.expect_alone("201", writes=1)
 
     async def test_duplicate_meets_another_lease(self) -> None:
-        """Whether the claim is a row or a lock, it refuses duplicates that claim in either way and with a different lease."""
+        """A claim is either a row or a lock. Each kind must refuse duplicates of both kinds, even if they ask for a different lease."""
 
         def send_duplicates(session: Session) -> list[str]:
             row = "open_request('shop', %s, 'POST /', sha256('{}'), p_transactional => true, p_lease_seconds => 120)"
@@ -417,7 +417,7 @@ class Psycopg2Test(AppTest):
             await self.expect_alone(*summaries, writes=writes)
 
     async def test_role_that_the_request_sets(self) -> None:
-        """The login role may not call the guard. A dependency, a listener or the handler switches to a role that may."""
+        """The login role has no privileges on the guard's functions. A dependency, a listener or the handler sets a role that has them."""
         login, worker = (f"{name}_{uuid.uuid4().hex}" for name in ("login", "worker"))
         admin.execute(f"CREATE ROLE {worker} IN ROLE payonce_app; CREATE ROLE {login} LOGIN NOINHERIT PASSWORD 'x' IN ROLE {worker}")
         self.addCleanup(admin.execute, f"DROP ROLE {login}, {worker}")
@@ -460,7 +460,7 @@ class Psycopg2Test(AppTest):
         self.assertEqual(recovered, [False, True])
 
     async def test_database_of_a_tenant(self) -> None:
-        """Every call goes to the session's database, although the guard was given another."""
+        """The guard must store its keys in the session's database, although it was configured with another database."""
         with create_database() as url:
             with psycopg.connect(url) as connection:
                 connection.execute(payonce.sql())
@@ -473,7 +473,7 @@ class Psycopg2Test(AppTest):
             await greenlet_spawn(self.sync_engine.dispose)
 
     async def test_claim_timeout_cancels(self) -> None:
-        """The claim waits in a trigger, where no lock timeout applies."""
+        """A trigger makes the claim sleep. No lock timeout applies to that, so only claim_timeout can end the wait."""
         admin.execute(
             """CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(600); END';
                CREATE TRIGGER stall BEFORE INSERT ON guard.idempotency_keys FOR EACH ROW

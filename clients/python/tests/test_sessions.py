@@ -55,7 +55,7 @@ class SessionTest(AppTest):
 
         async def commits() -> AsyncIterator[AsyncSession]:
             async with self.async_sessions() as session:
-                await session.execute(text("SELECT 1"))  # as a login does
+                await session.execute(text("SELECT 1"))  # like a query that authenticates the user
                 yield session
                 await session.commit()
 
@@ -70,7 +70,7 @@ class SessionTest(AppTest):
         return next(found for found in self.list_dependencies() if found.dependency.__name__ == name)
 
     async def check(self, work: Callable[[Session], Any], *summaries: str, writes: int, **route: Any) -> None:
-        """Runs a handler that adds a row and then does work."""
+        """Runs a handler that adds a row and then calls work(), once for each kind of dependency."""
 
         def handle(session: Session) -> Any:
             session.add(Write(key=self.key))

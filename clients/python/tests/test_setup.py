@@ -1,4 +1,4 @@
-"""Checking the database, and leaving no connection to it."""
+"""Tests the guard's setup checks and payonce.testing.reset, and that the guard leaves no connection open."""
 
 import asyncio
 import subprocess
@@ -163,7 +163,7 @@ assert not guard.run_sync("shop", "1", None, lambda claim: 1).replayed"""
             await self.guard.check()
 
     async def test_connections_end_with_their_event_loop(self) -> None:
-        """A test client outside a with block has a loop for each request, and never shuts the app down."""
+        """Used without `with`, Starlette's TestClient starts an event loop for each request, and never runs the app's shutdown."""
         with create_database() as url:
             with psycopg.connect(url) as connection:
                 connection.execute(payonce.sql())

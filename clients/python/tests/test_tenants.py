@@ -1,4 +1,4 @@
-"""Scopes with parts, and the safety net for applications with one schema for each tenant."""
+"""Tests scopes with several parts, and that a response is never replayed under another tenant's schema."""
 
 import uuid
 from collections.abc import AsyncIterator, Callable

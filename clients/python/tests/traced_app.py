@@ -66,7 +66,7 @@ def start_datadog() -> Callable[[], Any]:
 
 
 def main() -> None:
-    """The libraries are imported only now, as in an application that starts its tracer first."""
+    """Starts the tracer before the tests import the libraries that it instruments, as a real application would."""
     flush = globals()["start_" + sys.argv[1]]()
     import unittest
 

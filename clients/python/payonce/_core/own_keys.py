@@ -1,6 +1,6 @@
 """Tracks the keys that this process has claimed since payonce.testing was imported.
 
-In a database that is not a test database, reset deletes only these keys.
+Outside a test database, payonce.testing.reset deletes only these keys, so that it cannot delete real ones.
 """
 
 import asyncio
@@ -18,7 +18,8 @@ from .errors import log
 from .threads import drive
 
 _started_at, _numbers = monotonic(), itertools.count(1)
-# The bound protects production: an application that scans its package may import its tests, and so turn this tracking on.
+# maxlen limits memory use in production. Tracking can be on there by accident, if an application imports all of its modules,
+# including its tests.
 _claims: deque[tuple[int, object, object]] = deque(maxlen=100_000)
 _deleted_until: dict[tuple[Database, str], int] = {}  # keyed by the Database and the database's name
 
@@ -36,8 +37,8 @@ async def delete_own_keys(database: Database, name: str) -> None:
     last = _deleted_until.setdefault((database, name), 0)
     claims = [claim for claim in _claims.copy() if claim[0] > last]
     names = json.dumps([claim[1:] for claim in claims]).encode().hex()
-    # Delete only keys created since this process started. A remembered key may have been claimed in another database, and an
-    # older key with the same name here does not belong to the test.
+    # Delete only keys created since tracking began. This process may have claimed a tracked key in another database. An older key
+    # with the same name in this database is then not the test's key.
     await database.delete_keys(
         f"created_at >= pg_catalog.clock_timestamp() - interval '{abs(monotonic() - _started_at):f} s' AND (scope, key) IN (SELECT"
         f" own ->> 0, own ->> 1 FROM pg_catalog.jsonb_array_elements(pg_catalog.convert_from('\\x{names}', 'UTF8')::jsonb) AS own)"
@@ -46,7 +47,7 @@ async def delete_own_keys(database: Database, name: str) -> None:
 
 
 class _InlineExecutor(ThreadPoolExecutor):
-    """Runs work at once, in the calling thread.
+    """Runs work directly in the calling thread, for the cleanup at exit.
 
     An event loop resolves host names in an executor, and the default executor accepts no work while Python exits.
     """

@@ -7,44 +7,55 @@ from typing import Any
 
 
 def create_engine_connection(engine: Any) -> Any:
-    """Uses Pool._invoke_creator to open a connection as the engine would (with its creator and do_connect hooks), but outside its pool.
+    """Opens a connection outside a SQLAlchemy engine's pool.
+
+    It calls the private Pool._invoke_creator, so that the engine's creator function and do_connect hooks still apply.
     """
     return engine.pool._invoke_creator(SimpleNamespace(info={}, record_info={}))
 
 
 def get_session_connections(session: Any) -> dict[Any, Any]:
-    """Uses SessionTransaction._connections, because Session.connection() would connect, and no event reports a test's transaction.
+    """Returns the connections that a SQLAlchemy session is using, from the private SessionTransaction._connections.
 
-    The keys are connections and their engines. A value has the connection, its transaction, and whether the session commits and closes it.
+    The public Session.connection() would open a connection, and no event reports a transaction that a test began.
+    Each entry is keyed by both the connection and its engine. Its value is a tuple: the connection, its transaction, whether the session
+    commits that transaction, and whether the session closes the connection.
     """
     root = session.get_transaction()
     return root._connections if root else {}
 
 
 def mark_asyncpg_transaction(connection: Any, is_open: bool) -> None:
-    """Sets Connection._top_xact, so that the handler's transaction() becomes a savepoint. asyncpg does not know of the guard's BEGIN."""
+    """Tells asyncpg whether the guard has a transaction open, by setting the private Connection._top_xact.
+
+    The guard sends BEGIN as plain SQL, which asyncpg does not track. With this set, the handler's transaction() creates a savepoint.
+    """
     connection._top_xact = connection.transaction() if is_open else None
 
 
 @cache
 def get_asyncpg_proxy_class() -> Any:
-    """Returns asyncpg's _ConnectionProxy.
+    """Returns asyncpg's private _ConnectionProxy class.
 
-    A proxy must inherit from it to pass isinstance(x, asyncpg.Connection), which ignores __class__.
+    The guard's connection proxy must inherit from this class to pass isinstance(x, asyncpg.Connection). Overriding __class__ is not enough,
+    because asyncpg's check ignores it.
     """
     return import_module("asyncpg.connection")._ConnectionProxy
 
 
 def bind_asyncpg_pool(pool: Any, loop: object) -> None:
-    """Sets Pool._loop, because a pool that was created at import time is bound to a loop that never runs."""
+    """Moves an asyncpg pool to the given event loop, by setting the private Pool._loop.
+
+    A pool that was created at import time is bound to a loop that never runs.
+    """
     pool._loop = loop
 
 
 def list_django_blocks(connection: object) -> list[bool]:
     """Returns, for each open atomic block, whether a TestCase opened it.
 
-    It uses atomic_blocks and Atomic._from_testcase, because nothing public distinguishes a TestCase's block, which rolls back, from
-    a middleware's, which commits.
+    A TestCase's block will roll back, whereas a middleware's block will commit. Only the private atomic_blocks and Atomic._from_testcase
+    show the difference.
     """
     return [getattr(block, "_from_testcase", False) for block in getattr(connection, "atomic_blocks", ())]
 

@@ -23,7 +23,7 @@ def require_scope(scope: object) -> None:
 def check_scope(values: Sequence[object]) -> list[str]:
     """Validates and returns the parts of one request's scope.
 
-    Each value comes from one part of the option, and may hold several parts.
+    values has one item for each part of the route's scope option. An item that is a tuple or list is flattened.
     """
     parts = [part for value in values for part in list_parts(value) or [None]]
     for part in parts:
@@ -38,11 +38,14 @@ def check_scope(values: Sequence[object]) -> list[str]:
 
 @contextmanager
 def report_option_errors(option: str) -> Iterator[None]:
-    """Wraps a call of an option's function under the stand-in. Its value is not needed, so an error is logged instead of raised."""
+    """Logs and suppresses an error from a route's scope or fingerprint function.
+
+    It is used under payonce.testing.stand_in, where the request can run without that function's result.
+    """
     try:
         yield
     except RefusedError:
-        pass  # the test sends no key, or the reason has been logged
+        pass  # either the test sent no key, or the error has already been logged
     except Exception:
         log.exception("the route's %s function raised, so this request would fail with the real guard", option)
 

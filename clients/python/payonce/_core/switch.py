@@ -1,4 +1,7 @@
-"""The state that payonce.testing sets: whether the stand-in replaces the guard, and the callback for claimed keys."""
+"""The state that payonce.testing sets: whether the stand-in is on, and a callback that tracks claimed keys.
+
+The stand-in is a fake guard for tests. It runs every request and de-duplicates nothing.
+"""
 
 from collections.abc import Callable
 from typing import Any

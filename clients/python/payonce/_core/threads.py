@@ -25,7 +25,10 @@ _tasks: set[asyncio.Task[Any]] = set()
 
 class _Driving(threading.local):
     blocked_loop: asyncio.AbstractEventLoop | None = None
-    """The event loop that this thread is blocking, as when an async test calls synchronous code. That code must not use the loop."""
+    """The event loop that is stuck while drive() runs in its thread, as when an async test calls synchronous code.
+
+    The coroutine that drive() runs must not use this loop.
+    """
 
 
 _driving = _Driving()
@@ -47,7 +50,10 @@ def is_in_loop() -> bool:
 
 
 def drive(work: Work[T]) -> T:
-    """Runs a coroutine that never suspends. It stays in this thread, which has the application's transaction."""
+    """Runs a coroutine that never suspends, without an event loop.
+
+    The coroutine runs in the calling thread, because the application's transaction belongs to that thread.
+    """
     earlier, _driving.blocked_loop = _driving.blocked_loop, find_loop()
     try:
         work.send(None)
@@ -92,7 +98,10 @@ async def run_in_thread(function: Callable[..., T], *args: object) -> T:
 
 @lru_cache(maxsize=8)
 def _get_limiter(loop: object) -> anyio.CapacityLimiter:
-    """Returns a separate thread limiter, so that threads waiting for a connection cannot block the thread that would free one."""
+    """Returns an unlimited thread limiter for the guard's own calls.
+
+    With anyio's default limiter, all threads could be waiting for a connection, leaving no thread for the call that would free one.
+    """
     return anyio.CapacityLimiter(math.inf)
 
 
@@ -127,7 +136,10 @@ def get_background_loop(process_id: int) -> asyncio.AbstractEventLoop:
 
 
 class _Alarms:
-    """Timers for blocking code. Setting and cancelling one wakes no thread unless it is the earliest."""
+    """Timers for blocking code, served by one background thread.
+
+    Setting a timer wakes that thread only if the new timer is the earliest. Cancelling a timer never wakes it.
+    """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()

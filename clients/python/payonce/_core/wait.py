@@ -1,4 +1,4 @@
-"""Lets a duplicate wait for the attempt that has its key."""
+"""Lets a duplicate request wait until the request that holds the key has finished."""
 
 import threading
 from collections.abc import Awaitable, Callable
@@ -12,12 +12,15 @@ _FIRST_PAUSE, _LONGEST_PAUSE = 0.02, 0.5
 
 
 def count_share(size: float | None) -> int:
-    """Returns how many of a pool's threads or connections waiting duplicates may hold. size is None if it is unknown."""
+    """Returns how many duplicate requests may wait if each one occupies a thread or connection of a pool.
+
+    They get a quarter of the pool's size. If the size is unknown (None), 2 may wait.
+    """
     return max(1, int(min(size / 4, _MAX_WAITERS))) if size else 2
 
 
 def count_pool_share(engine: object) -> int:
-    """Returns how many of a SQLAlchemy engine's connections waiting duplicates may hold. engine may be None."""
+    """Like count_share, for the connection pool of a SQLAlchemy engine. engine may be None."""
     size = getattr(getattr(engine, "pool", None), "size", None)
     return count_share(size() if callable(size) else None)
 
@@ -44,9 +47,10 @@ class Waiters:
         self, begin: Callable[[], Awaitable[Response | None]], seconds: float, count_places: Callable[[], int | None],
         pause: Callable[[float], Awaitable[bool]] = _sleep,
     ) -> Response | None:
-        """Retries begin until there is no conflict or the time is up. If too many duplicates are waiting, it calls begin only once.
+        """Calls begin() repeatedly, until no other request holds the key or the time is up.
 
-        count_places returns the limit for waiting duplicates that hold a thread or a connection, or None if this one holds neither.
+        If too many duplicates are already waiting, it returns the first result without waiting.
+        count_places returns how many duplicates may wait while holding a thread or a connection, or None if this request holds neither.
         pause sleeps, and returns whether the client is still connected.
         """
         answer = await begin()

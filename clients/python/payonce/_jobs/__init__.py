@@ -1,1 +1,1 @@
-"""Runs a plain function once per key. It reuses the Attempt class of routes, but needs no web framework."""
+"""Runs a plain function once per key. Jobs use the same Attempt class as guarded routes, but need no web framework."""

@@ -1,4 +1,4 @@
-"""Presents a call of Guard.run as a request and a response, which is what an Attempt works with."""
+"""Translates a call of Guard.run into an HTTP request and response, because the Attempt class works only with those."""
 
 import inspect
 import json
@@ -26,7 +26,7 @@ _write_result = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators
 def check_function(function: Callable[..., Any], is_async: bool) -> str:
     """Validates a job's function and returns its name for the log.
 
-    It runs before the claim, because a later error would leave the key in doubt.
+    The check runs before the claim. If an invalid function failed after the claim, the key would be left in doubt.
     """
     if not callable(function):
         raise TypeError(f"expected a function of the claim, not {type(function).__name__}")
@@ -54,7 +54,11 @@ def _check_name(role: str, value: object) -> str:
 
 
 class Job:
-    """Call begin. Unless it returns a result, run the function, and call fail or finish."""
+    """One call of run or run_sync.
+
+    Call begin first, which returns the stored result if there is one. Otherwise run the job's function. Then call finish if the function
+    returned, or fail if it raised.
+    """
 
     def __init__(self, options: Options, transaction: Transaction | None, name: str, scope: object, key: object, arguments: object) -> None:
         self._parts = [_check_name("scope", part) for part in list_parts(scope) or [""]]
@@ -81,7 +85,7 @@ class Job:
 
     @contextmanager
     def enclose(self) -> Iterator[None]:
-        """Wraps the call of the job's function, and records that it runs in this job's transaction, if there is one."""
+        """Wraps the call of the job's function, so that a nested job can detect that it would run inside this job's transaction."""
         token = enclosing.set(self._attempt if self.transaction else None)
         try:
             yield
@@ -89,7 +93,7 @@ class Job:
             enclosing.reset(token)
 
     async def fail(self, error: BaseException) -> None:
-        """Records that the function raised. A cancellation is treated like a route's 504, because the work may still be running."""
+        """Records that the function raised. A cancellation is recorded as status 504, because the work may still be running."""
         with shield():
             await self._attempt.abort(error)
             await self._attempt.finish(Response(500 if isinstance(error, Exception) else 504, {}, b""))

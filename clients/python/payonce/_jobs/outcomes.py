@@ -1,4 +1,4 @@
-"""What run returns and raises."""
+"""The result and the exceptions of Guard.run."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -40,4 +40,4 @@ class MismatchError(RunError):
 
 
 class ResultNotStoredError(RunError):
-    """The work is done, but its result was too large or was not JSON. Acknowledge the job."""
+    """The work is done, but its result was too large or was not JSON. Do not retry: acknowledge the job to its queue."""

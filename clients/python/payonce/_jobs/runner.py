@@ -1,4 +1,4 @@
-"""The calls run and run_sync, which every guard has."""
+"""The methods run and run_sync, which every Guard class inherits."""
 
 import inspect
 from abc import ABC, abstractmethod
@@ -26,7 +26,7 @@ class Runner(ABC):
 
     @abstractmethod
     def _choose_job_transaction(self, option: Any, is_async: bool) -> Transaction | None:
-        """Raises TypeError for an option that this kind of call cannot use."""
+        """Returns the Transaction for a job's transaction= option, or None. Raises TypeError if the job cannot use that option."""
 
     def _end_job(self, job: Job) -> None:
         """Runs after each call, whatever its outcome."""
@@ -59,13 +59,13 @@ class Runner(ABC):
     ) -> RunResult:
         """Awaits function(claim) once for this key, and stores its result as JSON. Later calls get that result.
 
-        scope is a str, int or UUID, or a tuple of them. key names the job within it, such as a withdrawal's ID.
-        arguments is a JSON value with everything that must not change for this key. The options mean what they mean for a route.
+        scope is a str, int or UUID, or a tuple of them. key names the job within the scope, such as a withdrawal's ID.
+        arguments is a JSON value with everything that must not change for this key.
         transaction is a SQLAlchemy session, a function whose context manager commits on exit, or True. In Django it can only be True.
-        A session is committed with all of its pending work.
+        A session is committed with all of its pending work. The other options are the same as for a route.
 
-        An outcome without a result raises a RunError. The function's own exception passes unchanged, and leaves the key in doubt
-        unless the function called claim.release() or the transaction rolled back.
+        If there is no result to return, run raises a RunError. An exception from the function propagates unchanged. It leaves the key in
+        doubt, unless the function called claim.release() or the transaction rolled back.
         """
         job = await self._build_job((scope, key, arguments), function, True, transaction, recovers, durable_claim, limit, lease, ttl, wait)
         try:

@@ -11,7 +11,8 @@ from urllib.parse import quote, unquote, urlencode
 from .._core.threads import is_in_loop
 from .drivers import Asyncpg, Connect, Link, Psycopg, Psycopg2
 
-# SQLAlchemy passes these to the driver as arguments. In a URL, PostgreSQL would reject them as unknown settings.
+# A SQLAlchemy URL may contain these driver options. They are removed from the URL, because PostgreSQL would reject them as
+# unknown settings.
 _CLIENT_OPTIONS = (
     "async_fallback", "command_timeout", "max_cacheable_statement_size", "max_cached_statement_lifetime", "prepare_threshold",
     "prepared_statement_cache_size", "statement_cache_size", "timeout",
@@ -60,7 +61,7 @@ async def _connect(driver: str, url: str, prepares: bool = True) -> Link:
 
 
 async def check_direct(link: Link) -> bool:
-    """Calls is_direct on a new connection, and closes the connection if that fails."""
+    """Reports whether a new connection goes straight to PostgreSQL, without a pooler. If the check raises, the connection is closed."""
     try:
         return await link.is_direct()
     except BaseException:

@@ -19,9 +19,9 @@ from .statements import Call, Row, fetch
 
 
 class Database:
-    """Connections open on first use.
+    """The guard's connection pools for one database. Connections open on first use.
 
-    Each event loop has its own pool, and synchronous threads share one, so no call has to switch threads.
+    Each event loop has its own pool, so that a call need not switch threads. Synchronous threads share a pool of blocking connections.
     """
 
     def __init__(self, source: Any, schema: str, size: int = 10, claim_timeout: float = CLAIM_TIMEOUT) -> None:
@@ -52,7 +52,7 @@ class Database:
             self.supplied = SuppliedPool(source)
 
     def add_sibling(self, connector: Connector) -> "Database":
-        """Returns a Database for another connector, with the same options. Closing this Database also closes that one."""
+        """Returns a new Database with the same options but another connector. It is closed whenever this Database is closed."""
         self._siblings.add(sibling := Database(connector, self._schema, self._size, self.claim_timeout))
         return sibling
 
@@ -86,7 +86,7 @@ class Database:
         return self._pools[name]
 
     def note_server_loop(self) -> None:
-        """Remembers the server's event loop, so that the connections of worker threads close when that loop ends."""
+        """Remembers the web server's event loop, so that the idle connections of worker threads are closed when that loop ends."""
         if self._server_loop is not (loop := asyncio.get_running_loop()):
             self._server_loop = loop
             self.get_pool()
@@ -100,11 +100,15 @@ class Database:
         return self._run_in_loop(self.commit(call, deadline, role))
 
     def _run_in_loop(self, work: Work[T]) -> T:
-        """Blocks a thread for work that needs an asynchronous driver."""
+        """Runs work on an event loop in another thread, and blocks until it is done. Synchronous code needs this to use an async driver."""
         return asyncio.run_coroutine_threadsafe(work, self._find_serving_loop() or get_background_loop(os.getpid())).result()
 
     def _find_serving_loop(self) -> asyncio.AbstractEventLoop | None:
-        """Returns a running loop for a thread's work: the supplied pool's own loop, or else the server's loop in another thread."""
+        """Returns an event loop that can run work for a synchronous caller, or None.
+
+        It prefers the loop of a pool that the application supplied. Otherwise it uses the web server's loop, unless the caller is blocking
+        that loop.
+        """
         loop = self.supplied.loop if self.supplied and self.supplied.loop else self._server_loop
         return loop if loop and loop.is_running() and (self.supplied or loop is not find_loop()) else None
 
@@ -138,7 +142,7 @@ class Database:
                     pool.close()
 
     async def _fetch_alone(self, statement: str) -> Row:
-        """Commits a statement on a connection that closes afterwards. Only a SELECT returns a row."""
+        """Runs and commits a statement outside the guard's own pools. The result is empty unless the statement is a SELECT."""
         if self.supplied:
             async with self.supplied.begin() as tx:
                 return await fetch(tx, statement, ())
@@ -163,7 +167,7 @@ class Database:
         self._diagnosis = (float("-inf"), None)
 
     async def check(self) -> None:
-        """Raises SetupError, or the driver's error if the database cannot be asked."""
+        """Raises SetupError if the guard's SQL is missing or too old. Connection errors and timeouts are raised too."""
         installed, needed = 0, CONTRACT["guard_version"]
         try:
             installed = (await asyncio.wait_for(self._fetch_alone(self.statements["version"]), self.claim_timeout))[0]
@@ -177,7 +181,7 @@ class Database:
             raise SetupError(message.format(installed=installed, needed=needed, schema=self._schema))
 
     async def find_problem(self) -> SetupError | None:
-        """Like check, but it never raises, and asks the database at most every few seconds."""
+        """Like check, but returns the SetupError, and only logs other errors. A SetupError is cached for FINISH_TIMEOUT seconds."""
         if not is_in_loop():
             return self._run_in_loop(self.find_problem())
         asked_at, problem = self._diagnosis

@@ -29,7 +29,7 @@ class Deadline:
 
     @contextmanager
     def forbid_repeat(self) -> Iterator[None]:
-        """Disables retries for work on a connection that cannot be replaced with another."""
+        """Prevents a retry if the enclosed work fails. Use it when a retry would have to run on the same, failed connection."""
         try:
             yield
         except BaseException:
@@ -40,7 +40,7 @@ class Deadline:
         return TimeoutError(f"the database did not respond within {self.seconds:g} s")
 
     async def repeat(self, work: Callable[[], Awaitable[T]]) -> T:
-        """Retries work after transient errors. After a database restart, each idle connection of a pool fails once."""
+        """Retries work after transient errors, such as a pooled connection that a database restart has broken."""
         pause = 0.001
         while True:
             try:

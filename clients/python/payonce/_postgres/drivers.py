@@ -26,12 +26,12 @@ class Link(ABC):
     def __init__(self, raw: Any, is_blocking: bool) -> None:
         self.raw, self.is_blocking = raw, is_blocking
         self.is_broken = False
-        """A call was interrupted, so the owner must discard the connection."""
+        """True if a call was interrupted or the connection failed. The connection's owner must then discard it."""
         self.role: str | None = None
         """The role to set in each transaction, because a pooler would lose a session-level SET ROLE."""
         self.idle_since = 0.0
         self.commits: list[int] = []
-        """Counts the commits on this connection, for CommitWatch."""
+        """The commit counter that CommitWatch installs: a list of one number, so that wrappers can increment it. It is empty until then."""
 
     @abstractmethod
     def is_idle(self) -> bool:
@@ -56,13 +56,19 @@ class Link(ABC):
 
     @abstractmethod
     def _listen(self, note: Callable[[str], object]) -> Callable[[], object]:
-        """Calls note with the server routine that sent each notice. Returns a function that stops listening."""
+        """Listens for PostgreSQL's notices, and returns a function that stops listening.
+
+        For each notice, note is called with the name of the C function in PostgreSQL that sent it.
+        """
 
     @abstractmethod
     def close(self) -> None: ...
 
     async def is_direct(self) -> bool:
-        """Reports whether the connection goes straight to PostgreSQL. A pooler is detected by the fake process ID that it announces."""
+        """Reports whether the connection goes straight to PostgreSQL, without a pooler.
+
+        A pooler gives the client a fake process ID, which differs from pg_backend_pid().
+        """
         return bool((await self.fetch((_PID, ())))[0] == self.raw.info.backend_pid)
 
     def close_if_broken(self) -> None:
@@ -96,7 +102,10 @@ class Link(ABC):
             twin.shutdown(socket.SHUT_RDWR)
 
     def watch_standby(self) -> "_StandbyWatch":
-        """Wraps a commit. The list that it yields stays empty unless the wait for a synchronous standby was cancelled."""
+        """Returns a context manager to put around a commit. It yields a list of warnings.
+
+        The list stays empty unless PostgreSQL's wait for a synchronous standby was cancelled. The standby may then lack the commit.
+        """
         return _StandbyWatch(self._listen)
 
     async def commit(self, call: Call, deadline: Deadline, role: str | None = None) -> Row:
@@ -185,9 +194,10 @@ class Psycopg(Link):
         self._cursors: dict[str, Any] = {}
 
     async def _send(self, statement: str, args: Row | None = None, prepares: bool = False) -> Any:
-        """Keeps one cursor per statement, because a cursor that repeats its query reuses its adapters.
+        """Executes a statement and returns its cursor.
 
-        It uses psycopg's standard cursor class, because the connection's own class may bind parameters on the client.
+        Each statement with parameters keeps its own cursor, because psycopg reuses its type adapters when a cursor repeats a query.
+        The cursor has psycopg's standard class, because the connection's cursor_factory may bind parameters on the client.
         """
         if not (cursor := self._cursors.get(name := statement if args else "")):
             kind = self._module.Cursor if self.is_blocking else self._module.AsyncCursor
@@ -258,7 +268,8 @@ class Psycopg2(Link):
     def _listen(self, note: Callable[[str], object]) -> Callable[[], object]:
         """Watches for PostgreSQL's warning that the wait for a standby was cancelled.
 
-        psycopg2 keeps only the text of a notice, which may be translated. Any new notice that could be a warning therefore counts.
+        psycopg2 keeps only the text of a notice, which may be translated, so that warning cannot be recognized. Every new notice is assumed
+        to be that warning, unless its text starts with a lower severity.
         """
         earlier = list(self.raw.notices)
 
@@ -275,7 +286,10 @@ class Psycopg2(Link):
         await run_in_thread(self.raw.commit)
 
     async def _settle(self, command: str) -> None:
-        """Inside `with connection`, psycopg2 begins a transaction even in autocommit mode, and must end it itself."""
+        """Ends the transaction with psycopg2's own commit or rollback method.
+
+        Inside `with connection`, psycopg2 begins a transaction even in autocommit mode, and would not notice if plain SQL ended it.
+        """
         (self.raw.commit if command == "COMMIT" else self.raw.rollback)()
         await super()._settle(command)
 
@@ -285,15 +299,18 @@ class Psycopg2(Link):
 
 @cache
 def _can_reparse() -> bool:
-    """Reports whether asyncpg is 0.30 or later, which resends an unnamed statement's text on every execution, as a pooler requires."""
+    """Reports whether asyncpg is 0.30 or later.
+
+    Those versions resend an unnamed statement's text on every execution, which is necessary behind a pooler.
+    """
     return tuple(map(int, import_module("asyncpg").__version__.split(".")[:2])) >= (0, 30)
 
 
 class Asyncpg(Link):
     def __init__(self, raw: Any, prepares: bool | None = None, is_borrowed: bool = False) -> None:
-        """If prepares is true, statements use the connection's cache.
+        """prepares says whether to use asyncpg's cache of prepared statements.
 
-        If it is None, they do so unless the connection goes through a pooler.
+        None means that the cache is used unless the connection goes through a pooler.
         """
         super().__init__(raw, is_blocking=False)
         self.prepares = prepares
@@ -322,7 +339,10 @@ class Asyncpg(Link):
         await self.raw.execute(script)
 
     async def limit(self, work: Work[T], deadline: Deadline) -> T:
-        """After a timeout, waits for asyncpg's background cancellation, which closing the connection would stop."""
+        """Like Link.limit, but after a timeout it waits briefly for asyncpg to cancel the query.
+
+        asyncpg cancels in the background, and closing the connection too early would abort that cancellation.
+        """
         try:
             return await deadline.limit(work)
         except TimeoutError:
@@ -331,7 +351,10 @@ class Asyncpg(Link):
             raise
 
     def _listen(self, note: Callable[[str], object]) -> Callable[[], object]:
-        """Adding a listener is slow, so it stays installed. It is removed only from a connection borrowed from the application."""
+        """Like Link._listen. Adding an asyncpg listener is slow, so it stays installed on the guard's own connections.
+
+        On a connection borrowed from the application, the listener is removed after each use.
+        """
 
         def stop() -> None:
             self._notes.remove(note)
@@ -361,7 +384,10 @@ Connect = Callable[[], Awaitable[Link]]
 
 
 def open_link(raw: Any) -> Link | None:
-    """Returns None for a connection of another driver. A tracer may have put a proxy around it."""
+    """Wraps a psycopg, asyncpg or psycopg2 connection in a Link. Returns None for any other driver.
+
+    The driver is recognized by attributes and not by class, because a tracing library may have wrapped the connection in a proxy.
+    """
     if hasattr(raw, "pgconn"):
         return Psycopg(raw)
     if hasattr(raw, "fetchrow"):

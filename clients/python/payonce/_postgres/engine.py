@@ -36,7 +36,10 @@ def find_link(connection: Any) -> Link | None:
 
 
 async def commit_on(connection: Any, link: Link, call: Call, deadline: Deadline) -> Row:
-    """Commits a call directly on the driver. SQLAlchemy would not see an error there, so this invalidates a broken connection."""
+    """Commits a call directly on the driver, bypassing SQLAlchemy.
+
+    SQLAlchemy does not see the call's errors, so this function invalidates the connection if it breaks.
+    """
     try:
         return await link.commit(call, deadline)
     finally:
@@ -45,16 +48,19 @@ async def commit_on(connection: Any, link: Link, call: Call, deadline: Deadline)
 
 
 def get_siblings(engine: Any) -> dict[Database, Database]:
-    """Maps each guard's Database to a sibling Database that connects with this engine's settings.
+    """Returns the engine's map from a guard's Database to its sibling: a Database that connects with this engine's settings.
 
-    Copies of an engine share the map, because they share its dialect.
+    The map is stored on the engine's dialect, so that the copies made by engine.execution_options() share it.
     """
     siblings: dict[Database, Database] = vars(engine.dialect).setdefault("_payonce", {})
     return siblings
 
 
 def find_sibling(engine: Any, given: Database) -> Database:
-    """Returns the Database that connects where the engine does, which may be a tenant's or a test's database instead of the guard's."""
+    """Returns a Database that connects to the same database as the engine.
+
+    This may differ from the database that the guard was given, for example if each tenant or test has its own.
+    """
     if engine.dialect.driver not in DRIVERS:
         return given
     siblings = get_siblings(engine)

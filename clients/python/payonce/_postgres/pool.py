@@ -28,7 +28,7 @@ MAX_IDLE = 300.0  # close connections that are idle this long, because firewalls
 
 
 class Pool(ABC):
-    """Hands out the connection that was used last, whose caches are warm."""
+    """A connection pool. It hands out the most recently used connection first, because that one's caches are warm."""
 
     _slots: asyncio.Semaphore | threading.Semaphore
 
@@ -54,8 +54,8 @@ class Pool(ABC):
     async def take(self, deadline: Deadline, serves_handlers: bool = False) -> Link:
         """Takes a connection, which the caller returns with put.
 
-        If the pool is full and no connection comes back within the deadline's length, the database is assumed to hang. That rule does not
-        apply if serves_handlers is true, because handlers may hold their connections for a long time.
+        If the pool is full and no connection is returned for deadline.seconds, it assumes that the database hangs, and raises TimeoutError.
+        With serves_handlers it waits up to POOL_TIMEOUT, because handlers may hold their connections for a long time.
         """
         remaining = deadline.get_remaining()
         await self._reserve(POOL_TIMEOUT if serves_handlers else min(deadline.seconds, POOL_TIMEOUT))
@@ -111,7 +111,8 @@ class LoopPool(Pool):
     async def _close_with_loop(self, on_end: Callable[[], None]) -> AsyncGenerator[None, None]:
         """Closes the pool when its event loop shuts down.
 
-        A loop closes its async generators at shutdown, which is the only signal that the pool of a test client or a mounted app gets.
+        This is an async generator because a loop closes its async generators at shutdown. Under a test client or in a mounted app, the
+        guard gets no other shutdown signal.
         """
         try:
             yield
@@ -151,7 +152,7 @@ class ThreadPool(Pool):
             self._check_wait(began, patience)
 
     async def _open(self, deadline: Deadline) -> Link:
-        """Connects in another thread, because nothing can interrupt a driver or the application's creator."""
+        """Connects in another thread, so that the caller can give up at the deadline. A blocking connect cannot be interrupted."""
         opened: futures.Future[Link] = futures.Future()
 
         async def connect() -> None:

@@ -17,8 +17,8 @@ Call = tuple[str, Row]
 Name = str | int | UUID
 SEAL: str = CONTRACT["statements"]["seal"]
 UNSEAL: str = CONTRACT["statements"]["unseal"]
-# Checks that a transaction is open: PostgreSQL rejects a savepoint outside one. Without a transaction, a key would commit
-# without its work.
+# These statements fail unless a transaction is open, because PostgreSQL rejects a savepoint outside one. Without this check, the
+# key could commit on its own, separately from the work that it guards.
 _REQUIRE_TRANSACTION = ("SAVEPOINT payonce", "RELEASE payonce")
 _TRANSACTION_END = re.compile(r"\s*(COMMIT|END|ABORT|ROLLBACK(?!(\s+\w+)?\s+TO\b))\b", re.IGNORECASE)
 _NO_SNAPSHOT = re.compile(r"\s*(?:/\*[^*]*\*/\s*)?(?:SET|SHOW|LOCK|SAVEPOINT|RELEASE)\b[^;]*;?\s*", re.IGNORECASE)
@@ -62,7 +62,7 @@ def _note_once(call: Call, is_first: bool) -> bool:
 
 
 def _build_once(scope: object, key: object, ttl: float | timedelta, schema: str) -> Call:
-    """Builds the call of once. Scope and key become strings, because asyncpg rejects an integer or a UUID for a text parameter."""
+    """Builds the SQL call for once(). Scope and key become strings, because asyncpg rejects an integer or a UUID for a text parameter."""
     names = (str(name) if type(name) is int or isinstance(name, UUID) else name for name in (scope, key))
     return get_statements(schema)["once"], (*names, to_seconds(ttl))
 
@@ -84,7 +84,10 @@ def _to_clause(statement: str) -> Any:
 
 
 def refuse_transaction_end(statement: object) -> None:
-    """Rejects raw SQL that ends the transaction. The data layer would not notice it, so the guard could not check the claim first."""
+    """Raises if a handler's raw SQL would end the transaction.
+
+    SQLAlchemy or Django would not notice such a COMMIT, so the guard would get no chance to check that it still holds the key.
+    """
     if isinstance(statement, str) and _TRANSACTION_END.match(statement):
         raise RuntimeError("a guarded handler must end its transaction through its data layer, not with an SQL statement")
 
@@ -120,7 +123,7 @@ def check_sync(tx: Any, statement: str, args: Sequence[object]) -> bool:
 
 
 async def fetch(tx: Any, statement: str, args: Sequence[object]) -> Row:
-    """Runs a statement with $n parameters. The row is empty if it returns none."""
+    """Runs a statement with $n parameters. Returns its row, or an empty tuple if the statement has no result."""
     if hasattr(tx, "fetchrow"):
         return _to_row(await tx.fetchrow(statement, *args))
     if hasattr(tx, "run_sync"):

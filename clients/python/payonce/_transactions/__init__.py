@@ -1,1 +1,5 @@
-"""The handler's transaction. The module base defines the interface, and each kind of data layer has a subclass."""
+"""The handler's transaction.
+
+base.py defines the interface. There is a subclass for each kind of data layer: the library, such as SQLAlchemy or a plain driver, through
+which the application uses the database.
+"""

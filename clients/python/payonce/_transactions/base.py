@@ -11,7 +11,10 @@ from .._postgres.statements import Call, Row
 class Ending(Enum):
     CONFIRMED = auto()
     REPORTED = auto()
-    """The data layer reported a commit, but may have hidden a rollback or a cancelled wait for the standby."""
+    """The data layer reported a commit, but the guard must confirm it.
+
+    The data layer may have hidden a rollback, or PostgreSQL's wait for the synchronous standby may have been cancelled.
+    """
     NEEDLESS = auto()
     """There was nothing to commit: the handler has committed its work itself, or did none."""
     FAILED = auto()
@@ -25,13 +28,19 @@ class Transaction(ABC):
     """The transaction that the handler writes in. The order of calls is claim (if there is a key), start, and then commit or rollback."""
 
     tenant_evidence = ""
-    """After claim, describes the evidence that the application has tenants. It is empty if there is none."""
+    """If claim finds a setting that suggests several tenants, this is its name. The guard then warns if the scope has only one part."""
     closing_state = "open"
-    """The state passed to the closing SQL call. With "committing", that call raises on failure, so COMMIT can be sent along with it."""
+    """The p_transaction argument of the SQL call that stores the response.
+
+    With "committing", that call raises an error if it cannot store the response. COMMIT can then be sent without awaiting the result.
+    """
     was_bypassed = False
     """True if the handler ended the transaction directly on the driver, and so may have committed it."""
     commit_here: Commit | None = None
-    """If set, commits a call on the application's connection after this transaction has ended, so the guard's pool is not needed."""
+    """An optional function that commits an SQL call on the application's connection, after this transaction has ended.
+
+    The attempt uses it to record the response without taking a connection from the guard's pool.
+    """
     advice = ""
     """A hint for the log about the usual reason why this kind of transaction fails to commit."""
 
@@ -49,7 +58,10 @@ class Transaction(ABC):
             raise TypeError("run needs an asynchronous transaction, and run_sync a synchronous one")
 
     def count_places(self) -> int | None:
-        """Returns how many duplicates may wait at the same time, or None if a waiting one holds none of the application's connections."""
+        """Returns how many duplicate requests may wait for a key at the same time.
+
+        None means that a waiting request holds none of the application's connections, so the application's pool sets no limit.
+        """
         return None
 
     @abstractmethod
@@ -82,7 +94,10 @@ class Transaction(ABC):
 
     @abstractmethod
     async def commit(self, close: Call | None) -> Ending:
-        """Runs the SQL call `close`, and commits if its outcome is "completed". This always ends the transaction."""
+        """Runs `close`, the SQL call that stores the response, and commits if that call returns "completed".
+
+        close is None for a request without a key. The transaction ends in every case.
+        """
 
     @abstractmethod
     async def rollback(self) -> None: ...

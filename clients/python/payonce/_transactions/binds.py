@@ -47,10 +47,12 @@ def protect_outer_transaction(session: Any, connection: Any) -> None:
 
 
 def borrow_connection(session: Any, bind: Any, has_listeners: bool) -> tuple[Any, Callable[[], object]]:
-    """Returns a connection like the handler's, for a session that has none, and a function to roll it back and release it.
+    """Gets a temporary connection for a session that has none yet. Also returns a function that rolls it back and releases it.
 
-    Applications set a tenant's search path or role in listeners, so a transaction is begun to trigger them. It is begun on a copy of the
-    session, for two reasons: the handler may want to begin its own transaction, and a rollback would expire the real session's objects.
+    The connection needs the settings that the handler will get. Applications set a tenant's search path or role in listeners that run
+    when a transaction begins. So if there are listeners, this function begins a transaction.
+    It does so on a copy of the session, for two reasons: the handler may want to begin its own transaction, and a rollback would expire the
+    real session's objects.
     """
     try:
         if not (has_listeners or isinstance(bind, Connection)):

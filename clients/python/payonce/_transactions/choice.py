@@ -1,5 +1,6 @@
-"""Chooses the Transaction class for the option transaction=. The stand-in's transactions use the application's data layer, but none of
-the guard's SQL.
+"""Chooses the Transaction class for the option transaction=.
+
+Under payonce.testing.stand_in, a transaction still commits or rolls back, but runs none of the guard's SQL.
 """
 
 import functools
@@ -19,7 +20,7 @@ from .pooled import PooledTransaction
 
 
 class _PlainTransaction(Transaction):
-    """A context manager that commits on exit."""
+    """The transaction that the stand-in uses. It only enters and exits a context manager that commits on exit."""
 
     def __init__(self, open_manager: Callable[[], Any]) -> None:
         self._open, self._exit = open_manager, AsyncExitStack()
@@ -49,7 +50,7 @@ class _NoConnection:
 async def _manage_fake(session: Any) -> AsyncIterator[Any]:
     async def end(name: str) -> None:
         method = getattr(session, name, None)
-        # Skip it if the handler has called the mock, since a test may assert a single call.
+        # Do not call the mock's commit or rollback if the handler already has, because a test may assert a single call.
         if method and getattr(method, "called", False) is not True:
             result = method()
             if inspect.isawaitable(result):
@@ -70,7 +71,7 @@ def is_real(session: object) -> bool:
 
 @functools.cache
 def load_session_transaction() -> Callable[[Any, bool], Transaction]:
-    """Imports the session module only when needed, because SQLAlchemy is optional, and the import adds listeners to it."""
+    """Returns SessionTransaction, importing it on first use. SQLAlchemy is optional, and the import registers global event listeners."""
     from .session import SessionTransaction
 
     return SessionTransaction

@@ -1,5 +1,6 @@
-"""Detects a commit that bypasses the data layer, through the driver's method or raw SQL. The driver's status is not enough, because it
-changes again when the next transaction begins.
+"""Detects a handler that commits directly on the driver, with connection.commit() or raw SQL, bypassing its data layer.
+
+Checking the driver's transaction status is not enough, because the handler's next statement may begin a new transaction.
 """
 
 import re
@@ -16,7 +17,7 @@ _COMMIT = re.compile(
 
 
 def _count_statements(base: Any, counter: list[int]) -> Any:
-    """Returns a subclass of a cursor class, or of asyncpg's connection class, that counts COMMIT statements."""
+    """Returns a subclass of base whose execute method counts COMMIT statements. base is a cursor class or asyncpg's connection class."""
 
     def execute(self: Any, query: Any, *args: Any, **kwargs: Any) -> Any:
         text = query
@@ -32,8 +33,8 @@ def _count_statements(base: Any, counter: list[int]) -> Any:
 def _count_calls(connection: Any, counter: list[int]) -> list[int]:
     """Wraps connection.commit to count its calls.
 
-    Two kinds of object are left unwrapped. psycopg2's connection accepts no new attributes, although a pool's proxy around it does. On a
-    tracer's proxy, the wrapper would call itself.
+    Only objects of psycopg 3 and SQLAlchemy are wrapped. A psycopg2 connection accepts no new attributes, so only SQLAlchemy's pool proxy
+    around it can be wrapped. On a tracing library's proxy, the wrapper would call itself forever.
     """
     if not (type(connection).__module__.partition(".")[0] in ("psycopg", "sqlalchemy") and hasattr(connection, "__dict__")):
         return counter
@@ -62,7 +63,10 @@ def _install_counter(raw: Any) -> list[int]:
 
 
 class CommitWatch:
-    """Watches one transaction. link is None for a driver that the guard does not know, and pooled is a pool's proxy, if there is one."""
+    """Detects whether one transaction was ended directly on the driver.
+
+    link is None if the guard does not know the driver. pooled is SQLAlchemy's pool proxy for the connection, if there is one.
+    """
 
     def __init__(self, link: Link | None, pooled: Any = None) -> None:
         if link and not link.commits:

@@ -1,4 +1,7 @@
-"""The connection that the handler gets for a transaction that the guard has opened and sealed (so that the handler cannot commit it)."""
+"""The connection that the handler gets as claim.tx when the guard opens the transaction.
+
+The guard "seals" that transaction: it runs the statement SEAL, after which COMMIT fails until the guard runs UNSEAL.
+"""
 
 import functools
 import inspect
@@ -17,10 +20,10 @@ _IS_UNWRITTEN: Call = ("SELECT pg_catalog.pg_current_xact_id_if_assigned() IS NU
 
 
 class Opening:
-    """Handles statements that must run before the transaction takes its snapshot, such as LOCK or SET TRANSACTION.
+    """Lets a handler start with statements that must run before the transaction takes its snapshot, such as LOCK or SET TRANSACTION.
 
-    The guard has already sent its seal, the statement that makes a handler's COMMIT fail, and that took the snapshot. So the transaction
-    is restarted with the handler's statements first, and then sealed again.
+    The guard has already run SEAL, the statement that makes a handler's COMMIT fail, and SEAL takes the snapshot. So this class restarts
+    the transaction, runs the handler's statements, and then runs SEAL again.
     """
 
     def __init__(self, link: Link) -> None:
@@ -28,9 +31,10 @@ class Opening:
         self._statements: list[str] = []
 
     async def admit(self, statement: str) -> None:
-        """Notes a statement that takes no snapshot, and restarts the transaction if it must precede the snapshot.
+        """Records one of the handler's first statements, which must be a statement that takes no snapshot.
 
-        Call this until the handler's first statement that takes one.
+        For LOCK or a change of isolation level, it restarts the transaction, unless the transaction has already written.
+        Stop calling this once the handler has sent a statement that takes a snapshot.
         """
         self._statements.append(statement.rstrip().removesuffix(";"))
         if _PRECEDES_SNAPSHOT.search(statement) and (await self.link.fetch(_IS_UNWRITTEN))[0]:
@@ -62,19 +66,20 @@ class Loan:
         if name == "rollback":
             return self._roll_back
         if inspect.ismethod(value) and value.__self__ is connection:
-            # Bind it to the loan, so that a saved method or its cursor also stops working with the loan.
+            # Bind the method to this proxy. The handler may keep the method, or a cursor that it returns, and both must stop
+            # working when the request ends.
             value = MethodType(value.__func__, self)
         if opening and name == "execute":
             execute = functools.partial(self._execute_first, opening.link.is_blocking, value)
             return (lambda *args, **kwargs: drive(execute(*args, **kwargs))) if opening.link.is_blocking else execute
-        vars(self)["_payonce_opening"] = None  # stop tracking: the guard cannot see the statements that other members send
+        vars(self)["_payonce_opening"] = None  # stop tracking: the guard sees only statements that go through execute
         return value
 
     def __setattr__(self, name: str, value: Any) -> None:
         setattr(self._get_connection(), name, value)
 
     def _roll_back(self) -> Any:
-        """Ends the loan and rolls back. The rollback runs on the real connection, because it could not finish on an ended loan."""
+        """Disables this proxy, and then rolls back on the real connection. A rollback through the disabled proxy would raise."""
         connection = self._get_connection()
         recall(self)
         return connection.rollback()

@@ -60,7 +60,10 @@ class ManagedTransaction(Transaction):
         self._is_trusted = inspect.ismethod(function) and function.__name__ in ("begin", "connection") and (
             isinstance(function.__self__, SuppliedPool) or function.__module__.startswith(("psycopg_pool.", "sqlalchemy."))
         )
-        """True for the known methods of psycopg_pool and SQLAlchemy. Any other function could hide a rollback, or not commit at all."""
+        """True if the function is a known begin or connection method, of psycopg_pool, SQLAlchemy or SuppliedPool.
+
+        Any other function could hide a rollback, or not commit at all.
+        """
 
     def is_blocking(self) -> bool:
         if self._is_blocking is None:
@@ -123,7 +126,7 @@ class ManagedTransaction(Transaction):
                 if provided.is_in_test and key.may_lock:
                     row = await key.lock_inside(provided.fetch)
                 else:
-                    await self._leave(RollbackError())  # end this transaction, because the handler's must begin after the claim
+                    await self._leave(RollbackError())  # roll back, because the handler's transaction must begin after the claim
                     row = await key.claim_apart()
             return row
         finally:
@@ -134,10 +137,10 @@ class ManagedTransaction(Transaction):
         return link.is_idle() or self._is_trusted or provided.is_own_transaction
 
     async def _commit_call(self, call: Call, deadline: Deadline) -> Row:
-        """Commits a call on a connection from the application's function.
+        """Commits a call on a connection from the function that the application passed as transaction=.
 
-        If the function began a transaction, the commit discards any settings that the function made in it. The connection is then given
-        back, and the handler gets a new one from the function.
+        That function may have begun a transaction and run SET LOCAL, and the commit discards such settings. So if a transaction was open,
+        the connection is given back, and the function is called again for the handler.
         """
         provided = await self._open(deadline)
         link = provided.link
@@ -193,7 +196,8 @@ class ManagedTransaction(Transaction):
             if isinstance(error, RollbackError):
                 return Ending.FAILED
             raise
-        # Do not watch a connection from asyncpg's pool, which takes it back before the guard could remove its listener.
+        # Do not listen for standby warnings on a connection from asyncpg's pool. The pool would take the connection back before
+        # the guard could remove its listener.
         is_watched = self._is_trusted and not provided.is_from_asyncpg_pool
         with link.watch_standby() if link and is_watched else nullcontext(["unknown"]) as warnings:
             await self._leave(None)

@@ -67,8 +67,8 @@ class PooledTransaction(Transaction):
         link = self._link
         assert link
         try:
-            # If the handler has ended the transaction, fail now, because the closing call would commit by itself. If the handler
-            # has also begun a new one, the unseal statement fails below.
+            # If the handler has ended the transaction, fail now. Otherwise the call that stores the response would commit on its
+            # own. If the handler has ended it and begun another, this check passes, but UNSEAL fails below.
             if link.is_idle():
                 await self._end(link, "ROLLBACK")
                 return Ending.FAILED

@@ -1,4 +1,4 @@
-"""A SQLAlchemy session or connection that a route's function provides, such as Session.begin."""
+"""Supports a transaction= function that yields a SQLAlchemy session or connection, such as Session.begin."""
 
 from typing import Any
 
@@ -50,7 +50,8 @@ class _ProvidedLayer(Provided, Watcher):
         watch(self._connection, None)
 
     def note_statement(self, connection: Any, statement: str) -> None:
-        # A statement with parameters cannot be resent without the driver.
+        # Stop watching at the first statement that takes a snapshot or may have parameters. The Opening class resends only a
+        # statement's text, so it could not supply the parameters.
         if not self._opening or takes_snapshot(statement) or "%" in statement:
             self.recall()
         else:

@@ -1,6 +1,7 @@
-"""Claims a key on another connection when the handler's transaction is already open, using that transaction's schema and role.
+"""Claims a key on another connection when the handler's transaction is already open.
 
-A response is never replayed under another schema.
+The claim uses that transaction's role and records its schema. Each tenant may have its own schema, so a stored response is never replayed
+to a request under another schema.
 """
 
 import json
@@ -16,7 +17,8 @@ _PATH_ENTRY = re.compile(r'"((?:[^"]|"")*)"|([^\s,]+)')
 async def read_surroundings(key: Key, fetch: Fetch, suffix: str, may_query: bool) -> bool:
     """Copies a transaction's schema and role to key, and reports whether its isolation level is above READ COMMITTED.
 
-    Unless may_query is true, it uses only SHOW. A query would take the handler's snapshot, and fix its isolation level.
+    If may_query is false, it runs only SHOW in that transaction. A SELECT would take the transaction's snapshot, and the handler could then
+    no longer change the isolation level.
     """
 
     async def show(setting: str) -> str:
@@ -38,8 +40,11 @@ async def read_surroundings(key: Key, fetch: Fetch, suffix: str, may_query: bool
 
 
 async def claim_beside(key: Key, fetch: Fetch, suffix: str, has_snapshot: bool | None) -> Row:
-    """Claims the key on one of the guard's connections, with a lock if the open transaction could not see a new row. has_snapshot
-    is None if the data layer has seen none of the transaction's statements.
+    """Claims the key on one of the guard's connections, while the handler's transaction is open.
+
+    Above READ COMMITTED, a transaction that already has its snapshot would not see a new claim row. The key is then held with a lock, if
+    the route allows that.
+    has_snapshot is None if the guard has seen none of the transaction's statements. It then assumes that there is a snapshot.
     """
     is_isolated = await read_surroundings(key, fetch, suffix, bool(has_snapshot))
     if is_isolated and has_snapshot is not False and key.may_lock and key.database.can_lend():

@@ -40,7 +40,7 @@ class SessionTransaction(Transaction, Watcher):
         self._is_async = self._given is not self._session
         self._postponed: list[tuple[Any, str]] = []
         self._watched: list[Any] = []
-        self._open: dict[Any, CommitWatch] = {}  # the watch of each connection's current transaction
+        self._open: dict[Any, CommitWatch] = {}  # watches each connection's current transaction
         self._pending_before: set[int] = set()
         self._final: Any = None  # the transaction that was open when the handler returned
         self._is_connected = self._may_commit = self._must_close = self._has_left = False
@@ -131,7 +131,7 @@ class SessionTransaction(Transaction, Watcher):
         session._payonce = self
 
     async def resume(self, claim: Claim, is_open: bool) -> None:
-        """Does not roll back. The retrying decorator decides that, as it would without the guard."""
+        """Prepares for a decorator's retry of the handler. Rolling back is left to the decorator, as it would be without the guard."""
         self._stop_postponing()
         self._has_left = self._must_close = False
 
@@ -168,8 +168,8 @@ class SessionTransaction(Transaction, Watcher):
 
     def note_end(self, connection: Any, is_commit: bool) -> None:
         self._check_driver(connection)
-        # Seal the transaction, so that PostgreSQL refuses a commit that bypasses the session. Raising here instead would skip
-        # the rollback.
+        # This commit bypasses the session, so the guard has not checked the claim. SEAL makes PostgreSQL refuse the commit.
+        # Raising an exception here would also stop it, but would skip the rollback.
         if is_commit and not self._may_commit and connection.dialect.name == "postgresql":
             connection.exec_driver_sql(SEAL)
         self._open.pop(connection, None)
@@ -195,8 +195,8 @@ class SessionTransaction(Transaction, Watcher):
             self._is_connected = self._may_commit = self._is_committed = False
 
     def leave(self, error: BaseException | bool) -> None:
-        # After an error, close a dependency's session as the dependency would. Unlike a rollback, closing leaves its objects
-        # readable for error handlers.
+        # After an error, close a session that comes from a FastAPI dependency, as the dependency itself would. Unlike a rollback,
+        # closing leaves the session's objects readable for error handlers.
         self._must_close |= bool(error) and self._is_dependency
         if self._has_left:
             return
@@ -204,8 +204,8 @@ class SessionTransaction(Transaction, Watcher):
         if not self._is_used:
             self._is_used = bool(self._list_pending() - self._pending_before) or (self._has_begun and _is_failed_checkout(error))
         self._final = self._session.get_transaction()
-        # Postpone the dependency's commit and close. In FastAPI 0.106 to 0.117, or with scope="function", they run before the
-        # response exists.
+        # Postpone the dependency's commit and close, so that the response can be stored in this transaction. In FastAPI 0.106 to
+        # 0.117, or with scope="function", a dependency exits before the response exists.
         if self._final:
             self._postpone(self._final, "commit", lambda *_, **__: None)
             if not error:
@@ -242,22 +242,22 @@ class SessionTransaction(Transaction, Watcher):
             self._may_commit, self._has_late_statement, self._is_committed = True, False, False
             if not link:
                 session.commit()
-                # Inside a test's transaction, skip the confirmation, which would block on the key's row that the test keeps
-                # locked.
+                # REPORTED makes the guard confirm the commit on another connection. Inside a test's transaction that would block,
+                # because the test keeps the key's row locked.
                 return Ending.CONFIRMED if self._is_nested else Ending.REPORTED
             with link.watch_standby() as warnings:
                 if close and is_together:
                     self._open.clear()
                     self._wait(link.commit_with(close, "COMMIT"))  # the session then finds nothing left to commit, and runs its hooks
                 session.commit()
-            # A listener's statement may have failed, which turns COMMIT into a silent rollback, so the commit then needs
-            # confirming.
+            # If a commit listener ran a statement and that statement failed, PostgreSQL has silently turned COMMIT into a
+            # rollback. So after any such statement, return REPORTED, which makes the guard confirm the commit.
             return Ending.REPORTED if warnings or self._has_late_statement else Ending.CONFIRMED
         except Exception:
             if not (self._is_committed and self._may_commit):
                 raise
             log.exception("the handler's transaction has committed, but an after_commit listener raised")
-            self._must_close = True  # after a failed commit, the session can only be closed
+            self._must_close = True  # after commit() has raised, the session can only be closed
             return Ending.REPORTED
         finally:
             self._end()
@@ -312,7 +312,7 @@ def _is_failed_checkout(error: object) -> bool:
 
 
 def _forward_event(name: str, method: Callable[..., None]) -> None:
-    """Adds one listener for all sessions, as the module events does for connections."""
+    """Registers one listener for all sessions, which passes the event to the session's SessionTransaction, if it has one."""
 
     def forward(session: Session, *args: Any) -> None:
         if transaction := vars(session).get("_payonce"):

@@ -56,14 +56,14 @@ class _Exchange:
     claim: Claim | None = None
     started: Attempt | None = None
     attempt: Attempt | None = None
-    """The same as started until the middleware finishes the attempt, and None afterwards."""
+    """The attempt that the middleware still has to finish, if any. The field `started` keeps the attempt after that."""
     guard: "Guard | None" = None
     is_direct: bool = False
     """A test has called the view without the middleware."""
     request: Any = None
     """The request that the view gets, which may be REST framework's."""
     answer: Response | None = None
-    """A replay or a refusal. The middleware sends it even if the application's code changes or replaces it."""
+    """The guard's own response: a replay, or an error such as 409. The middleware sends it even if the application changes it."""
     session_key: str | None = None
 
 
@@ -146,7 +146,10 @@ class Middleware:
 
 @receiver(got_request_exception)
 def _abort(request: Any = None, **_: Any) -> None:
-    """Rolls back on got_request_exception, which also reports errors that process_exception misses, such as a missing response."""
+    """Rolls back the view's transaction when Django signals an exception.
+
+    The signal also covers errors that process_exception never sees, such as a view that returns None.
+    """
     exchange: _Exchange | None = getattr(request, "_payonce", None)
     if exchange and exchange.attempt:
         drive(exchange.attempt.abort())
@@ -157,9 +160,9 @@ def _get_session_key(request: Any) -> str | None:
 
 
 def _restore_session(request: Any, earlier_key: str | None) -> None:
-    """Repairs the session after a rollback has removed the row that the view created for it.
+    """Saves the session again if the view created it and the rollback removed its row.
 
-    SessionMiddleware would otherwise respond 400.
+    Without the row, SessionMiddleware would respond 400.
     """
     if (key := _get_session_key(request)) and key != earlier_key and not request.session.exists(key):
         request.session.save(must_create=True)
@@ -241,7 +244,10 @@ class Guard(Runner):
             self.close()  # otherwise the test runner could not drop its database
 
     def _count_places(self) -> int:
-        """Returns how many duplicates may wait. The server's thread count is unknown, so the limit is 2, or 1 for a small pool."""
+        """Returns how many duplicate requests may wait for a key at the same time.
+
+        Each one holds a web server thread, and the number of threads is unknown. So the limit is 2, or 1 if Django's pool is small.
+        """
         pool = getattr(connections[self._using], "pool", None) if self._using in connections else None
         return min(count_share(None), count_share(getattr(pool, "max_size", None)))
 
@@ -255,8 +261,8 @@ class Guard(Runner):
 
         scope identifies the caller: a function of the request or a constant. Either may give a tuple, such as (tenant, user).
         transaction commits the view's writes together with the response.
-        durable_claim always commits the claim as a row. recovers implies it. Otherwise the guard holds the key with a lock in two cases:
-        inside a TestCase, and when a transaction above READ COMMITTED is already open.
+        durable_claim always commits the claim as a row, and so does recovers. Without either option, the guard holds the key with a lock in
+        two cases: inside a TestCase, and when a transaction above READ COMMITTED is already open.
         key replaces the Idempotency-Key header: a function of the request that returns the key or None.
         optional lets a request without a key run unguarded.
         classify decides whether a response is a success or a failure, for APIs whose status does not show that.

@@ -25,7 +25,10 @@ def has_tenants(connection: object) -> bool:
 
 
 class SnapshotWatch:
-    """An execute wrapper that notes whether the ATOMIC_REQUESTS transaction ran a query, such as the login, before the guard."""
+    """A Django execute wrapper that records whether the ATOMIC_REQUESTS transaction has taken its snapshot.
+
+    That is the case if a query ran before the guard, for example to authenticate the user.
+    """
 
     has_snapshot: bool | None = None
 
@@ -38,10 +41,10 @@ class SnapshotWatch:
 
 
 class AtomicTransaction(Transaction):
-    """An atomic block from the claim until the middleware has the response. The view's own blocks nest in it.
+    """An atomic block that lasts from the claim until the middleware has the response. The view's own blocks nest in it.
 
-    With ATOMIC_REQUESTS it starts inside Django's block and ends after it. That works because Django tracks nesting on the
-    connection, not in the block objects: the exit of Django's block ends the inner level, and the exit of this block commits.
+    With ATOMIC_REQUESTS, this block starts inside Django's block but ends after it. That works because Django tracks nesting on the
+    connection, not in the block objects. Django's block exits first and only closes the inner level. This block exits last and commits.
     """
 
     advice = "; a view must not catch a database error outside an atomic block, or call set_rollback, and then succeed"
@@ -101,7 +104,7 @@ class AtomicTransaction(Transaction):
 
     async def start(self, claim: Claim) -> None:
         self._block.enter_context(transaction.atomic(self._using, savepoint=self._is_nested))
-        # Insert at the front, because Django pops its wrappers from the end.
+        # Insert at the front. When another wrapper's block ends, Django pops the last entry, which must not be this one.
         self._connection.execute_wrappers.insert(0, self._note_statement)
         self._block.callback(self._connection.execute_wrappers.remove, self._note_statement)
         self._claim, claim.tx, self._has_left = claim, self._connection, False
@@ -151,7 +154,8 @@ class AtomicTransaction(Transaction):
                 await link.commit_with(close, "COMMIT")  # Django then finds nothing left to commit, and runs the on_commit hooks
             elif close:
                 await self._fetch(close)
-        # Inside an outer block, skip the confirmation, which would wait for the key's row that the block keeps locked.
+        # REPORTED makes the guard confirm the commit on another connection. Inside an outer transaction that would block, because
+        # the outer transaction keeps the key's row locked.
         return Ending.REPORTED if warnings and not self._is_nested else Ending.CONFIRMED
 
     async def rollback(self) -> None:

@@ -27,9 +27,9 @@ class DjangoDatabase(Database):
         require_postgresql(connections[self._using].vendor)
 
     def require_access(self) -> None:
-        """Opens a Django cursor, which raises if the test runner forbids database access.
+        """Opens a Django cursor, which raises if the current test is not allowed to access the database.
 
-        Such a test may have no test database, in which case the settings still name the real database.
+        The runner may have created no test database for such a test, so the guard's own connections would reach the real database.
         """
         self.check_vendor()
         connections[self._using].cursor().close()
@@ -61,7 +61,10 @@ class DjangoDatabase(Database):
         return link
 
     async def _fetch_alone(self, statement: str) -> Row:
-        """Runs a statement on a new connection of Django's own backend class, which may need more than libpq's parameters."""
+        """Runs a statement on a new connection that Django's database backend opens.
+
+        A custom backend may need more than libpq's parameters to connect.
+        """
 
         def fetch() -> Row:
             database = self._create_connection()

@@ -1,4 +1,4 @@
-"""Reads a request's key, and what its retries must repeat. A request is Django's or REST framework's."""
+"""Reads the idempotency key and the fingerprint of a Django or REST framework request. A retry must have the same fingerprint."""
 
 from typing import Any
 from urllib.parse import quote

@@ -37,7 +37,7 @@ def buffer_response(response: HttpResponseBase) -> Response:
 
 
 def describe_response(response: Any) -> Response:
-    """Approximates the response that a directly called view returned, without rendering it."""
+    """Approximates a view's response without rendering it. This is for tests that call a view directly, without the middleware."""
     if not isinstance(response, HttpResponseBase):  # a mock
         return Response(200, {}, b"")
     if getattr(response, "is_rendered", True):
@@ -74,7 +74,10 @@ def convert_response(response: Response, request: Any) -> HttpResponse:
 
 
 def restore_answer(answer: Response, request: Any, sent: HttpResponseBase) -> HttpResponseBase:
-    """Restores a replay or a refusal that code between the view and the middleware has changed. Added headers are kept."""
+    """Rebuilds the guard's replay or error response, which the application may have changed on its way to the middleware.
+
+    Cookies that the application added are kept. Added headers are kept only if the status and body are unchanged.
+    """
     restored = convert_response(answer, request)
     for name, value in sent.items():
         if name not in restored and (sent.status_code, getattr(sent, "content", None)) == (answer.status, answer.body):

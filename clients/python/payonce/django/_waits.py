@@ -19,8 +19,9 @@ _CANCEL_BLOCKED = (
 
 
 def watch_own_waits(database: Database, own: Any) -> Callable[[], None]:
-    """Watches for a query that is blocked by the view's own transaction, which PostgreSQL does not see as a deadlock.
+    """Cancels a view's query on another connection if it waits for a lock that the view's own transaction holds.
 
+    The query would wait forever, because PostgreSQL does not see this as a deadlock.
     Call this in the view's thread, and call the returned function when the transaction ends.
     """
     others = [other for other in connections.all() if other is not own and other.vendor == "postgresql"]

@@ -1,4 +1,4 @@
-"""Migration operations for the guard's SQL. They do nothing on other databases."""
+"""Migration operations for the guard's SQL. They do nothing unless the database is PostgreSQL."""
 
 from typing import Any
 
@@ -11,7 +11,7 @@ __all__ = ["InstallGuard", "UpgradeGuard"]
 
 
 class UpgradeGuard(Operation):
-    """Installs this package's SQL. Reversing the migration keeps the SQL, which older packages can use."""
+    """Installs this package's SQL. Reversing the migration does nothing, because older package versions also work with the newer SQL."""
 
     def __init__(self, schema: str = "guard") -> None:
         self.schema = schema

@@ -1,4 +1,4 @@
-"""Tests with the real guard, for Django's runner. Each of them uses the same key."""
+"""Tests for Django's test runner that use the real guard. They reuse the same keys, so a key that a test leaves behind is noticed."""
 
 from typing import Any
 from urllib.request import Request, urlopen
@@ -37,7 +37,7 @@ class CommitTest(Retries, TransactionTestCase):
 
 
 class ClientsTest(LiveServerTestCase):
-    """If one of these test clients left a connection open, it would block DROP DATABASE."""
+    """With each kind of test client, the guard must close its connections. An open one would block the runner's DROP DATABASE."""
 
     host = "127.0.0.1"
 

@@ -1,4 +1,4 @@
-"""A Django project. project_cases.py completes a copy of it with the README's views, migration and settings."""
+"""The settings of a test project. project_cases.py copies the project and adds the views, migration and settings from the README."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""An existing suite on SQLite, which sends no key."""
+"""Simulates an application's existing test suite, which runs on SQLite and sends no idempotency keys."""
 
 from unittest.mock import patch
 

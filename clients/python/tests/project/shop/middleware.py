@@ -3,7 +3,7 @@ from typing import Any
 
 
 def choose_tenant(get_response: Any) -> Any:
-    """A replacement for django-tenants, in the variants that do not have it."""
+    """Sets request.tenant when the project runs without django-tenants."""
 
     def respond(request: Any) -> Any:
         request.tenant = SimpleNamespace(pk=1)
