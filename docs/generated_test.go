@@ -40,8 +40,9 @@ func TestGeneratedRunbook(t *testing.T) {
 	generated.File(t, "docs/failover.md", before+begin+strings.Join(list, "\n")+end+after)
 }
 
-// Every package has the version in internal/version/VERSION. A Go module has its tag instead.
-// This runs before TestGeneratedTranslations, which copies the version from the Java README.
+// This test copies the version in internal/version/VERSION into the Python, Node and Java packages. Go modules need no
+// copy, because their version is a Git tag. The test must run before TestGeneratedTranslations, which copies the Java
+// README's code blocks, including the version, to the Chinese page.
 func TestGeneratedVersions(t *testing.T) {
 	require.Regexp(t, `^\d+\.\d+\.\d+$`, version.Next())
 	const maven = `<artifactId>payonce-[a-z-]+</artifactId>\s*<version>`

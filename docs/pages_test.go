@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// pages are all pages of the repository, by path from here.
+// pages returns the content of every Markdown file in the repository, keyed by its path relative to docs/.
 func pages(t *testing.T) map[string]string {
 	t.Helper()
 	found := map[string]string{}
@@ -41,7 +41,7 @@ var (
 	headings = regexp.MustCompile(`(?m)^#+ (.*)$`)
 )
 
-// anchors are what a heading can be reached by.
+// anchors returns the #fragments that a link to the page can use: one for each heading and each <a> anchor.
 func anchors(page string) map[string]bool {
 	all := map[string]bool{}
 	for _, heading := range headings.FindAllStringSubmatch(fences.ReplaceAllString(page, ""), -1) {
@@ -62,7 +62,7 @@ func anchors(page string) map[string]bool {
 	return all
 }
 
-// Every link between pages leads to something.
+// Every relative link must point to an existing file. If it has a #fragment, that heading or anchor must exist too.
 func TestLinks(t *testing.T) {
 	t.Parallel()
 	all := pages(t)
@@ -92,7 +92,7 @@ func TestLinks(t *testing.T) {
 	require.Greater(t, followed, 100)
 }
 
-// Every target of make that a page names is one.
+// Every make target that a page mentions must exist in the Makefile.
 func TestMakeTargets(t *testing.T) {
 	t.Parallel()
 	makefile, err := os.ReadFile("../Makefile")

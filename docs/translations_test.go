@@ -29,8 +29,9 @@ func readBothLanguages(t *testing.T, name string) (string, string) {
 	return string(english), string(chinese)
 }
 
-// The code blocks of a Chinese page are copied from the English one, in order, so running one page tests both.
-// A diagram has translated labels, and the same arrows.
+// The code blocks of a Chinese page are copied from the English page, in order. So a test that runs the
+// English page's commands covers both pages. Diagrams are not copied, because their labels are translated,
+// but their arrows must match.
 func TestGeneratedTranslations(t *testing.T) {
 	for _, name := range slices.Concat(translated, quickStarts) {
 		english, chinese := readBothLanguages(t, name)
@@ -52,7 +53,7 @@ func TestGeneratedTranslations(t *testing.T) {
 	}
 }
 
-// A translation has the same links and figures as its original, and as many headings, rows and list items.
+// A translation has the same links and numbers as its original, and as many headings, table rows and list items.
 func TestTranslationsSayTheSame(t *testing.T) {
 	t.Parallel()
 	withoutLanguage := strings.NewReplacer(".zh-CN.md", ".md", ".en.png", ".png", ".zh.png", ".png")

@@ -15,8 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// inDoubt begins a charge of order-1 under key pay-1 and leaves it in doubt,
-// long enough ago for its lease to be over.
+// inDoubt starts a charge of order-1 under the key pay-1, and records that the provider call timed out.
+// That leaves the key in doubt.
 func inDoubt(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
 	run(t, conn, `
@@ -27,7 +27,7 @@ func inDoubt(t *testing.T, conn *pgx.Conn) {
 		  FROM guard.idempotency_keys AS k`)
 }
 
-// claimed claims a key that has no charge.
+// claimed claims a key through the guard alone, without starting a charge.
 func claimed(t *testing.T, conn *pgx.Conn, key, lease string) {
 	t.Helper()
 	_, err := conn.Exec(t.Context(), `
@@ -174,8 +174,8 @@ func TestKeysRelease(t *testing.T) {
 	require.Regexp(t, `operator +operator_release +pay-1 +.*reason=no such .trade`, text)
 }
 
-// If somebody else takes the key over at the same moment, the command must not
-// report success.
+// Another request takes the key over while the command is resolving or releasing it. The command must then fail, and
+// say that nothing was recorded.
 func TestKeysThatWereTakenMeanwhile(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -317,9 +317,8 @@ func TestAge(t *testing.T) {
 	}
 }
 
-// An operator copies the merchant reference from the provider's dashboard instead
-// of the transaction ID. The webhook that arrives later must not count as a second
-// payment.
+// By mistake, an operator passes our own reference as --trade-no, instead of the provider's transaction ID. The
+// provider's webhook later brings the real ID, and must not count as a second payment.
 func TestKeysResolveWithTheMerchantReference(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

@@ -21,8 +21,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/tlstest"
 )
 
-// limited starts a server with the API's limits, and with all of its timeouts
-// set to within.
+// limited starts an HTTP server with the API's limits. It sets the read and idle timeouts to the duration within, and
+// turns the write timeout off.
 func limited(t *testing.T, within time.Duration, handler http.HandlerFunc) (address string) {
 	t.Helper()
 	var s settings
@@ -50,7 +50,7 @@ func dial(t *testing.T, address string) net.Conn {
 	return conn
 }
 
-// drip sends a little now and again until the server hangs up.
+// drip writes piece to the connection every 10 ms, until the server closes the connection.
 func drip(conn net.Conn, piece string) {
 	for {
 		if _, err := io.WriteString(conn, piece); err != nil {
@@ -86,8 +86,8 @@ func TestHugeHeadersAreRefused(t *testing.T) {
 	}
 }
 
-// The whole server runs over TLS. It serves a client that verifies its
-// certificate, and the local health check.
+// With a certificate and a key, the server serves only TLS. Both a client that verifies the certificate and the
+// command payonce healthcheck can connect.
 func TestServeOverTLS(t *testing.T) {
 	t.Parallel()
 	ca := tlstest.NewAuthority(t)

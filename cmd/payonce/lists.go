@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// listing is a list command with its filters.
+// listing implements a command such as payonce orders list, and holds the values of its filter flags.
 type listing[T any] struct {
 	settings
 
@@ -68,7 +68,8 @@ CSV has all rows unless you give --limit. Connect as the owner of the schemas.`
 	return cmd
 }
 
-// bounds parses the date flags and validates --state.
+// bounds validates --state and --limit, and sets the query's time range from the date flags. It
+// returns the time zone of --zone.
 func (l *listing[T]) bounds() (*time.Location, error) {
 	if l.query.State != "" && !slices.Contains(l.states, l.query.State) {
 		return nil, fmt.Errorf("--state is %s; it may be %s", sanitize(l.query.State), strings.Join(l.states, ", "))

@@ -51,7 +51,8 @@ func TestHelpGroupsTheCommands(t *testing.T) {
 	require.Regexp(t, `(?s)Try payonce:.* dev .*Install and run:.* serve .*Support and finance:.* orders .*Check and repair:.* doctor `, text)
 }
 
-// It is not parallel, because it signals the whole process, which would end if nothing caught the signal.
+// This test is not parallel, because it sends SIGHUP to the whole test process. If no server catches the
+// signal, the process ends.
 func TestSIGHUPDoesNotEndAServer(t *testing.T) {
 	s := newShop(t, pspsim.BuyerWaits)
 	stop, err := s.serve()

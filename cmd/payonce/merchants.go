@@ -35,8 +35,8 @@ func (s *settings) serverSource(env providers.Environment) (source merchants.Sou
 	return source, nil
 }
 
-// loadMerchants reads the merchants for a command. If payonce dev serves this database, they use its simulated
-// providers.
+// loadMerchants reads the merchants' configuration for a command. If payonce dev serves this database, the merchants
+// get the simulated providers of payonce dev.
 func (s *settings) loadMerchants(databaseURL string) (merchants.Set, error) {
 	source := merchants.Source{Path: s.merchantsFile, Env: os.Getenv}
 	if dev, ok := s.readSimulated(databaseURL); ok {
@@ -50,8 +50,8 @@ func lookupIn(variables map[string]string) providers.Environment {
 	return func(name string) string { return variables[name] }
 }
 
-// watchAccounts logs warnings about missing provider accounts that unresolved payments still need, unsigned
-// webhooks and expiring certificates.
+// watchAccounts logs a warning if an unresolved payment needs a provider account that is not configured. It also warns
+// of unsigned merchant webhooks and of expiring certificates.
 func watchAccounts(ctx context.Context, db guard.DB, set merchants.Set, log *slog.Logger) {
 	report, err := doctor.CheckAccounts(ctx, db, set.Providers())
 	if err != nil && ctx.Err() == nil {
@@ -70,14 +70,14 @@ func watchAccounts(ctx context.Context, db guard.DB, set merchants.Set, log *slo
 	watching.Wait()
 }
 
-// reloader keeps a server's merchants up to date.
+// reloader reloads a server's merchants file on SIGHUP.
 type reloader struct {
 	signals <-chan os.Signal
 	load    merchantLoader
 	db      guard.DB
-	// apply switches requests to a new set.
+	// apply makes the server handle requests with the reloaded merchants.
 	apply func(merchants.Set)
-	// jobs run in the background, and start again with each new set.
+	// jobs run in the background. After each reload, they are restarted with the new merchants.
 	jobs []func(context.Context, merchants.Set)
 	log  *slog.Logger
 }
@@ -96,7 +96,8 @@ func (r reloader) run(ctx context.Context, set merchants.Set) {
 	}
 }
 
-// awaitReload returns when a valid file has been applied, or ctx has ended.
+// awaitReload waits for SIGHUP, then loads, applies and returns the new merchants. If the file is invalid, it logs the
+// error and waits for the next signal. If ctx ends first, it returns old.
 func (r reloader) awaitReload(ctx context.Context, old merchants.Set) merchants.Set {
 	for {
 		select {

@@ -39,7 +39,7 @@ func (l logChannel) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// It is not parallel, because it signals the whole process.
+// This test is not parallel, because it sends SIGHUP to the whole test process.
 func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	s := settings{merchantsFile: filepath.Join(t.TempDir(), "merchants.yaml")}
 	source, err := s.serverSource(lookupIn(nil))
@@ -69,8 +69,8 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	require.Contains(t, reload("tea", "Cafe"), "still has an API key")
 	require.Empty(t, applied)
 
-	// After a restart there is no previous set, so only a merchant's orders
-	// show that it was listed.
+	// A restarted server does not know the previous merchants file. It can tell that a merchant was dropped from the
+	// file only if that merchant has orders that are flagged as listed.
 	require.NoError(t, merchants.Set{}.CheckComplete(t.Context(), owner, nil))
 	run(t, owner, `INSERT INTO payments.orders (merchant, order_id, listed, amount, currency, status, created_at, updated_at)
 		VALUES ('cafe', '1001', true, 100, 'CNY', 'pending', now(), now())`)

@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
-// newLog returns a server's logger, which writes JSON lines to standard error. It ignores SIGPIPE, because Go would
-// otherwise end the program when the log's reader goes away.
+// newLog returns a server's logger, which writes JSON lines to standard error. It also makes the process ignore
+// SIGPIPE. Otherwise, Go would end the program if the process that reads the log exits.
 func newLog() *slog.Logger {
 	signal.Ignore(syscall.SIGPIPE)
 	return slog.New(httpserver.LogHandler(slog.NewJSONHandler(os.Stderr, nil)))

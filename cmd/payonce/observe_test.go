@@ -87,8 +87,8 @@ func TestServeIsTraced(t *testing.T) {
 	}
 }
 
-// After a failover, the database's host name may briefly resolve to a standby.
-// The server must work again as soon as it resolves to the primary.
+// After a failover, the database's host name may briefly resolve to a read-only standby. The pool must not keep those
+// connections, so that writes work again as soon as the name resolves to the primary.
 func TestServersKeepNoConnectionThatTakesNoWrites(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -117,8 +117,8 @@ func TestServersKeepNoConnectionThatTakesNoWrites(t *testing.T) {
 	require.NoError(t, claim("after"))
 }
 
-// The command in docs/observability.md computes the same key hash as the log
-// has.
+// docs/observability.md shows a shell command that hashes an idempotency key. Its output must equal the hash that the
+// server logs for that key.
 func TestLogIsFoundByKeyHash(t *testing.T) {
 	t.Parallel()
 	manual, err := os.ReadFile("../../docs/observability.md")

@@ -73,7 +73,8 @@ awaits its money.`,
 	return cmd
 }
 
-// chooseCharge returns the charge that was named, or else the order's only open one, or else its latest.
+// chooseCharge returns the ID of the charge to end. If the command line names none, it picks the order's only open
+// charge, or the latest charge if none is open. With several open charges, it returns an error.
 func chooseCharge(order operator.Order, named []string) (string, error) {
 	if len(named) > 0 {
 		return named[0], nil

@@ -21,8 +21,7 @@ var repaymentRefusals = map[string]string{
 	"gone":               "the order has no repayment with that reference",
 }
 
-// repaymentCommand holds the flags that the commands to record and to reverse a
-// repayment share.
+// repaymentCommand holds the flags that record-repayment and reverse-repayment share.
 type repaymentCommand struct {
 	manualAction
 
@@ -36,7 +35,7 @@ func (c *repaymentCommand) addFlags(cmd *cobra.Command) {
 	_ = cmd.MarkFlagRequired("reference")
 }
 
-// withOrder checks the reference and looks the order up.
+// withOrder validates --reference, looks the order up, and calls do.
 func (c *repaymentCommand) withOrder(ctx context.Context, id string, do func(*operator.Desk, operator.Order, operator.Repayment) error) error {
 	if n := utf8.RuneCountInString(strings.TrimSpace(c.reference)); n < 1 || n > operator.MaxRepaymentReference {
 		return exitError{exitRefused, fmt.Errorf("--reference must have 1 to %d characters", operator.MaxRepaymentReference)}

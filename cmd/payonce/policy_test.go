@@ -11,7 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// reconcile runs the command with the providers' settings and without the server's flags. It sets the environment.
+// reconcile makes all unresolved attempts due, and runs payonce reconcile without any of the server's flags. It passes
+// the providers' settings in environment variables, so the calling test cannot be parallel.
 func (s *shop) reconcile() {
 	s.t.Helper()
 	for name, value := range s.providers {
@@ -33,7 +34,7 @@ func TestReconcileKeepsTheTTLOfAKey(t *testing.T) {
 	s.expect(http.StatusGatewayTimeout, "/v1/refunds", "refund", refund)
 	require.NoError(t, stop())
 	s.simulator.Disarm()
-	stop, err = s.serve("--key-ttl", "1h") // A later policy does not shorten a key either.
+	stop, err = s.serve("--key-ttl", "1h") // A later server's shorter TTL must not apply to the existing key.
 	require.NoError(t, err)
 	require.NoError(t, stop())
 
@@ -63,7 +64,7 @@ func TestReconcileFollowsTheSecondPaymentPolicy(t *testing.T) {
 			run(t, conn, `SELECT payments.cancel_order('shop', 'order1');
 				UPDATE payments.orders SET cancelled_at = cancelled_at - interval '2 seconds'`) // Providers report whole seconds.
 			s.payAsBuyer("order1")
-			if isVariable { // The servers are of a release that records no policy.
+			if isVariable { // Simulate servers of an older release, which record no policy.
 				run(t, conn, "UPDATE payments.installation SET policy = NULL")
 				t.Setenv("PAYONCE_SECOND_PAYMENT", policy)
 			}
@@ -97,7 +98,8 @@ func TestAnInvalidPrefixIsRefusedUnlessItIsInUse(t *testing.T) {
 	_, err := s.serve("--number-prefix", "shop.eu/")
 	require.ErrorContains(t, err, "--number-prefix")
 
-	// An upgraded installation has orders and no recorded policy.
+	// Simulate an installation that was upgraded from a version that accepted any prefix: it has orders, but no
+	// recorded policy. It may keep its invalid prefix, but may not change to another invalid one.
 	run(t, s.db.Conn(t), `INSERT INTO payments.orders (merchant, order_id, amount, currency, status, created_at, updated_at)
 		VALUES ('shop', '1', 100, 'CNY', 'pending', now(), now())`)
 	for range 2 {

@@ -146,7 +146,8 @@ func (s *proxySettings) proxy(
 	return s.runServer(ctx, listener, server, shutdownHooks{drain: handler.Drain, halt: handler.Halt})
 }
 
-// checkGuard accepts a database that has only the guard, as well as a migrated one.
+// checkGuard checks the database's schema. The proxy accepts either a fully migrated database, or one in which
+// only the guard is installed.
 func (s *proxySettings) checkGuard(ctx context.Context, databaseURL string) error {
 	if s.autoMigrate {
 		return s.checkSchema(ctx, databaseURL)
@@ -195,7 +196,7 @@ func (s *proxySettings) readRoutes() (proxy.Config, error) {
 	return config, nil
 }
 
-// serveProbes serves the probes until the returned function is called.
+// serveProbes serves /healthz, /readyz and /metrics on --probe-listen, until the returned function is called.
 func (s *proxySettings) serveProbes(ctx context.Context, handler http.Handler, log *slog.Logger) (func(), error) {
 	if s.probeListen == "" {
 		return func() {}, nil

@@ -78,7 +78,7 @@ func (s *settings) service(ctx context.Context, adjustments ...func(*payments.Po
 	return service, pool.Close, nil
 }
 
-// prefixFlag lets a command override the prefix that the servers have recorded.
+// prefixFlag adds --number-prefix, which overrides the prefix that the servers have recorded in the database.
 func (s *settings) prefixFlag(flags *pflag.FlagSet) {
 	flags.StringVar(&s.config.NumberPrefix, "number-prefix", "", "the same as for payonce serve; empty: the prefix that the servers use")
 }
@@ -87,13 +87,13 @@ func (s *settings) applyPrefix(policy *payments.Policy) {
 	policy.NumberPrefix = cmp.Or(s.config.NumberPrefix, policy.NumberPrefix)
 }
 
-// newWarningLog returns a logger that keeps everything below warnings out of a command's output.
+// newWarningLog returns a logger for commands, which prints only warnings and errors.
 func newWarningLog() *slog.Logger {
 	return slog.New(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }
 
-// simulated is the file that `payonce dev` writes next to its keys, so that commands on the same database use the same
-// providers.
+// simulated is the content of keys/simulator.json, which `payonce dev` writes. Other commands on the same database
+// read it, so that they use the same simulated providers.
 type simulated struct {
 	DatabaseURL string                       `json:"database_url"`
 	Providers   map[string]string            `json:"providers"`

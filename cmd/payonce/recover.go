@@ -139,7 +139,7 @@ func (c *recoverCall) run(cmd *cobra.Command, desk *operator.Desk) error {
 	return cmp.Or(err, errWait)
 }
 
-// chooseMerchant defaults to the only merchant, if there is just one. It refuses an unknown merchant,
+// chooseMerchant sets --merchant if it was omitted and only one merchant exists. It refuses an unknown merchant,
 // because no look-up could find anything under that name.
 func (c *recoverCall) chooseMerchant(ctx context.Context, desk *operator.Desk) error {
 	names, err := desk.ListMerchants(ctx)
@@ -152,7 +152,7 @@ func (c *recoverCall) chooseMerchant(ctx context.Context, desk *operator.Desk) e
 	return err
 }
 
-// warnOfOrderIDs warns if the file's IDs do not look like the merchant's order IDs. An operator who
+// warnOfOrderIDs warns if the IDs in the --orders file do not look like the merchant's order IDs. An operator who
 // exported the wrong column would otherwise conclude that nothing was lost.
 func (c *recoverCall) warnOfOrderIDs(cmd *cobra.Command, desk *operator.Desk) error {
 	recent, err := desk.ListRecentOrderIDs(cmd.Context(), c.merchant)
@@ -207,8 +207,8 @@ func (c *recoverCall) endWindow(cmd *cobra.Command, desk *operator.Desk) error {
 	if proof = describeProof(verdict, false); err != nil || proof == "" || c.force {
 		return err
 	}
-	// Proof of a loss arrived after the report was read, for example while the confirmation prompt
-	// was waiting. Open the window again.
+	// The window has just been ended, but its verdict shows that commits were lost. That proof arrived after the
+	// report was read, for example during the confirmation prompt. So open the window again.
 	return cmp.Or(desk.OpenRecovery(cmd.Context(), report.Window.Since), refuseToEnd(proof))
 }
 

@@ -75,7 +75,8 @@ func describeProgress(window *operator.RecoveryWindow) string {
 	return progress + "."
 }
 
-// describeProof says why a window should not be ended. It is empty without proof of a loss.
+// describeProof returns a warning against ending the recovery window if there is proof that commits were lost.
+// Otherwise, it returns "".
 func describeProof(verdict operator.LossVerdict, hasRecovered bool) string {
 	const proven = " Ending the window now lets a retry pay a lost charge or refund twice. Left open, it ends by itself."
 	switch {
@@ -136,8 +137,8 @@ func printRecovered(out io.Writer, title string, found []operator.RecoveredMovem
 	return recoveredList.printTable(out, found, 0)
 }
 
-// preview prints what the providers have and the database lacks. A provider that fails does
-// not hide what the others report.
+// preview implements --dry-run: it prints the payments and refunds that the providers have and the database lacks. If
+// one provider fails, the results of the others are still printed.
 func (c *recoverCall) preview(cmd *cobra.Command, desk *operator.Desk, window *operator.RecoveryWindow) error {
 	if c.since.IsZero() && window.IsOpen() {
 		c.since = window.Since

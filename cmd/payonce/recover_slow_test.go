@@ -24,7 +24,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
-// Every command of docs/failover.md runs, on a backup that lacks two payments and a refund.
+// This test runs every command of docs/failover.md, with a backup that lacks two payments and a refund.
 func TestFailoverRunbook(t *testing.T) {
 	page, err := os.ReadFile("../../docs/failover.md")
 	require.NoError(t, err)
@@ -56,21 +56,22 @@ func TestFailoverRunbook(t *testing.T) {
 	var running sync.WaitGroup
 	running.Go(func() {
 		for ; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
-			_ = server.Recover(ctx) // the report shows a failure
+			_ = server.Recover(ctx) // an error would show in the report that is checked below
 		}
 	})
 	defer running.Wait()
 	defer stop()
 	require.Regexp(t, "Recovered from the providers"+lost, runNextBlock())
 	require.Contains(t, runRunbookLine(t, "payonce recover --dry-run --orders orders.txt"), "Missing from the database: 0")
-	// Step 6 repeats the lost refund, which stays in the report. A new refund does not enter it.
+	// Repeat the lost refund (key k3), as step 6 of the runbook says, and also make a new refund. The report must
+	// still list the lost refund as recovered, and must not list the new one.
 	for key, amount := range map[string]string{"k3": "300", "new": "100"} {
 		got := servertest.NewClient(served.API, "sk_test_shop").Post(t.Context(), "/v1/refunds", key, `{"order_id":"order-alipay","amount":`+amount+`}`)
 		require.Equal(t, http.StatusCreated, got.Status, got)
 	}
 	require.Regexp(t, "Recovered from the providers"+lost, runRunbookLine(t, "payonce recover"))
-	// The next block of the page is for a failover that lost nothing. This test has lost
-	// commits, so the command needs --force.
+	// The runbook's next command, payonce recover --end, is meant for a failover that lost nothing. This test has lost
+	// commits, so the command is refused until --force is added.
 	args, _ := payonceLine(t, blocks[0][1])
 	text, code := command(t, "yes\n", args...)
 	require.Equal(t, exitRefused, code, text)
@@ -133,7 +134,8 @@ func openPrefixedServer(t *testing.T, databaseURL string) *server.Server {
 	return served
 }
 
-// backUpThenPay leaves payonce.dump in a new working directory.
+// backUpThenPay changes to a new working directory, pays one order, and calls backUp to write payonce.dump there. It
+// then makes two payments and a refund, which the backup lacks.
 func backUpThenPay(t *testing.T, backUp func() string) *pspsim.Simulator {
 	t.Helper()
 	keys := psptest.Keys(t)

@@ -111,8 +111,9 @@ const countOpenWindows = `SELECT count(*)::text FROM payments.recoveries WHERE e
 
 func TestRecoverEndLeavesTheWindowOpenAfterAnAdoption(t *testing.T) {
 	t.Parallel()
-	// The report lists only adopted charges that have succeeded. For the pending one, only the verdict shows
-	// that commits were lost.
+	// A charge is "adopted" when the database has lost it and payonce recreates it from the provider's data. The
+	// report lists such a charge only if it has succeeded. If it is pending, --end learns of the loss only from the
+	// verdict that is stored when the window ends.
 	for _, status := range []string{"succeeded", "pending"} {
 		db := pgtest.New(t)
 		_, err := db.Conn(t).Exec(t.Context(), `

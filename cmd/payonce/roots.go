@@ -1,4 +1,5 @@
 package main
 
-// TLS to providers and databases needs root certificates, which an image built from scratch lacks.
+// TLS connections to providers and databases need root certificates. This import embeds them for systems that have
+// none, such as a container image built FROM scratch.
 import _ "golang.org/x/crypto/x509roots/fallback"

@@ -2,7 +2,7 @@ package main
 
 import "errors"
 
-// secondPayment is the flag --second-payment.
+// secondPayment is the value of the flag --second-payment. It stores true for "refund" and false for "case".
 type secondPayment struct{ to *bool }
 
 // String implements pflag.Value.

@@ -26,8 +26,8 @@ type stopped struct {
 	ended   chan error
 }
 
-// stopWhileRunning serves one request that ends when release is closed or the
-// server halts it, and stops the server in the middle.
+// stopWhileRunning starts a server, sends it a slow request, and tells the server to stop while that request runs. The
+// request ends when release is closed, or when the server calls its halt hook.
 func stopWhileRunning(t *testing.T, s *settings, release chan struct{}) *stopped {
 	t.Helper()
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -104,8 +104,8 @@ func (s silent) Query(ctx context.Context, _ psp.Trade) psp.Result {
 	return psp.Result{}
 }
 
-// At shutdown, the reconciler gets no more time than requests do, however long a
-// provider takes.
+// At shutdown, the reconciler's provider calls are cancelled after --stop-within, just as requests are. A provider
+// that never responds does not keep the server running.
 func TestStopHaltsTheReconciler(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

@@ -20,7 +20,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// shop is a database with an API key, and a simulator that sends no webhooks.
+// shop is a test fixture. It has a database with an API key, and a provider simulator that sends no webhooks.
 type shop struct {
 	t         *testing.T
 	db        *pgtest.DB
@@ -73,7 +73,8 @@ func (s *shop) serve(args ...string) (stop func() error, err error) {
 	return stop, err
 }
 
-// post returns status 0 if there was no response. It retries while a new server's connections open.
+// post sends a request and returns the response, or status 0 if there was none. It retries while the server reports
+// that it is busy, as a new server may while it opens its database connections.
 func (s *shop) post(path, key, body string) (status int, text string) {
 	got := apiclient.Client{
 		URL: "http://" + s.address, APIKey: "sk_test_shop", HTTP: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},

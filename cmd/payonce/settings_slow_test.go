@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// If the port is in use, the error names the setting to change, also for a user
-// who passes no flags, as with `make run`.
+// If the port is in use, the error names both the flag and the environment variable for the address. A user who starts
+// payonce with `make run` passes no flags, and so needs the variable.
 func TestAddressInUseNamesTheSetting(t *testing.T) {
 	t.Parallel()
 	taken, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")

@@ -25,7 +25,7 @@ func parseServerFlags(t *testing.T, args ...string) *settings {
 	return s
 }
 
-// everyFlag calls each for every flag of every command.
+// everyFlag calls the given function for every flag of cmd and of its subcommands.
 func everyFlag(cmd *cobra.Command, each func(*cobra.Command, *pflag.Flag)) {
 	cmd.Flags().VisitAll(func(flag *pflag.Flag) { each(cmd, flag) })
 	for _, below := range cmd.Commands() {
@@ -76,15 +76,16 @@ func TestMistakesGetAdvice(t *testing.T) {
 	}
 }
 
-// Behind a transaction pooler, a session may already have another client's prepared
-// statements. The error must point to the pooler.
+// Behind a transaction pooler, a session may already have another client's prepared statements, so preparing one fails
+// with "already exists". payonce's message for that error must name the pooler as the cause.
 func TestAPoolerInBetweenIsNamed(t *testing.T) {
 	t.Parallel()
 	_, err := pgtest.Empty(t).Conn(t).Exec(t.Context(), "PREPARE s AS SELECT 1; PREPARE s AS SELECT 1")
 	require.ErrorContains(t, explainSQLError(newRoot(), err), "a transaction pooler such as PgBouncer is in between")
 }
 
-// If two servers each used a private database, neither would see the other's keys.
+// Without a database URL, a server starts a private database. It must warn of that, because two such servers would not
+// see each other's idempotency keys.
 func TestServersWarnOfAPrivateDatabase(t *testing.T) {
 	t.Parallel()
 	var text strings.Builder
@@ -96,7 +97,7 @@ func TestServersWarnOfAPrivateDatabase(t *testing.T) {
 	require.Contains(t, text.String(), "PAYONCE_DATABASE_URL is not set")
 }
 
-// It is not parallel, because it sets environment variables.
+// This test is not parallel, because it sets environment variables.
 func TestDatabaseURLFromAFile(t *testing.T) {
 	db := pgtest.New(t)
 	path := filepath.Join(t.TempDir(), "url")

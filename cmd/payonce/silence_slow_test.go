@@ -15,8 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
-// When a primary loses power, its connections stay open but never respond, while new connections reach
-// the new primary.
+// When the primary database loses power, the connections to it stay open but never respond. New connections reach the
+// new primary. Requests and all background jobs must resume without a restart of payonce.
 func TestAllWorkResumesAfterConnectionsGoSilent(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, pspsim.BuyerWaits)
@@ -59,7 +59,8 @@ func TestAllWorkResumesAfterConnectionsGoSilent(t *testing.T) {
 			return status == http.StatusCreated
 		},
 	}
-	// TCP keepalives are acknowledged by the relay, so without deadlines this would wait for ever.
+	// The relay still acknowledges TCP keepalives, so they do not reveal the dead connections. Only payonce's own
+	// deadlines on database calls can get the work going again.
 	for giveUp := time.Now().Add(5 * time.Minute); len(waiting) > 0; time.Sleep(200 * time.Millisecond) {
 		for work, resumed := range waiting {
 			require.True(t, time.Now().Before(giveUp), "%s did not resume", work)

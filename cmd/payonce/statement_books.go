@@ -29,13 +29,14 @@ func (s *settings) booksFlags(flags *pflag.FlagSet) {
 	s.merchantsFlag(flags)
 }
 
-// accountFlag selects the provider accounts of one merchant.
+// accountFlag adds --merchant, which selects one merchant's provider accounts. The flag's help names the given text as
+// what an empty value selects.
 func accountFlag(flags *pflag.FlagSet, otherwise string) *string {
 	return flags.String("merchant", "", "a merchant of the merchants file; empty: "+otherwise)
 }
 
-// withAccounts opens statement reconciliation for one listed merchant or, without a name, for all accounts, starting with
-// those from the environment.
+// withAccounts passes the named merchant's reconciliation.Books to the callback. If merchant is empty, it passes those
+// of all merchants. The first one is then for the provider accounts that the environment configures.
 func (s *settings) withAccounts(ctx context.Context, merchant string, needProviders bool, do func([]*reconciliation.Books) error) error {
 	terms, errFees := s.config.ParseFees()
 	url, errURL := s.findDatabase(ctx)
@@ -63,7 +64,7 @@ func (s *settings) withAccounts(ctx context.Context, merchant string, needProvid
 	})
 }
 
-// withBooks opens statement reconciliation for the commands that need neither provider settings nor fees.
+// withBooks is a simpler withAccounts, for commands that need neither provider settings nor fees.
 func (s *settings) withBooks(ctx context.Context, merchant string, do func(*reconciliation.Books) error) error {
 	return s.withPool(ctx, func(pool *pgxpool.Pool) error { return do(&reconciliation.Books{DB: pool, Account: merchant}) })
 }

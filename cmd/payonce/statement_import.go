@@ -124,7 +124,8 @@ func importStatement(cmd *cobra.Command, books *reconciliation.Books, name strin
 	return result, fmt.Sprintf("%s: %s %s, %s", sanitize(name), result.Provider, result.Report, message), nil
 }
 
-// showProgress keeps a percentage in the last line of a terminal, until end clears it.
+// showProgress returns two functions: progress shows a percentage on the terminal's last line, and end clears that
+// line. If out is not a terminal, progress is nil.
 func showProgress(out io.Writer) (progress func(done float64), end func()) {
 	if file, ok := out.(*os.File); !ok || !term.IsTerminal(int(file.Fd())) {
 		return nil, func() {}
@@ -133,7 +134,8 @@ func showProgress(out io.Writer) (progress func(done float64), end func()) {
 		func() { _, _ = fmt.Fprintf(out, "\r%13s\r", "") }
 }
 
-// openStatement opens a file that can be read twice.
+// openStatement opens a statement file and returns its size. The file has to be read twice, so it must be a
+// regular file, not a pipe.
 func openStatement(name string) (*os.File, int64, error) {
 	file, err := os.Open(name) //nolint:gosec // the operator names the file
 	if err != nil {

@@ -72,8 +72,8 @@ func parseDay(text string) (time.Time, error) {
 	return day, nil
 }
 
-// listFigures returns a table row for each figure. Most figures are left out if they
-// are zero.
+// listFigures returns a table row for each figure that is not zero. The net amount, the unexplained amount and the
+// balances get a row even if they are zero.
 func listFigures(figures []reconciliation.Figure) (rows [][]string) {
 	for _, f := range figures {
 		lines := ""
@@ -154,7 +154,7 @@ func printDifferences(out io.Writer, report reconciliation.Report) error {
 	return printSection(out, "DIFFERENCE\tDAY\tPROVIDER\tORDER\tTRANSACTION\tSTATEMENT\tEXPECTED\tWHAT TO DO", rows)
 }
 
-// printSection prints a table and an empty line, or nothing without rows.
+// printSection prints a table and an empty line. If there are no rows, it prints nothing.
 func printSection(out io.Writer, head string, rows [][]string) error {
 	if len(rows) == 0 {
 		return nil

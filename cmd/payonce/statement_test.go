@@ -16,8 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/statementtest"
 )
 
-// wechatBill is a statement with a payment that this database does not know,
-// and a payment of another program.
+// wechatBill is a WeChat Pay statement with two payments. The first has payonce's mark, but is not in the database.
+// The second was made by another program on the same account.
 const wechatBill = "交易时间,微信订单号,商户订单号,交易状态,货币种类,应结订单金额,商户退款单号,退款金额,商品名称,商户数据包,手续费,订单金额,申请退款金额\n" +
 	"`2025-11-18 09:20:11,`420001,`tea-1,`SUCCESS,`CNY,`10.00,`0,`0.00,`=cmd,`ch_01a293889b81770299d25e292ed0add7,`0.06000,`10.00,`0.00\n" +
 	"`2025-11-18 10:02:45,`420002,`coffee-1,`SUCCESS,`CNY,`1.00,`0,`0.00,`cup,`,`0.00600,`1.00,`0.00\n" +

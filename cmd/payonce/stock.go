@@ -155,8 +155,8 @@ func (c stockCall) change(change payments.StockChange) error {
 	}
 }
 
-// show prints a SKU and the orders that hold it. CSV output can hold only one table, so it
-// omits the orders.
+// show prints a SKU's stock and the orders that reserve it. CSV output omits the orders, because
+// it can hold only one table.
 func (c stockCall) show(stock payments.Stock, limit int) error {
 	if getFormat(c.cmd) == formatCSV {
 		return c.print(0, stock)

@@ -104,12 +104,12 @@ func printKeys(cmd *cobra.Command, keys []operator.Key, limit int) error {
 	}}.print(cmd, keys, limit)
 }
 
-// printCases prints the next step for each case, or who resolved it.
+// printCases prints a table of cases. It shows what to do about an open case, and who resolved a closed one.
 func printCases(cmd *cobra.Command, cases []operator.Case, limit int) error {
 	return list[operator.Case]{"cases", "first", "CASE\tORDER\tOPENED\tRESPOND BY\tWHAT HAPPENED\tWHAT TO DO\tMERCHANT", func(c operator.Case) []string {
 		advice := adviceOn(c)
 		todo := advice.ToDo
-		if c.Kind == "unexpected_fee" { // only this text has the two fees
+		if c.Kind == "unexpected_fee" { // only Happened states the actual fee and the agreed fee
 			advice.Title = advice.Happened
 		}
 		if c.ResolvedAt != nil {

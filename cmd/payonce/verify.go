@@ -82,7 +82,7 @@ interrupted, 2 a step failed, 3 none failed but one was not checked.`,
 	return cmd
 }
 
-// verify connects the verification with the database, the providers and the terminal.
+// verify fills in the options with the database, the provider accounts and the terminal prompts, and calls verify.Run.
 func (s *settings) verify(cmd *cobra.Command, options verify.Options, yes bool) (report verify.Report, err error) {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	if err := options.Validate(); err != nil {
@@ -99,7 +99,8 @@ func (s *settings) verify(cmd *cobra.Command, options verify.Options, yes bool) 
 	options.Accounts = set.Providers()
 	options.OnStep = func(step verify.Step) { printStep(out, step) }
 	options.ShowPayment = func(link string, isQRCode bool) { printPayment(out, link, isQRCode) }
-	// One reader serves all questions, so that none loses a line that an earlier one has buffered.
+	// All prompts share one buffered reader. With a reader each, an earlier prompt could buffer the line that
+	// was meant for a later one.
 	in := bufio.NewReader(cmd.InOrStdin())
 	options.ReadPaymentCode = func(ctx context.Context, purpose string) string {
 		return awaitAnswer(ctx, func() string {
@@ -125,8 +126,8 @@ func (s *settings) verify(cmd *cobra.Command, options verify.Options, yes bool) 
 	return report, err
 }
 
-// awaitAnswer returns the result of ask, or the zero value if ctx ends first. A read from the terminal does not
-// return on Ctrl-C by itself.
+// awaitAnswer returns the result of ask, or the zero value if ctx ends first. It runs ask in a goroutine, because
+// Ctrl-C does not interrupt a read from the terminal.
 func awaitAnswer[T any](ctx context.Context, ask func() T) (answer T) {
 	answered := make(chan T, 1)
 	go func() { answered <- ask() }()
@@ -157,8 +158,8 @@ func printPayment(out io.Writer, link string, isQRCode bool) {
 	_, _ = fmt.Fprintf(out, "\nScan this code and pay:\n%s%s\n\n", drawQRCode(link, painterFor(out)), sanitize(link))
 }
 
-// drawQRCode draws a QR code as text, with two rows of modules per line. It prints the light modules, which
-// needs a dark background unless colours are on.
+// drawQRCode draws a QR code with block characters, two rows of squares per line of text. The characters form the
+// light squares, so the background must be dark. If colours are on, it sets a black background itself.
 func drawQRCode(content string, p painter) string {
 	code, err := qr.Encode(content, qr.M, qr.Auto)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// The shop's simulator sends no webhooks.
+// The simulator in this test sends no webhooks, so the step "payment webhook" is expected to fail.
 func TestVerifyAsksAndReports(t *testing.T) {
 	s := newShop(t, pspsim.BuyerAtOnce)
 	s.providers["PAYONCE_WECHAT_NOTIFY_URL"] = "http://" + freeport.Closed() + "/webhooks/wechat"

@@ -12,7 +12,8 @@ SELECT 'CREATE DATABASE payonce OWNER payonce_owner' WHERE NOT EXISTS (SELECT FR
 
 \connect payonce
 CREATE EXTENSION IF NOT EXISTS citus;
--- Nodes connect to each other as the calling role. Node 0 means all nodes.
+-- A node connects to the other nodes as the role that runs the query, so store each role's password. Node ID 0 means
+-- that the password applies to all nodes.
 INSERT INTO pg_dist_authinfo (nodeid, rolename, authinfo)
 SELECT 0, r.name, format('password=''%s''', regexp_replace(r.password, '[\\'']', '\\\&', 'g'))
   FROM (VALUES (current_user, :'superuser_password'), ('payonce_owner', :'owner_password'), ('payonce_server', :'server_password')) AS r (name, password)

@@ -1,5 +1,5 @@
--- Creates the database payonce with two roles. One owns and migrates the schemas. The other runs the server, and may
--- only call functions.
+-- Creates the database payonce and two login roles. payonce_owner owns and migrates the schemas. payonce_server runs
+-- the server, and may only call functions, through its membership in payonce_app.
 \getenv owner_password OWNER_PASSWORD
 \getenv server_password SERVER_PASSWORD
 CREATE ROLE payonce_app NOLOGIN;

@@ -102,8 +102,8 @@ func TestRulesPassPromtool(t *testing.T) {
 	}
 }
 
-// Each rule must have a unit test in which it fires. To check that, this test disables every rule and expects the unit
-// tests to report each one as missing.
+// Each alert rule must have a unit test in which it fires. To check that, this test changes every rule so that it
+// never fires, and expects promtool to report a failed unit test for each one.
 func TestEveryRuleIsTested(t *testing.T) {
 	t.Parallel()
 	unitTests, err := os.ReadFile(ruleTestsFile)
@@ -204,7 +204,7 @@ func TestDashboardIsWhole(t *testing.T) {
 	}
 }
 
-// exposition serves a real /metrics on which every metric has values that grow.
+// exposition serves payonce's real /metrics endpoint. Its method count gives every metric a value.
 type exposition struct {
 	t       *testing.T
 	pool    *pgxpool.Pool
@@ -419,7 +419,7 @@ func start(t *testing.T, target string) server {
 	return s
 }
 
-// get reads the data of an API response into into. It returns false if Prometheus is not ready yet.
+// get calls Prometheus' API and decodes the response's "data" field. It returns false if Prometheus is not ready yet.
 func (s server) get(path string, into any) bool {
 	s.t.Helper()
 	got := apiclient.Client{}.Get(s.t.Context(), "http://"+s.address+path)

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Each block of code in the guide names the file that it comes from.
+// Each JavaScript block in docs/browsers.md must name its source file, and must appear unchanged in that file.
 func TestGuideShowsTheAppsCode(t *testing.T) {
 	t.Parallel()
 	guide, err := os.ReadFile("../../docs/browsers.md")

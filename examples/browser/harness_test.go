@@ -39,7 +39,8 @@ func loseResponse(_ http.ResponseWriter, r *http.Request, forward http.Handler) 
 	panic(http.ErrAbortHandler)
 }
 
-// shop is the app behind a proxy that records and disturbs payments, and one browser.
+// shop is the example app and one browser. Between them is a proxy that records payment
+// requests and can inject faults.
 type shop struct {
 	db      *pgtest.DB
 	url     string
@@ -51,7 +52,7 @@ type shop struct {
 	keys []string
 }
 
-// startShop starts the app. edits are pairs of a text in the app's sources and its replacement.
+// startShop starts a copy of the app. edits are pairs of old and new text, which are replaced in the copy's sources.
 func startShop(t *testing.T, edits ...string) *shop {
 	t.Helper()
 	edits = append(edits, "new Guard({", "new Guard({ claimTimeout: 60,") // for a busy machine
@@ -118,7 +119,8 @@ type purchase struct {
 	tab         context.Context
 }
 
-// begin opens a new order on the page "form" or "fetch". A shop has one purchase at a time.
+// begin opens a new order in a new tab. recipe selects the page: "form" or "fetch". It resets the recorded keys and
+// the injected fault, so a shop can run only one purchase at a time.
 func (s *shop) begin(t *testing.T, recipe string) *purchase {
 	t.Helper()
 	s.mu.Lock()
@@ -153,7 +155,8 @@ func evaluate[T any](p *purchase, script string) (T, error) {
 	return chromedp.Run(ctx, chromedp.Evaluate[T](script, chromedp.EvalAwaitPromise))
 }
 
-// pay enters a quantity and clicks Pay. It returns the click, which can be repeated while the page is being left.
+// pay enters a quantity and clicks Pay. It returns the click action, which uses coordinates, so that a test can repeat
+// it even while the browser is navigating away.
 func (p *purchase) pay(quantity int) chromedp.Action[chromedp.Void] {
 	p.t.Helper()
 	p.do(chromedp.SetValue(chromedp.CSS("[name=quantity]"), fmt.Sprint(quantity)))
@@ -169,7 +172,8 @@ func (p *purchase) waitFor(what string, holds func() bool) {
 	require.Eventually(p.t, holds, browsertest.Patience, 20*time.Millisecond, "waiting for %s", what)
 }
 
-// waitForText waits until the page shows a text. Reading fails while a page is being replaced.
+// waitForText waits until the page shows the text. It ignores errors, because reading the
+// page fails during navigation.
 func (p *purchase) waitForText(text string) {
 	p.t.Helper()
 	p.waitFor(text, func() bool {
@@ -178,7 +182,7 @@ func (p *purchase) waitForText(text string) {
 	})
 }
 
-// holdCharge clicks Pay, and keeps the handler inside its charge until release is called.
+// holdCharge clicks Pay, and blocks the app's handler in the middle of the charge until release is called.
 func (p *purchase) holdCharge(quantity int) (click chromedp.Action[chromedp.Void], release func()) {
 	p.t.Helper()
 	tx, err := p.db.Conn(p.t).Begin(p.t.Context())
@@ -197,7 +201,8 @@ func (p *purchase) holdCharge(quantity int) (click chromedp.Action[chromedp.Void
 	return click, func() { require.NoError(p.t, tx.Rollback(p.t.Context())) }
 }
 
-// requireCharges checks the quantities that the order was charged for, once no handler runs any more.
+// requireCharges waits until all handlers have finished, and then checks the ticket quantity of
+// each of the order's charges.
 func (p *purchase) requireCharges(want ...int) {
 	p.t.Helper()
 	p.waitFor("the handlers to end", func() bool {

@@ -27,7 +27,7 @@ const patience = browsertest.Patience
 
 const tick = 50 * time.Millisecond
 
-// buyer is somebody with a browser.
+// buyer drives the shop's page in a browser tab.
 type buyer struct {
 	*street
 	tab context.Context // chromedp's tab is a context
@@ -35,7 +35,7 @@ type buyer struct {
 
 type step = chromedp.Action[chromedp.Void]
 
-// buyer opens the shop in a browser that prefers a language.
+// buyer opens the shop in a new browser, which sends the given language as Accept-Language.
 func (s *street) buyer(language string) *buyer {
 	s.t.Helper()
 	tab := browsertest.New(s.t, chromedp.Flag("accept-lang", language), chromedp.Flag("hide-scrollbars", true), chromedp.WindowSize(1200, 800))
@@ -86,7 +86,7 @@ func (b *buyer) pays(way string, clicks int) {
 	}
 }
 
-// confirms pays on the provider's page, and goes back to the shop.
+// confirms clicks Pay on the simulated provider's page, and goes back to the shop.
 func (b *buyer) confirms() {
 	b.t.Helper()
 	b.do(chromedp.Click(chromedp.CSS("button[value=pay]")), chromedp.WaitVisible(chromedp.CSS("#state[data-state=paid]")),
@@ -103,7 +103,7 @@ func (b *buyer) takesPhone(apps ...string) {
 	})
 }
 
-// sees waits until the page is in a state.
+// sees waits until the page's data-state attribute has the given value.
 func (b *buyer) sees(state string) {
 	b.t.Helper()
 	b.do(chromedp.WaitVisible(chromedp.CSS("main[data-state=" + state + "]")))

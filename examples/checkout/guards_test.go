@@ -61,7 +61,8 @@ func TestBadRequests(t *testing.T) {
 	require.Empty(t, s.simulator.Requests())
 }
 
-// If payonce does not respond, or a load balancer responds in its place, the page retries.
+// If payonce does not respond, or a load balancer sends an error in its place, the shop responds 503,
+// which makes the page retry.
 func TestPayonceAway(t *testing.T) {
 	t.Parallel()
 	balancer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -80,7 +80,7 @@ func (s *street) attempts() []string {
 	return append([]string{}, s.keys...)
 }
 
-// charged returns the provider and the order of each charge that moved money.
+// charged returns the provider and the kind of each entry in the simulator's ledger, such as "alipay charge".
 func (s *street) charged() []string {
 	var moved []string
 	for _, entry := range s.simulator.Ledger() {

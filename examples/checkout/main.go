@@ -126,8 +126,8 @@ func newOrder(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// orderOf returns the ID of the visitor's order, or "". It is derived from the session, so that a visitor cannot name
-// someone else's order. A real shop would keep both in its database.
+// orderOf returns the ID of the visitor's order, or "" without a session cookie. The ID is derived from the session,
+// so that a visitor cannot name someone else's order. A real shop would keep sessions and orders in its database.
 func orderOf(r *http.Request) string {
 	session, err := r.Cookie(cookie)
 	if err != nil {

@@ -40,7 +40,8 @@ addEventListener("storage", resume);
 addEventListener("online", () => follow());
 addEventListener("focus", () => follow());
 
-// follow sends the attempt, and polls until it has a result. A new call cancels the previous one.
+// follow sends the stored payment attempt to the shop, and polls the order until the attempt has a result. A new call
+// cancels the previous one.
 async function follow(clicked = false) {
   latest?.abort();
   const { signal } = (latest = new AbortController());
@@ -114,8 +115,8 @@ async function takeCard(secret = "") {
   };
 }
 
-// say shows a status message, whose text comes from the page. An unchanged text is not set again, so that screen
-// readers do not repeat it.
+// say shows the status message with the given name. The texts are in data attributes in page.html. An unchanged text
+// is not set again, so that screen readers do not repeat it.
 function say(what) {
   const text = message.dataset[what] ?? "";
   if (message.textContent !== text) message.textContent = text;

@@ -20,8 +20,8 @@ func newClient(url, apiKey string) *client {
 	return &client{url: url, apiKey: apiKey, http: http.Client{Timeout: 40 * time.Second}}
 }
 
-// problem is an error response from payonce; see docs/problems.md. Other failures, such as network errors, have other
-// types.
+// problem is an error response from payonce; see docs/problems.md. A failure without a response, such as a network
+// error, is returned as an ordinary error.
 type problem struct {
 	Code  string `json:"code"`
 	Retry string `json:"retry"`

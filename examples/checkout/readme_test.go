@@ -11,7 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A reader follows the README's "Try it" in each language. With -update, the test also writes the README's picture.
+// This test follows the steps under "Try it" in the English and the Chinese README. With -update, it also
+// writes their screenshots.
 func TestReadmeSteps(t *testing.T) {
 	t.Parallel()
 	for language, readme := range map[string]string{"en": "README.md", "zh": "README.zh-CN.md"} {

@@ -90,7 +90,7 @@ func TestInsideWeChatTheBuyerIsSentToABrowser(t *testing.T) {
 	require.Zero(t, charges)
 }
 
-// On a phone the wallet's app opens, and leads back to the shop.
+// On a phone, Pay opens the wallet app, which returns the buyer to the shop after the payment.
 func TestOnAPhone(t *testing.T) {
 	t.Parallel()
 	b := open(t).buyer("en")
@@ -117,8 +117,8 @@ func TestAlipaysPage(t *testing.T) {
 	require.Equal(t, []string{"alipay charge"}, b.charged())
 }
 
-// A card that is declined in the shop's own form does not end the order. The buyer switches to WeChat Pay's QR code,
-// comes back, and pays with another card.
+// A card is declined in the shop's own form, and the order stays open. The buyer switches to WeChat Pay's QR code,
+// switches back, and pays with another card.
 func TestCardsInOurPage(t *testing.T) {
 	t.Parallel()
 	b := open(t).buyer("en")
@@ -153,8 +153,8 @@ func TestCodeRunsOutFF44(t *testing.T) {
 	require.Equal(t, []string{"2c2p charge"}, b.charged())
 }
 
-// FF-45: a card is refused; the buyer tries again, looks at the bank's page, comes back,
-// goes there again and pays.
+// FF-45: the first card payment is declined. The buyer tries again, but leaves 2C2P's page without paying. The buyer
+// then reopens that page from the shop, and pays.
 func TestDeclinedFF45(t *testing.T) {
 	t.Parallel()
 	b := open(t).buyer("en")
@@ -170,7 +170,7 @@ func TestDeclinedFF45(t *testing.T) {
 	require.Equal(t, []string{"2c2p charge"}, b.charged())
 }
 
-// FF-46: what is done in one tab is seen in the other.
+// FF-46: two tabs show the same payment attempt. A change of method or a payment in one tab also shows in the other.
 func TestTwoTabsFF46(t *testing.T) {
 	t.Parallel()
 	first := open(t).buyer("en")

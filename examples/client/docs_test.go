@@ -16,7 +16,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// The page links to every example program, and only to programs that these tests run.
+// docs/client.md links to every example program that these tests run, and to no others.
 func TestDocsShowThePrograms(t *testing.T) {
 	t.Parallel()
 	linked := map[string]bool{}
@@ -26,7 +26,7 @@ func TestDocsShowThePrograms(t *testing.T) {
 	require.ElementsMatch(t, slices.Collect(maps.Keys(programs(t))), slices.Collect(maps.Keys(linked)))
 }
 
-// Every error code that the page mentions exists in docs/problems.md.
+// Every error code that docs/client.md mentions exists in docs/problems.md.
 func TestDocsNameKnownProblems(t *testing.T) {
 	t.Parallel()
 	problems := read(t, "docs/problems.md")
@@ -43,7 +43,7 @@ func TestDocsNameKnownProblems(t *testing.T) {
 	}
 }
 
-// The command on the page makes a payment, exactly as it is written there.
+// The command in docs/client.md makes a payment when it is run exactly as written.
 func TestDocsCommand(t *testing.T) {
 	t.Parallel()
 	s := serve(t, pspsim.Options{})

@@ -1,7 +1,7 @@
 //go:build slow
 
-// Package client_test runs the programs that docs/client.md links to against payonce with a real database and the
-// simulator, behind a proxy (the "front") that loses responses.
+// Package client_test runs the example programs of docs/client.md against payonce, with a real database and the
+// provider simulator. A proxy in front of payonce (the "front") injects faults such as lost responses.
 package client_test
 
 import (
@@ -70,8 +70,8 @@ type post struct {
 	at                     time.Time
 }
 
-// serve starts payonce. The script's first action is for the first POST, and so
-// on.
+// serve starts payonce behind the front proxy. The proxy handles the first POST with the script's first action, and so
+// on. After the last action, it forwards requests normally.
 func serve(t *testing.T, options pspsim.Options, script ...action) *server {
 	t.Helper()
 	ctx := t.Context()
@@ -162,7 +162,7 @@ func answer(status int, header ...string) action {
 	}
 }
 
-// arm makes the simulator's next calls fail.
+// arm injects the faults into the next calls to the simulated Alipay.
 func (s *server) arm(faults ...pspsim.Fault) {
 	s.t.Helper()
 	for _, fault := range faults {
@@ -259,7 +259,7 @@ func (p program) key(order string) string {
 	return strings.TrimSpace(string(content))
 }
 
-// programs are the command lines by language.
+// programs returns the command line of each example program, by language.
 func programs(t *testing.T) map[string][]string {
 	t.Helper()
 	here, err := os.Getwd()
@@ -339,7 +339,7 @@ func stillAtWork(t *testing.T, p program) {
 
 func providerFailsBefore(t *testing.T, p program) {
 	s := serve(t, pspsim.Options{})
-	// After each failure, payonce queries the provider at once and finds no such trade.
+	// Alipay fails the first two charge calls without charging. After each, payonce queries Alipay and finds no trade.
 	s.arm(pspsim.Fault{Op: "charge", Fault: "error_before", Times: 2})
 	p.pays(s.url, "order-1")
 	require.Greater(t, s.simulator.Requests()["alipay/charge"], 2)
@@ -356,7 +356,7 @@ func providerAnswerLost(t *testing.T, p program) {
 	s.charged(1)
 }
 
-// outcomeUnknown has the provider take the money, and then respond neither to the charge nor to status queries.
+// outcomeUnknown has the provider take the money but drop its response. The next two status queries fail too.
 func outcomeUnknown(t *testing.T, p program) {
 	s := serve(t, pspsim.Options{Quiet: true})
 	s.arm(pspsim.Fault{Op: "charge", Fault: "drop_after"}, pspsim.Fault{Op: "query", Fault: "error_before", Times: 2})
@@ -397,7 +397,7 @@ func buyerPaysLater(t *testing.T, p program) {
 	s := serve(t, pspsim.Options{ManualBuyer: true})
 	impatient := p
 	impatient.budget = "2"
-	// On a busy machine, the budget can end before the first response.
+	// On a busy machine, the program's time budget can run out before the first response, so run it again if needed.
 	for try := 1; !strings.Contains(impatient.ends(unknown, s.url, "order-1").stderr, `"status":"pending"`); try++ {
 		require.Less(t, try, 20, "the program never reports the pending charge")
 	}
@@ -461,8 +461,8 @@ func refusedAtOnce(t *testing.T, p program) {
 	}
 }
 
-// refusedAfterUnknown checks that a refusal made before the key was checked does not count as final, because an earlier
-// try has moved the money.
+// refusedAfterUnknown lets the first try pay but lose its response, and then refuses the retries with 401. A 401 says
+// nothing about the first try, so the program must report an unknown result, not a refusal.
 func refusedAfterUnknown(t *testing.T, p program) {
 	s := serve(t, pspsim.Options{}, cut, answer(401), answer(401))
 	p.ends(unknown, s.url, "order-1")

@@ -37,7 +37,7 @@ wechat = WeChatPay(
     notify_url=PUBLIC_URL + "/webhooks/wechat",
     timeout=TIMEOUT,
 )
-# Neither library has an option for the gateway's address.
+# Neither library has an option for the gateway's address, so set their private attributes.
 alipay._gateway = os.environ["ALIPAY_GATEWAY_URL"]
 wechat._core._gate_way = os.environ["WECHAT_BASE_URL"]
 
@@ -67,8 +67,8 @@ def charge_alipay(order_id: str, amount: int, subject: str, auth_code: str, *, i
             return classify_trade(trade, amount)
     terms = {"out_trade_no": order_id, "total_amount": f"{Decimal(amount) / 100:.2f}", "subject": subject}
     response = call_alipay("alipay.trade.pay", scene="bar_code", auth_code=auth_code, **terms)
-    # "Not processed" proves that nothing was charged only on the first attempt. On a retry, the earlier attempt may
-    # still be in flight, or may have used up the payment code.
+    # On the first attempt, "not processed" proves that nothing was charged. On a retry it does not: the earlier
+    # attempt may still be in flight, or may have used up the payment code.
     if response.get("code") in NOT_PROCESSED and not is_retry:
         return "not_charged"
     is_declined = response.get("sub_code") in (DECLINES - {INVALID_CODE} if is_retry else DECLINES)
@@ -135,7 +135,8 @@ async def verify_alipay(request: Request) -> Webhook | None:
 
 async def verify_wechat(request: Request) -> Webhook | None:
     try:
-        # Reject any other serial number, for which the library would block while it downloads certificates.
+        # Reject an unknown serial number first. The library would try to download its
+        # certificate, and block meanwhile.
         if request.headers["Wechatpay-Serial"] != WECHAT_PUBLIC_KEY_ID:
             raise ValueError("unknown public key")
         if not (event := wechat.callback(request.headers, await read_body(request))):
@@ -150,7 +151,7 @@ async def verify_wechat(request: Request) -> Webhook | None:
 
 
 async def read_body(request: Request) -> bytes:
-    """Anybody can post to a webhook's address, so the size is limited."""
+    """Reads a webhook's body. Its size is limited, because anybody can post to a webhook's address."""
     body = b""
     async for chunk in request.stream():
         body += chunk

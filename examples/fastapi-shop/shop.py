@@ -47,8 +47,9 @@ def load_order(order_id: uuid.UUID, customer_id: CustomerID, db: Database) -> Or
 OwnOrder = Annotated[Order, Depends(load_order)]
 
 
-# The order is created in a separate request. If the payment's handler committed the order, its key would count as
-# having effects, and a failure could no longer release the key. Neither handler commits: the guard does.
+# Creating an order and paying for it are separate requests. If one handler committed the order and then failed to
+# charge, the guard could not release its key, because the request would already have had an effect. Neither
+# handler commits: the guard does.
 @app.post("/orders", status_code=201, response_model=OrderView)
 @guard.route(scope=Depends(authenticate), transaction=Depends(get_db))
 def create_order(
@@ -70,7 +71,8 @@ def get_order(order: OwnOrder) -> Order:
     return order
 
 
-# A rollback does not undo a charge, so this route uses recovers: a retry after a crash has claim.recovered set.
+# A rollback does not undo a charge, so this route sets recovers=True. A retry after a crash then has claim.recovered
+# set, and queries Alipay before it charges again.
 @app.post("/orders/{order_id}/alipay", response_model=OrderView)
 @guard.route(scope=Depends(authenticate), transaction=Depends(get_db), recovers=True, lease=providers.LEASE)
 def pay_with_alipay(
@@ -105,7 +107,7 @@ def pay_with_wechat(order: OwnOrder) -> dict[str, str]:
 
 
 def require_provider(order: Order, provider: str) -> None:
-    """Keeps an order with one provider.
+    """Rejects a payment through any provider but the one chosen for the order.
 
     Each provider charges an order ID only once, but two providers would each take the money.
     """

@@ -8,7 +8,7 @@ const { Queue, QueueEvents } = require('bullmq')
 async function main () {
   const options = { connection: { url: process.env.REDIS_URL } }
   const queue = new Queue('payouts', options).setMaxListeners(0) // each awaited job adds a listener
-  const events = new QueueEvents('payouts', { ...options, lastEventId: '0' }) // from the start, so that it misses no result
+  const events = new QueueEvents('payouts', { ...options, lastEventId: '0' }) // read from the start, to miss no result
   const printed = []
   for await (const line of createInterface({ input: process.stdin })) {
     const withdrawal = JSON.parse(line)

@@ -47,7 +47,7 @@ type withdrawal struct {
 	RequestedAt string `json:"requestedAt"`
 }
 
-// result is how one delivery ended.
+// result is the outcome of one queued job, as enqueue.js prints it.
 type result struct {
 	ID, Transfer, Refused, Parked string
 	Replayed                      bool
@@ -106,21 +106,20 @@ type system struct {
 	node   []string
 	env    []string
 	script string
-	// ahead is how far the workers' clocks are ahead.
+	// ahead is added to the workers' clocks, to simulate the passing of time.
 	ahead        time.Duration
 	log, results output
 	queue        io.Writer
 	deliveries   map[string]int
 
 	mu sync.Mutex
-	// workers has the function that kills each running worker, by its API key.
+	// workers maps each running worker's Stripe API key to a function that kills that worker.
 	workers        map[string]func()
 	size           int
 	started, kills int
 }
 
-// startSystem starts everything except the workers. Those run the given script, and start when a test first waits for
-// them.
+// startSystem starts everything except the workers. The workers run the given script, and are started by waitFor.
 func startSystem(t *testing.T, script string, workers int) *system {
 	t.Helper()
 	s := &system{t: t, db: pgtest.New(t), node: nodeexample.Prepare(t), script: script, size: workers, deliveries: map[string]int{}, workers: map[string]func(){}}
@@ -148,7 +147,7 @@ func (s *system) buildCommand(arguments ...string) *exec.Cmd {
 	return cmd
 }
 
-// replaceWorkers starts workers until there are enough.
+// replaceWorkers starts workers until s.size of them are running.
 func (s *system) replaceWorkers() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -185,7 +184,8 @@ func (s *system) listWorkers() []string {
 	return keys
 }
 
-// passTime simulates an outage of all workers of at least a day, during which Stripe forgets its idempotency keys.
+// passTime simulates an outage that lasts at least a day. It kills all workers, makes Stripe forget its idempotency
+// keys, and advances the clocks of the next workers.
 func (s *system) passTime(outage time.Duration) {
 	for _, apiKey := range s.listWorkers() {
 		s.kill(apiKey)
@@ -241,14 +241,14 @@ func (s *system) waitForResults(withdrawals ...withdrawal) map[string][]result {
 	return found
 }
 
-// pay delivers a withdrawal and returns the result.
+// pay puts a withdrawal on the queue, and waits for its result.
 func (s *system) pay(w withdrawal) result {
 	s.t.Helper()
 	s.deliver(w)
 	return s.waitForResults(w)[w.ID][s.deliveries[w.ID]-1]
 }
 
-// mutate returns a copy of the worker with one text replaced.
+// mutate writes a copy of worker.js in which old is replaced, and returns the copy's path.
 func mutate(t *testing.T, old, replacement string) string {
 	t.Helper()
 	source, err := os.ReadFile("worker.js")

@@ -39,7 +39,8 @@ func findPaidTwice(s *system, withdrawals ...withdrawal) (ids []string) {
 	return ids
 }
 
-// waitForStuck waits until the withdrawals' faults have struck and the job has noticed.
+// waitForStuck waits until each withdrawal's fault has occurred and the worker has retried. A resend by Stripe's SDK
+// does not count as a retry.
 func waitForStuck(s *system, withdrawals ...withdrawal) {
 	s.waitFor("the lasting faults", func() bool {
 		return !slices.ContainsFunc(withdrawals, func(w withdrawal) bool {
@@ -49,7 +50,8 @@ func waitForStuck(s *system, withdrawals ...withdrawal) {
 	})
 }
 
-// Two workers pay under faults and kills. Then a day passes, Stripe forgets its keys, and every message is delivered again.
+// Two workers pay withdrawals while the test injects faults and kills workers. Then a day passes, Stripe forgets its
+// idempotency keys, and every withdrawal is queued again.
 func TestNobodyIsPaidTwice(t *testing.T) {
 	t.Parallel()
 	batches := 10
@@ -141,7 +143,7 @@ func TestNobodyIsPaidTwice(t *testing.T) {
 	assert.GreaterOrEqual(t, counts["replayed deliveries"], len(passing))
 }
 
-// Removing any safeguard from the job leads to a double payment, and the check detects it.
+// Each case removes one safeguard from worker.js. That must cause a double payment, and findPaidTwice must detect it.
 func TestBrokenJobsPayTwice(t *testing.T) {
 	t.Parallel()
 	mutations := []struct {

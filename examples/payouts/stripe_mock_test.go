@@ -13,7 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// stripe-mock rejects a request that Stripe's OpenAPI description does not allow.
+// This test runs the worker against stripe-mock, which rejects any request that Stripe's OpenAPI
+// description does not allow.
 func TestRequestsFitStripesDescription(t *testing.T) {
 	t.Parallel()
 	s := startSystem(t, "worker.js", 1)

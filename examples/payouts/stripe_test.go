@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// fault is what happens to one withdrawal.
+// fault is the failure that a test injects for one withdrawal.
 type fault string
 
 const (
@@ -40,17 +40,18 @@ func (f fault) lastsADay() bool {
 	return slices.Contains([]fault{forgottenListed, forgottenUnlisted, paidThenInvalid, neverFinished}, f)
 }
 
-// sdkRequests is how many requests must be lost before the job notices: the SDK repeats one whose connection was closed.
+// sdkRequests is how many requests must be lost before the job sees an error. It is 2 because Stripe's SDK resends a
+// request once if its connection was closed.
 const sdkRequests = 2
 
 // history is what Stripe has seen of one transfer group.
 type history struct {
 	fault          fault
 	posts, lookups int
-	// emptyLookups counts the lists that left out an existing transfer.
+	// emptyLookups counts the list responses that were empty although a transfer existed.
 	emptyLookups int
 	replays      int
-	// struck means that the fault has changed a response.
+	// struck is set once the fault has been injected into a request.
 	struck    bool
 	transfers []string
 	forms     []string
@@ -69,8 +70,9 @@ type storedKey struct {
 	response *response
 }
 
-// fakeStripe simulates the transfers and the idempotency keys of Stripe's API v1. It stores every result of an execution, errors
-// included, but not a rate limit or a validation error. It finishes a request even if the client has disconnected.
+// fakeStripe simulates the transfers and the idempotency keys of Stripe's API v1. Once a request has run, its response
+// is stored under its key, even if it is an error. Rate limits and validation errors are not stored. A request runs to
+// its end even if the client has disconnected.
 type fakeStripe struct {
 	// kill ends the worker with this API key.
 	kill func(apiKey string)
@@ -168,7 +170,8 @@ func (s *fakeStripe) create(r *http.Request) response {
 	return result
 }
 
-// executeOnce is the idempotency layer. Its caller holds mu, which it gives up while the request runs.
+// executeOnce calls execute for a new idempotency key, and replays the stored response for a known one. The caller
+// must hold mu. executeOnce unlocks mu while it simulates latency, so that a duplicate request can arrive meanwhile.
 func (s *fakeStripe) executeOnce(key, form string, h *history, execute func() response) response {
 	switch stored := s.keys[key]; {
 	case stored == nil:

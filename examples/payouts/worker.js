@@ -29,7 +29,8 @@ const measureAge = (withdrawal) => (Date.now() - Date.parse(withdrawal.requested
 /** @param {Withdrawal} withdrawal @param {Claim} claim */
 async function sendTransfer (withdrawal, claim) {
   const { id, amount, currency, destination } = withdrawal
-  // After the TTL, the guard has forgotten the key too, so `recovered` would be false.
+  // After the TTL, the guard has forgotten the key, so claim.recovered is false even if an earlier attempt ran. A
+  // withdrawal of about that age is therefore treated as if it may have run.
   const mayHaveRun = claim.recovered || measureAge(withdrawal) >= TTL - HOUR
   if (mayHaveRun) {
     const [earlier] = (await stripe.transfers.list({ transfer_group: id, limit: 1 })).data
@@ -43,8 +44,8 @@ async function sendTransfer (withdrawal, claim) {
     const transfer = await stripe.transfers.create(parameters, { idempotencyKey: claim.downstreamKey })
     return { transfer: transfer.id }
   } catch (error) {
-    // Stripe validates a request before it checks the key. So if an earlier request may have run, only a replayed
-    // refusal proves that it was refused too.
+    // Stripe validates a request before it checks the idempotency key, so a validation error says nothing about an
+    // earlier request. If one may have run, the refusal is final only if Stripe replayed it from that request.
     if (error instanceof Stripe.errors.StripeInvalidRequestError && (!mayHaveRun || error.headers?.['idempotent-replayed'] === 'true')) {
       return { refused: error.code ?? error.message }
     }
@@ -53,7 +54,7 @@ async function sendTransfer (withdrawal, claim) {
 }
 
 /**
- * Returning acknowledges the job. Throwing moves it to the queue's failed jobs.
+ * Handles one job. If it returns, the job is complete. If it throws anything but DelayedError, the job fails.
  * @param {Job<Withdrawal>} job @param {string} [token]
  */
 async function handleJob (job, token) {

@@ -49,7 +49,7 @@ def read_order(row):
 
 
 def open_order(row):
-    """Creates the period's order, or reads the one that an earlier run has created, perhaps at another price."""
+    """Creates the billing period's order. If an earlier run has created it, returns that order, whose price may differ."""
     order = {name: row[name] for name in ("order_id", "amount", "currency", "expires_at")}
     created = send("/v1/orders", f"{row['order_id']}/order", order)
     is_late = created.get("field") == "expires_at" and row["expires_at"] <= time.time()
@@ -62,8 +62,8 @@ def open_order(row):
 def store_request(row, order):
     """Stores and returns the request of the current attempt.
 
-    If one is already stored, that one is returned, because its key accepts no other request, even if the card has
-    changed since.
+    If an earlier run has stored a request, returns that one, even if the card has changed since. The attempt's
+    idempotency key accepts no other request.
     """
     request = {name: order[name] for name in ("order_id", "amount", "currency")}
     request |= {"provider": "stripe", "customer": row["customer"], "payment_method": row["payment_method"], "off_session": True}
@@ -87,7 +87,7 @@ def charge(row):
 
 
 def renew(row):
-    """Makes one attempt and stores its outcome. Returns False if there is none yet."""
+    """Makes one attempt to charge a renewal, and stores the outcome. Returns False if the outcome is not known yet."""
     result = charge(row)
     status, code = result.get("status"), result.get("code")
     declined = status in (402, "failed") or result.get("field") in ("customer", "payment_method")
@@ -105,7 +105,7 @@ def renew(row):
         return False
     charge_id = result["charge_id"] if status == "pending" else None
     attempt, due_at = (row["attempt"] + 1, int(time.time()) + RETRY_DELAY) if declined else (row["attempt"], row["due_at"])
-    with closing(sqlite3.connect(DATABASE, timeout=60)) as db, db:  # This is one transaction, and only one job's update matches.
+    with closing(sqlite3.connect(DATABASE, timeout=60)) as db, db:  # One transaction. If two jobs race, only one records a decline.
         stored = db.execute("UPDATE renewals SET status = ?, charge_id = ?, attempt = ?, due_at = ? "
                             "WHERE order_id = ? AND attempt = ? AND status = 'due'",
                             (outcome, charge_id, attempt, due_at, row["order_id"], row["attempt"]))

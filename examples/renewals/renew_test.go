@@ -42,11 +42,11 @@ const (
 	lostCard  = "pm_card_chargeDeclinedStolenCard"
 	// strictCard demands authentication for every payment.
 	strictCard = "pm_card_authenticationRequired"
-	// slowCard stays processing.
+	// slowCard makes a payment stay in Stripe's status "processing".
 	slowCard = "pm_card_indiaRecurringMandateSetupAndRenewalsSuccess"
 )
 
-// shop is the job's database, with a server and a simulator.
+// shop is the test fixture: the job's SQLite database, a payonce server and the provider simulator.
 type shop struct {
 	t                     *testing.T
 	payments              *pgx.Conn
@@ -55,7 +55,8 @@ type shop struct {
 	methods               []string
 }
 
-// newShop has one due renewal for each card. Renewal i is for 1000 + i cents, which identifies it in the ledger.
+// newShop creates a shop with one due renewal for each card. Renewal i is for 1000 + i cents, so that its amount
+// identifies it in the simulator's ledger.
 func newShop(t *testing.T, cards ...string) *shop {
 	t.Helper()
 	db := pgtest.New(t)
@@ -156,7 +157,8 @@ func (s *shop) countPayments() map[string]int {
 	return counts
 }
 
-// disturb arms a fault after every 40 payments, and calls halfway once, until the context ends.
+// disturb injects a provider fault for every 40 payments, until ctx ends. The argument half is a number of payments.
+// Once that many are made, disturb also calls halfway on every poll.
 func (s *shop) disturb(ctx context.Context, half int, halfway func()) {
 	faults := []pspsim.Fault{
 		{Op: "charge", Fault: "delay", DelayMS: int(deadline.Milliseconds())},
@@ -270,8 +272,8 @@ func TestDeclinedRenewalsAreRetriedAsStripeAdvises(t *testing.T) {
 	}
 }
 
-// A job that was killed before it stored an outcome may not run again until after the grace period, when its keys have
-// expired.
+// A job pays a renewal, but is killed before it stores the outcome. It next runs after the order's expires_at, when
+// its idempotency keys have expired too. That run must record the renewal as paid, not as expired.
 func TestRenewalPaidInTimeIsNotExpiredByALateRun(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, goodCard, goodCard, goodCard)
@@ -294,7 +296,8 @@ func TestRenewalPaidInTimeIsNotExpiredByALateRun(t *testing.T) {
 	require.Equal(t, map[string]int{orderID(0): 1}, s.countPayments())
 }
 
-// The job loses the outcome of each charge, and the subscription changes before the job runs again.
+// The job charges each renewal, but its stored outcome is lost. The card or the price then changes before the job runs
+// again. Each renewal must still be paid only once.
 func TestChangedSubscriptionIsChargedOnce(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, goodCard, goodCard, emptyCard, emptyCard, goodCard)

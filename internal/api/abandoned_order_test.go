@@ -11,8 +11,9 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// reserveLastItem starts a charge for the only item in stock. A second order, with a
-// coupon, waits for that item; the returned function charges it.
+// reserveLastItem starts a charge for order1, which reserves the only item in stock. It also creates
+// order2 for that item, at a lower price, and checks that charging it fails with out_of_stock. The
+// returned function charges order2 again.
 func (p *purchase) reserveLastItem() (chargeSecond func() answer) {
 	p.t.Helper()
 	p.stock("tea", 1)
@@ -52,8 +53,8 @@ func TestAbandonedChangeOfMethodReleasesTheStockOfAWaitingOrder(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)
 	chargeSecond := p.reserveLastItem()
-	// Simulate a later charge that has failed, and a server that died while it was closing this earlier
-	// charge for yet another method.
+	// Simulate an abandoned change of payment method. A second charge has failed, and the server died while it was
+	// closing the first charge to make room for a third. The stock stays reserved for one more minute.
 	p.exec(`UPDATE payments.orders SET status = 'pending', open_charge_id = NULL, fast_path = false, due_at = expires_at,
 		reserved_until = now() + interval '1 minute' WHERE order_id = 'order1'`)
 	p.advance(10 * time.Second)
@@ -63,7 +64,7 @@ func TestAbandonedChangeOfMethodReleasesTheStockOfAWaitingOrder(t *testing.T) {
 	p.expect(chargeSecond(), http.StatusCreated)
 }
 
-// Stripe is not tested here, because its intents and pages last as long as their order.
+// Stripe is not tested here, because its PaymentIntents and Checkout pages do not expire before their order does.
 func TestExpiredChargeReleasesStockAndLeavesItsOrderOpen(t *testing.T) {
 	t.Parallel()
 	shortLink := alipayLink

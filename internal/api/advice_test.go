@@ -33,7 +33,8 @@ func (p *purchase) readOrder() operator.Order {
 	return order
 }
 
-// expectActions checks the advice of the open cases, as "kind action", for operators and in the event feed.
+// expectActions checks which action each open case advises, both in the operator's view and in the event feed. Each
+// wanted string is a case kind and an action, such as "refund_failed refund_again". It returns the advice texts.
 func (p *purchase) expectActions(want ...string) (texts string) {
 	p.t.Helper()
 	var shown, sent []string
@@ -76,7 +77,8 @@ func (p *purchase) startHangingRefund(amount int) {
 	p.deliver(p.takeWebhooks())
 }
 
-// failHangingRefund fails the refund that hangs, at any provider that has such refunds.
+// failHangingRefund makes the provider fail the pending refund, delivers the webhooks, and
+// advances time by two minutes.
 func (p *purchase) failHangingRefund() {
 	p.t.Helper()
 	if open := p.simulator.Trades()[0].OpenRefunds; len(open) > 0 {
@@ -298,8 +300,9 @@ func TestReplacedRefundThatLostCommitsHadSentOpensACase(t *testing.T) {
 	p.expectCases("refunded_twice")
 }
 
-// Alipay reports only the total that it has refunded itself. That total does not include a repayment made outside
-// Alipay, so the two must be added.
+// Alipay reports only the total amount that it has refunded. Here 300 is repaid outside Alipay, and
+// then 300 is refunded in Alipay's dashboard. Alipay's total of 300 must not be mistaken for the
+// repayment: the order's total is 600.
 func TestRecordedRepaymentHidesNoRefundAtTheProvider(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, alipayQR)

@@ -9,8 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// hostile are texts that have a special meaning to SQL, a JSON parser, a log or
-// a terminal, unless they are treated as data.
+// hostile lists strings that could be interpreted as more than data by SQL, a JSON parser, a log or a terminal.
 var hostile = []string{
 	`'; DROP TABLE payments.orders; --`, `' OR '1'='1`, `$1`, `%s%n`, `\'; SELECT pg_sleep(10); --`, `${jndi:ldap://x}`,
 	`../../../etc/passwd`, `<script>alert(1)</script>`, "a\u0000b", "\x1b[31mred", "line\nbreak", "\u202eright to left",
@@ -86,9 +85,8 @@ func (h *harness) state() string {
 	return text
 }
 
-// A captured webhook that is replayed after its de-duplication key was purged
-// changes nothing. An order's status only moves forward, and amounts are counted
-// per refund, not per webhook.
+// Someone captures a webhook, and sends it again after its de-duplication key was purged. That changes nothing,
+// because an order's status only moves forward, and amounts are counted per refund, not per webhook.
 func TestOldWebhooksMoveNothing(t *testing.T) {
 	t.Parallel()
 	for provider, c := range providerCases {

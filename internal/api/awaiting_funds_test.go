@@ -12,7 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/operator/timeline"
 )
 
-// submit orders the last item for seven days, and has its buyer submit a payment whose money takes days.
+// submit creates an order that expires in seven days, for the last item in stock. The buyer then submits a payment
+// whose money takes days to arrive, such as a bank transfer. submit returns the charge's path.
 func (p *purchase) submit(action string) (charge string) {
 	p.t.Helper()
 	p.stock("tea", 1)

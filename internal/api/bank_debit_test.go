@@ -61,8 +61,8 @@ func TestUnfundedBankTransferIsCancelledWithItsOrder(t *testing.T) {
 	p.expectOrder("status", "closed")
 }
 
-// The order has two open pages. The newer Alipay link cannot be closed, because nobody has opened it, and
-// the older page must be closed before the debit starts.
+// The buyer gets a Stripe page, then an Alipay page, and then pays by card. The Stripe page must be closed before the
+// card is debited. The Alipay page cannot be closed, because nobody has opened it. That must not block the debit.
 func TestDebitGoesAheadAfterTwoPagesWereChecked(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, bankDebitMethods, func(t *testing.T, p *purchase) {

@@ -15,8 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/browsertest"
 )
 
-// A buyer with a real browser pays on 2C2P's page, has a card declined, and leaves
-// the page open until it expires. payonce must learn each outcome.
+// A real browser opens the simulated 2C2P page for three orders. The first is paid, the second has its card declined,
+// and the third is left until the page expires. payonce must end up with the right status for each charge.
 func TestTwoCTwoPInABrowser(t *testing.T) {
 	t.Parallel()
 	h := setup(t, withNotifications(), func(o *setupOptions) { o.sim.Buyer = pspsim.BuyerWaits })

@@ -22,7 +22,7 @@ func TestPageThat2C2PDoesNotFindIsClosed(t *testing.T) {
 	p.simulator.SetCardRules(pspsim.CardRules{NullInvoiceNo: true})
 	charge := p.start().header.Get("Location")
 	p.cancel()
-	// Only our clock moves, so 2C2P still reports "not found" instead of "expired".
+	// Time passes only in payonce's database, not in the simulator. So 2C2P still reports "not found", not "expired".
 	p.later("2 hours")
 	p.reconcile()
 	p.expect(p.get(charge), http.StatusOK, "status", "failed")
@@ -110,13 +110,13 @@ func TestStoredStripeErrorEndsWithOneDebit(t *testing.T) {
 	p.simulator.SetBuyer(pspsim.BuyerAtOnce)
 	p.fail("charge", "error_then_apply", 1)
 	p.expect(p.tap("k1"), http.StatusGatewayTimeout)
-	p.expect(p.tap("k1"), http.StatusCreated, "status", "succeeded") // It cancels the first intent, and debits with another.
+	p.expect(p.tap("k1"), http.StatusCreated, "status", "succeeded") // The retry cancels the first intent and uses a new one.
 	p.deliver(p.takeWebhooks())
 	p.runLateWork()
 	p.expectLedger("charge 1000")
 }
 
-// WeChat Pay sends no webhook for a closed trade.
+// WeChat Pay is not tested here, because it sends no webhook for a closed trade.
 func TestPaymentClosedAtTheProviderIsNotOfferedAgain(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, []payMethod{stripeElement, stripeCheckout, twoctwopHosted, alipayQR}, func(t *testing.T, p *purchase) {
@@ -158,7 +158,7 @@ func TestConfirmationTokenOfEachStripeJS(t *testing.T) {
 				if fault == "" {
 					require.Equal(t, test.charges, p.sum("SELECT count(*) FROM payments.movements"))
 				}
-				if test.status == http.StatusCreated { // The server now knows which kind of page the merchant has.
+				if test.status == http.StatusCreated { // The server remembers the Stripe.js variant, so one attempt is enough.
 					p.tellSim(fmt.Sprint("/stripe.js/confirmation_tokens?payment_method=pm_card_visa&types=", test.types), nil, &token)
 					p.expect(p.charge("k2", way("stripe", "card", "order2", `,"confirmation_token":"`+token.ID+`"`)), http.StatusCreated)
 					require.Equal(t, 1, p.sum("SELECT count(*) FROM payments.movements WHERE order_id = 'order2'"))

@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// buyerOf2C2P performs a buyer's action at 2C2P. The action "late" waits until the
-// payment page has expired.
+// buyerOf2C2P performs a buyer's action at 2C2P. The action "late" only advances the simulator's clock past
+// the payment page's expiry.
 func (h *harness) buyerOf2C2P(orderID, action string) {
 	h.t.Helper()
 	if action == "late" {
@@ -22,9 +22,9 @@ func (h *harness) buyerOf2C2P(orderID, action string) {
 	h.buyer("2c2p", orderID, action)
 }
 
-// FF-51: the buyer pays too much, too little or too late, or the result is unclear.
-// The webhook is acknowledged, and a payment that no rule settles opens a case. The
-// same holds if the webhook is lost and only a status query finds the payment.
+// FF-51: the buyer pays too much, too little, too late, or after a decline or an unclear result. A wrong amount opens
+// a case. In the other scenarios, the order is paid. All but the late payment are also tested without webhooks, so
+// that only a status query finds the payment.
 func TestPaidOtherwiseThanAsked(t *testing.T) {
 	t.Parallel()
 	for _, told := range []bool{true, false} {
@@ -69,9 +69,9 @@ func TestPaidOtherwiseThanAsked(t *testing.T) {
 	}
 }
 
-// The buyer's bank returns a refund days after it succeeded. The order is updated and
-// a case opens, whichever API version the Stripe webhook endpoint has. An older
-// version reports this only by charge.refund.updated.
+// A refund succeeds, but days later the buyer's bank returns the money. The order goes back to paid, and a case
+// opens. This must work with old and new versions of Stripe's webhooks. Old versions report the failure only with
+// the event charge.refund.updated.
 func TestRefundThatBounces(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"2023-10-16", "2025-08-27.basil"} {

@@ -26,15 +26,14 @@ import (
 // described holds openapi.yaml and the validator that checks requests and responses
 // against it.
 type described struct {
-	// turn serializes the use of the validator, which keeps its compiled schemas in
-	// an unlocked map.
+	// turn serializes the use of the validator, whose cache of compiled schemas is not safe for concurrent use.
 	turn      *sync.Mutex
 	validator validator.Validator
 	model     *v3.Document
 }
 
-// description loads the document once. Validation is strict, so a header that the
-// document does not name is an error. The schemas themselves forbid unknown members.
+// description loads openapi.yaml once. Validation is strict, so a header that the document does not name is an error.
+// Unknown JSON fields are left to the document's schemas, which forbid them.
 var description = sync.OnceValues(func() (described, error) {
 	text, err := os.ReadFile("openapi.yaml")
 	if err != nil {
@@ -56,13 +55,13 @@ var description = sync.OnceValues(func() (described, error) {
 // conforming fails the test if the API sends a response that openapi.yaml does not
 // describe, or accepts a request that openapi.yaml does not allow.
 //
-// Exchanges are validated when the test ends. All tests share one slow validator, so
-// validating in the handler would hold a response behind other tests' requests.
+// Requests and responses are validated only when the test ends. All tests share one slow validator, so validating in
+// the handler would make a response wait for other tests.
 func conforming(t testing.TB, next http.Handler) http.Handler {
 	t.Helper()
 	document, err := description()
 	require.NoError(t, err)
-	var checks sync.Map // by exchange, so that identical ones are validated once
+	var checks sync.Map // keyed by request and response, so that identical pairs are validated once
 	t.Cleanup(func() {
 		for _, check := range checks.Range {
 			check.(func())()
@@ -107,7 +106,7 @@ func (d described) check(r *http.Request, answer *recorded) error {
 	}
 	if answer.status == http.StatusNotFound || answer.status == http.StatusMethodNotAllowed {
 		if _, known := d.operation(r); !known || strings.Contains(r.URL.Path, "/../") { // the validator refuses such a path
-			// The document describes an unknown path or method only in prose, so the
+			// openapi.yaml describes the response to an unknown path or method only in prose, so the
 			// validator cannot check it.
 			return d.unlisted(answer)
 		}
@@ -122,7 +121,7 @@ func (d described) check(r *http.Request, answer *recorded) error {
 	return joined(wrong)
 }
 
-// operation finds what the document says of a request.
+// operation returns the operation in openapi.yaml that matches the request's path and method.
 func (d described) operation(r *http.Request) (*v3.Operation, bool) {
 	for path, item := range d.model.Paths.PathItems.FromOldest() {
 		fixed, parameter, _ := strings.Cut(path, "{")
@@ -140,7 +139,7 @@ func (d described) operation(r *http.Request) (*v3.Operation, bool) {
 	return nil, false
 }
 
-// unlisted checks the responses that the document describes only in prose.
+// unlisted checks the 404 or 405 response to a path or method that openapi.yaml does not list.
 func (d described) unlisted(answer *recorded) error {
 	var problem struct{ Code string }
 	if err := json.Unmarshal(answer.body.Bytes(), &problem); err != nil {
@@ -220,8 +219,8 @@ func TestOpenAPIDocumentIsValid(t *testing.T) {
 	require.True(t, valid, "%v", joined(wrong))
 }
 
-// The OpenAPI check that wraps every test does detect responses that the document
-// lacks.
+// The other tests rely on the OpenAPI check in conforming. This test shows that the check really rejects responses
+// that openapi.yaml does not describe.
 func TestResponsesMissingFromOpenAPIAreFound(t *testing.T) {
 	t.Parallel()
 	document, err := description()

@@ -41,7 +41,7 @@ func TestFF05_DatabaseStaysUnavailableAfterTheCharge(t *testing.T) {
 	var h *harness
 	h = setupOn(t, db.URL, db.AppURL, afterwards(func() {
 		server.Kill()
-		// Backends notice a moment later that their postmaster is gone.
+		// PostgreSQL's backends outlive the killed postmaster for a moment, so wait until connecting fails.
 		for refused := (*pgconn.ConnectError)(nil); !errors.As(h.pool.Ping(t.Context()), &refused); {
 			time.Sleep(time.Millisecond)
 		}
@@ -61,7 +61,7 @@ func TestFF05_DatabaseStaysUnavailableAfterTheCharge(t *testing.T) {
 	require.Equal(t, 1, h.charges("order-1"))
 }
 
-// Work that outlasts its lease keeps it.
+// A request renews its lease while its provider call is running, so that nobody takes its key over.
 func TestFF07_LongWorkKeepsItsLease(t *testing.T) {
 	t.Parallel()
 	running, release, letGo := gate(t)
@@ -78,7 +78,7 @@ func TestFF07_LongWorkKeepsItsLease(t *testing.T) {
 	require.Eventually(t, func() bool { return h.keyState("k1") == "held" }, time.Minute, 20*time.Millisecond)
 	require.Empty(t, h.reconcile(), "nobody takes it over")
 	letGo()
-	// The provider's deadline has passed by now, although the lease was kept.
+	// The lease was renewed, but the deadline for the provider call has passed by now. So the request gets 504.
 	require.Equal(t, http.StatusGatewayTimeout, (<-first).status)
 	require.Equal(t, "order-1", h.charge("k1", chargeBody("order-1", 1000)).field(t, "number"))
 	require.Equal(t, 1, h.charges("order-1"))

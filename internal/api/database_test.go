@@ -19,16 +19,16 @@ import (
 
 // wire is a relay between the API and its database that can drop responses.
 type wire struct {
-	// lose is how many of the next responses are lost. The database runs the
-	// call, and the connection is cut in place of the response.
+	// lose is how many of the next responses to drop. The database runs the call, but the connection is cut before the
+	// response reaches the API.
 	lose atomic.Int32
-	// silent makes a lost response leave the connection open.
+	// If silent is set, the connection stays open after a dropped response, so the API has to time out.
 	silent atomic.Bool
-	// down cuts a connection before the database gets its request.
+	// If down is set, the connection is cut before a request reaches the database.
 	down atomic.Bool
 }
 
-// wired returns the URL of a database through a wire.
+// wired starts a wire in front of the database. It returns the wire, and a database URL that connects through it.
 func wired(t *testing.T, databaseURL string) (*wire, string) {
 	t.Helper()
 	u, err := url.Parse(databaseURL)
@@ -62,8 +62,8 @@ func (w *wire) copyResponses(client io.Writer, server io.Reader) (int64, error) 
 	})(client, server)
 }
 
-// after is a provider that runs a function after its first charge, before the API
-// gets the result.
+// after wraps a provider. It runs a callback once the first charge or refund has returned,
+// before the API gets the result.
 type after struct {
 	psp.Provider
 	once sync.Once
@@ -86,8 +86,8 @@ func afterwards(do func()) option {
 	return withProvider(only("alipay", func(p psp.Provider) psp.Provider { return &after{Provider: p, do: do} }))
 }
 
-// If a response from the database is lost, the result is unknown, so the call is
-// repeated with the same reference or fencing token.
+// If a response from the database is lost, the server cannot know whether its call has committed. It repeats the call
+// with the same reference or fencing token, so that the call takes effect only once.
 func TestLostDatabaseResponses(t *testing.T) {
 	t.Parallel()
 	for _, silent := range []bool{false, true} {
@@ -147,9 +147,9 @@ func TestLostDatabaseResponses(t *testing.T) {
 		wire, appURL := wired(t, db.AppURL)
 		h := setupOn(t, db.URL, appURL, afterwards(func() { wire.lose.Store(1) }))
 		h.arm("charge", "error_before", 1)
-		// The server cannot know whether its call released the key or another
-		// request took it over, so any error status is accepted. The client's
-		// retry then succeeds.
+		// The call that releases the key loses its response, and the repeated call finds the key gone. The server
+		// cannot know whether it released the key itself or another request took the key over, so the test accepts any
+		// error status. The client's retry then succeeds.
 		require.GreaterOrEqual(t, h.charge("k1", chargeBody("order-1", 1000)).status, 400)
 		require.Empty(t, h.keyState("k1"))
 		require.Equal(t, http.StatusCreated, h.charge("k1", chargeBody("order-1", 1000)).status)
@@ -157,8 +157,8 @@ func TestLostDatabaseResponses(t *testing.T) {
 	})
 }
 
-// If a client disconnects while its charge is starting, the key is not left held
-// without a holder.
+// A client disconnects while its charge is starting. Its key must not stay claimed with no request working on it,
+// because retries would then get 409 until the lease expires.
 func TestFF20_ClientHangsUpWhileTheChargeBegins(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -194,7 +194,8 @@ func TestFF20_ClientHangsUpWhileTheChargeBegins(t *testing.T) {
 	require.Equal(t, 1, h.charges("order-1"))
 }
 
-// If every connection is in use, a request is refused at once.
+// If every database connection stays in use, a request gets 503 server_busy after a short
+// wait, and nothing is charged.
 func TestBusyPoolTurnsRequestsAway(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -216,8 +217,8 @@ func TestBusyPoolTurnsRequestsAway(t *testing.T) {
 	require.Equal(t, http.StatusCreated, h.charge("k2", chargeBody("order-2", 1000)).status)
 }
 
-// The first holder's lease expires, and a retry queries the provider and finishes
-// the charge. The first holder's late result must not overwrite that.
+// The first request's lease expires while it waits for the provider. A retry takes the key over, queries the provider
+// and stores its response. The first request must then replay that response, not overwrite it.
 func TestFF07_StaleHolderGetsTheWinnersResponse(t *testing.T) {
 	t.Parallel()
 	running, release, letGo := gate(t)
@@ -258,7 +259,7 @@ func (l *late) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result
 	return result
 }
 
-// Halt immediately leaves the running provider calls in doubt.
+// Halt cancels the running provider calls without waiting for them, and leaves their keys in doubt.
 func TestHaltLeavesRunningWorkInDoubt(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -299,8 +300,8 @@ func TestUnreadyWhileTheDatabaseIsReadOnly(t *testing.T) {
 	}
 }
 
-// A package upgrade can remove PL/pgSQL's library. Plain SQL then still works,
-// but every charge fails.
+// An upgrade of PostgreSQL's OS package can remove the PL/pgSQL library under a running database. Plain SQL then still
+// works, but every charge fails, so /readyz must fail too.
 func TestUnreadyWhileNoChargeCanWork(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

@@ -10,7 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// reportDispute applies an event of a dispute over part of the first payment. The simulator disputes only whole payments.
+// reportDispute applies a dispute webhook for part of the first payment's amount. It calls the SQL function directly,
+// because the simulator can only dispute whole payments.
 func (p *purchase) reportDispute(event string, amount int) {
 	p.t.Helper()
 	var evidence string

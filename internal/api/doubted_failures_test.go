@@ -11,14 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// eventReader polls the feed as a shop does, in pages of one event.
+// eventReader polls GET /v1/events as a shop does, with one event per page.
 type eventReader struct {
 	*purchase
 
 	cursor string
 }
 
-// readNew returns the kinds of the events since its last call that are not withdrawn.
+// readNew returns the kinds of the events that were added since its last call. It skips events that have withdrawn_at.
 func (r *eventReader) readNew() (kinds []string) {
 	r.t.Helper()
 	for hasMore := true; hasMore; {
@@ -45,7 +45,8 @@ func (r *eventReader) readNew() (kinds []string) {
 	return kinds
 }
 
-// deliverEvents acts as the outbox, without its pauses, and returns the kinds of the webhooks that it would send.
+// deliverEvents marks the outbox's events as delivered, without waiting until they are due. It returns the kinds of
+// the merchant webhooks that would have been sent.
 func (p *purchase) deliverEvents() (kinds []string) {
 	p.t.Helper()
 	merchant, _ := p.findOnlyCharge()
@@ -63,7 +64,8 @@ func (p *purchase) deliverEvents() (kinds []string) {
 	}
 }
 
-// endDoubt ends the recovery window, and advances time until no lost refund can still be in flight.
+// endDoubt ends the recovery window, and advances time past the in-flight window. After that, no refund request from
+// the lost commits can still reach the provider.
 func (p *purchase) endDoubt() {
 	p.t.Helper()
 	p.exec("SELECT payments.end_recovery()")

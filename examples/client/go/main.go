@@ -2,10 +2,11 @@
 //
 //	PAYONCE_API_KEY=... go run main.go ORDER AMOUNT CURRENCY [PROVIDER]
 //
-// AMOUNT is in minor units: 1000 CNY is 10.00 yuan. PAYONCE_URL says where
-// payonce is, PAYONCE_BUDGET for how many seconds to try (300). Run it again
-// with the same arguments to resume. Exit codes: 0 paid, 1 refused permanently,
-// 2 result not known yet (after any other error), 64 wrong usage.
+// AMOUNT is in minor units: 1000 CNY is 10.00 yuan. PAYONCE_URL is the address of payonce. PAYONCE_BUDGET is how many
+// seconds to keep trying, 300 by default. To resume a payment, run the command again with the same arguments.
+//
+// The exit code is 0 if the order is paid, 1 if the payment was refused permanently, and 64 for wrong usage. After any
+// other error it is 2, which means that the result is not known yet.
 package main
 
 import (
@@ -39,7 +40,7 @@ const (
 	usage   = 64
 )
 
-// client talks to payonce until its context ends.
+// client calls the payonce API.
 type client struct {
 	url, apiKey string
 	http        http.Client
@@ -175,7 +176,7 @@ func (c *client) untilAnswered(ctx context.Context, method, path string, header 
 	}
 }
 
-// charge is what the program needs to know of a charge.
+// charge holds the fields of a charge that this program uses.
 type charge struct {
 	ChargeID string `json:"charge_id"`
 	Status   string `json:"status"`
@@ -235,7 +236,7 @@ func (c *client) pay(ctx context.Context, order string, amount json.Number, curr
 	if retry := got.retry(); retry == "new_key" || retry == "never" || (fresh && got.earlier == 0) {
 		return refused, err
 	}
-	// The request was refused before its key was checked, so an earlier try may have paid.
+	// This try was refused before its key was checked, for example with 401. An earlier try may still have paid.
 	return unknown, err
 }
 

@@ -212,7 +212,7 @@ func (s *shop) createOrder(t *testing.T, provider string) string {
 	return decode[struct{ ID string }](t, created).ID
 }
 
-// pay uses the order's ID as the key.
+// pay sends an Alipay payment for the order, with the order's ID as the idempotency key.
 func (s *shop) pay(t *testing.T, order string) response {
 	return s.postAs(t, "ada", "/orders/"+order+"/alipay", order, paymentCode)
 }

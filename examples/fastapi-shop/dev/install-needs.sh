@@ -1,6 +1,6 @@
 #!/bin/sh
-# Installs ../requirements.txt into a folder of the Python package's virtual environment,
-# unless it is there already, and prints that folder.
+# Installs ../requirements.txt into a folder inside the virtual environment of clients/python, and prints that folder's
+# path. If the folder is already complete, it installs nothing.
 set -eu
 cd "$(dirname "$0")/.."
 venv=$(../../clients/python/install-needs.sh)

@@ -47,7 +47,8 @@ func run(ctx context.Context, python string) error {
 	}
 	simulatorURL := "http://" + listener.Addr().String()
 
-	// The simulator forgets its payments when it stops, so the database must not outlive it.
+	// The database goes in a temporary folder, because the simulator forgets its payments when it stops. A database
+	// that survived would refer to payments that no longer exist.
 	dir, err := os.MkdirTemp("", "payonce-shop-")
 	if err != nil {
 		return err

@@ -157,7 +157,8 @@ func (s *shop) testRetryAfterUnknownResult(t *testing.T) {
 	order := s.createOrder(t, "alipay")
 	s.failCharge(t, "error_before")
 	s.pay(t, order).expect(t, 504)
-	// Neither of the next two refusals shows whether the first attempt charged the buyer, so the result stays unknown.
+	// The next two retries get a rate limit and an invalid payment code. Neither error shows whether the first attempt
+	// charged the buyer, so the result stays unknown.
 	s.failCharge(t, "rate_limit")
 	s.pay(t, order).expect(t, 504)
 	s.control(t, "/faults", `{"provider":"alipay","op":"charge","fault":"decline","code":"ACQ.PAYMENT_AUTH_CODE_INVALID"}`)
@@ -214,14 +215,16 @@ func (s *shop) testKill(t *testing.T) {
 	s.expectOrder(t, order, 1, 1)
 }
 
-// expectDuplicatesIgnored sends a payment's first 25 webhooks at once.
+// expectDuplicatesIgnored sends 25 copies of a payment's webhook in parallel, and checks that
+// the order is fulfilled once.
 func (s *shop) expectDuplicatesIgnored(t *testing.T, provider, order string, status int, body string) {
 	t.Helper()
 	s.expectOrder(t, order, 1, 0)
 	s.notify(t, provider, order, "paid", 25, status, body)
 	s.expectOrder(t, order, 1, 1)
 
-	// Reset the order to unpaid, so that only the call of once() can recognize the next webhook as a duplicate.
+	// Reset the order to unpaid, so that its status cannot stop the next webhook. Only payonce.once_sync can then
+	// recognize that webhook as a duplicate.
 	_, err := s.db.Exec(t.Context(), "UPDATE orders SET paid = false WHERE id = $1", order)
 	check(t, err)
 	s.notify(t, provider, order, "paid", 1, status, body)
@@ -249,7 +252,7 @@ func (s *shop) signAsAlipay(t *testing.T, form url.Values) string {
 
 func (s *shop) testAlipayWebhooks(t *testing.T) {
 	order := s.createOrder(t, "alipay")
-	// This code needs the buyer's password.
+	// With this payment code, Alipay waits for the buyer's password, so the result is not known yet.
 	s.postAs(t, "ada", "/orders/"+order+"/alipay", order, `{"auth_code":"280000000000000001"}`).expect(t, 504)
 	s.notify(t, "alipay", order, "waiting", 1, 200, "success")
 	s.expectOrder(t, order, 0, 0)

@@ -1,5 +1,5 @@
-// Package idempotency keeps the first import path of the net/http middleware working.
-// New code uses github.com/payonce/payonce/clients/go/guard.
+// Package idempotency forwards to the net/http middleware, so that code with this older import path keeps working. New
+// code should import github.com/payonce/payonce/clients/go/guard.
 package idempotency
 
 import (
@@ -19,5 +19,6 @@ type Claim = guard.Claim
 // Of returns the claim of a guarded request. It panics for any other request.
 func Of(r *http.Request) *Claim { return guard.Of(r) }
 
-// OnNotice does nothing. The guard reads the warning about a synchronous standby itself.
+// OnNotice does nothing, and an application need not install it. The guard itself reads PostgreSQL's warning that a
+// wait for a synchronous standby was cancelled.
 func OnNotice(conn *pgconn.PgConn, notice *pgconn.Notice) { guard.OnNotice(conn, notice) }

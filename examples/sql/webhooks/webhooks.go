@@ -15,7 +15,7 @@ import (
 	"github.com/wechatpay-apiv3/wechatpay-go/core/notify"
 )
 
-// Payment is a verified payment. Its zero value stands for any other event.
+// Payment is a payment that a verified webhook reports. The zero value means that the webhook is about something else.
 type Payment struct{ Key, Order string }
 
 // Provider says how to verify and acknowledge a provider's webhooks.
@@ -26,8 +26,9 @@ type Provider struct {
 
 var errOtherAccount = errors.New("the webhook is for another account")
 
-// Receive verifies, then de-duplicates and credits in one transaction, then acknowledges.
-// A real shop also compares the amount and currency with its order.
+// Receive returns the handler for a provider's webhooks. The handler verifies a webhook, de-duplicates and
+// credits its payment in one transaction, and only then acknowledges it. A real shop also compares the amount
+// and currency with its order.
 func Receive(pool *pgxpool.Pool, provider Provider) http.Handler {
 	return http.MaxBytesHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx := r.Context()
