@@ -16,15 +16,15 @@ import (
 // period is the time from a backup to its restore.
 type period struct{ from, to time.Time }
 
-// wasLost reports whether the commits of that moment were lost. The moment of the backup itself counts, because
-// webhooks can arrive in the same step, before the clock has advanced.
+// wasLost reports whether a restore has lost the commits made at the given time. The moment of the backup counts as
+// lost, because a webhook can commit just after the backup, before the simulated clock has advanced.
 func (w *world) wasLost(at time.Time) bool {
 	return slices.ContainsFunc(w.lost, func(p period) bool { return !at.Before(p.from) && !at.After(p.to) })
 }
 
-// addLossActions adds the actions that back up the first installation's database and restore it, losing all steps in
-// between. A second loss restores either a newer backup or the same one; the latter also loses the record of the first
-// loss.
+// addLossActions adds the actions that back up the first installation's database and restore it. A restore loses every
+// commit since the backup. A second restore uses either a newer backup or the first one again. Using the first one
+// again also erases payonce's record of the first loss.
 func (w *world) addLossActions(a actions) {
 	if w.losses == 0 {
 		return
@@ -51,8 +51,8 @@ func (w *world) addLossActions(a actions) {
 			w.checkIn(in)
 		}
 	})
-	// The shop resends its requests from the lost period with the same keys, except for refunds that finance staff have
-	// replaced.
+	// The shop resends the requests whose commits were lost, with the same keys. It does not resend a refund that its
+	// staff have taken over by repaying the buyer themselves.
 	for _, i := range w.intents {
 		lost := i.order.shop.installation == in && w.wasLost(i.sentAt) && !i.handedOver
 		a.addIf(lost && clock.Now().Sub(i.keySince) < keyTTL, "retry", i.name, func(*rand.Rand) { w.send(i) })
@@ -73,8 +73,8 @@ func (w *world) checkIn(in *installation) {
 	require.NoError(w.t, in.recovery.CheckIn(w.t.Context()))
 }
 
-// checkInMeanwhile makes the server check in whenever an operator's command sleeps, since the whole command runs within
-// one step.
+// checkInMeanwhile makes the server check in whenever an operator's command sleeps. A real server would do that in the
+// background, but here nothing else runs until the command returns.
 func (w *world) checkInMeanwhile(in *installation) (stop func()) {
 	clock.OnSleep = func(time.Duration) { w.checkIn(in) }
 	return func() { clock.OnSleep = w.sleep }
@@ -88,8 +88,8 @@ func (w *world) countWindows(in *installation) int {
 // a separate random generator, so that it does not change the steps of a seed.
 func (w *world) crashHarmlessly(r *rand.Rand) {
 	in := pick(r, w.installations...)
-	// Skip this soon after a restart: a server that has just died still counts as running, but cannot confirm that
-	// nothing was lost.
+	// Do not crash within a minute of a server restart, a loss or a failover. A server that has just died still counts
+	// as running but cannot confirm that nothing was lost, so a recovery window would rightly open.
 	if !chance(r, 0.08) || clock.Now().Sub(in.restartedAt) < time.Minute || clock.Now().Sub(w.lostAt) < time.Minute || clock.Now().Sub(w.failover.at) < time.Minute {
 		return
 	}
@@ -104,8 +104,9 @@ func (w *world) crashHarmlessly(r *rand.Rand) {
 	}
 }
 
-// importAfterLoss interrupts a long wait to import the statements 34 days after a loss of commits, because payonce
-// searches statements for lost payments for only 35 days. It returns the time that has passed.
+// importAfterLoss imports the statements 34 days after a loss of commits, if that day falls within the wait. payonce
+// searches statements for lost payments for only 35 days, so importing after the wait could be too late. It returns
+// how much of the wait has passed.
 func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	start, in := clock.Now(), w.installations[0]
 	for _, p := range w.lost {
@@ -124,8 +125,9 @@ func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	return min(clock.Now().Sub(start), wait)
 }
 
-// refundedOnlyExtraPayment reports whether a refund whose record was lost went to a payment that no longer pays its
-// order. That extra payment is owed back in full anyway, so a response may correctly say that the order was not refunded.
+// refundedOnlyExtraPayment reports whether refund i went only to an extra payment of its order. That can happen after
+// lost commits, when a different payment has come to pay the order. The extra payment must be returned in full anyway,
+// so a response may correctly say that the order was not refunded.
 func (w *world) refundedOnlyExtraPayment(i *intent) bool {
 	if i.op != opRefund || w.lostAt.IsZero() || !w.hasLostCommits(i.order) {
 		return false
@@ -134,8 +136,8 @@ func (w *world) refundedOnlyExtraPayment(i *intent) bool {
 	return i.order.view.payment != nil && !slices.Contains(i.movedOn, i.order.view.payment)
 }
 
-// followPayingTrade updates which payment pays the order, because after lost commits it may be a different payment of
-// the same buyer.
+// followPayingTrade reads from the database which payment pays the order, and updates o.view. After lost commits,
+// payonce may have credited the order with a different payment of the same buyer.
 func (w *world) followPayingTrade(o *order) {
 	if w.lostAt.IsZero() || o.view.payment == nil {
 		return

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// move is a step of a short history. Unlike an action, it has no random part.
+// move is one step of a path in the systematic search. Unlike the actions of a random history, it has no random part.
 type move struct {
 	kind string
 	// method is set for a charge.
@@ -37,7 +37,7 @@ const (
 	failOver    = "fail over harmlessly"
 )
 
-// path is a short history of one order for the last item in stock.
+// path is a short history for the systematic search. It has a single order, which buys the last item in stock.
 type path struct {
 	moves         []move
 	losesWebhooks bool
@@ -91,7 +91,7 @@ func (p path) setup() setup {
 // maxMoves bounds a path.
 const maxMoves = 5
 
-// listMoves returns the moves that may follow p, whose last move w has just made.
+// listMoves returns the moves that may follow p. The world must be in the state that p leads to.
 func (w *world) listMoves(p path, allowed *regexp.Regexp) (moves []move) {
 	addIf := func(possible bool, kinds ...string) {
 		for _, kind := range kinds {
@@ -174,7 +174,7 @@ func (w *world) makeMove(p path, n int) {
 	}
 }
 
-// perform takes the latest possible action of a kind, if there is one.
+// perform runs the last of the currently possible actions of a kind, if there is any.
 func (w *world) perform(kind string) {
 	if possible := w.listActions()[kind]; len(possible) > 0 {
 		possible[len(possible)-1].do(newRandom(kind))

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// mutations break one rule of docs/orders.md each, by editing an installed SQL function.
+// mutations are deliberate bugs. Each edits an installed SQL function so that it breaks one rule of docs/orders.md.
 var mutations = []struct {
 	rule, function, original, broken, violation string
 	// relevant saves time by skipping the seeds whose setup does not exercise the rule.
@@ -45,7 +45,7 @@ var mutations = []struct {
 	{"background steps back off", "schedule_query", "least(p_attempt.inquiries, 30)", "0", "unbounded_calls", anySetup, 4},
 }
 
-// mutationHistories bounds the search for each mutation.
+// mutationHistories is the most histories that are run to find one mutation.
 const mutationHistories = 100
 
 func TestBrokenRulesAreFound(t *testing.T) {
@@ -63,8 +63,8 @@ func TestBrokenRulesAreFound(t *testing.T) {
 	}
 }
 
-// Each mutation restores advice that payonce once gave, and that led to repaying a buyer twice or reselling a buyer's
-// item.
+// Each mutation makes a case give advice that would repay a buyer twice or resell a buyer's item. The simulation must
+// find each of them.
 func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 	l := newLab(t)
 	for _, m := range []mutation{
@@ -83,7 +83,8 @@ func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 	} {
 		l.requireFound(t, m, hasStripeBackOffice)
 	}
-	// Also disable the refusal of a replaced refund, which would otherwise stop the retry and hide the mutation.
+	// payonce refuses to retry a refund that has been replaced, which would hide the next mutation. Disable that check
+	// too.
 	defer l.mutate(t, "is_refund_replaced", "BEGIN", "BEGIN RETURN false;")()
 	l.requireFound(t, mutation{
 		"a transfer completes its refund", "operator_record_repayment", "AND m.amount = p_amount", "AND false", "double_refund", 43,
@@ -95,8 +96,8 @@ func TestBrokenRulesOfFailoversAreFound(t *testing.T) {
 	l.requireFound(t, mutation{
 		"a harmless failover delays no refund", "weigh_loss", "r.verdict IS DISTINCT FROM 'harmless'", "true", "needless_block/recovery", 1334,
 	}, func(s setup) bool { return s.weights["end recovery"] > 2 && slices.Contains(s.providers, stripe) })
-	// Also disable the search in the list of PaymentIntents, which would otherwise find the payment and hide the
-	// mutation.
+	// payonce also searches Stripe's list of PaymentIntents for a lost payment, which would hide the next mutation.
+	// Disable that search too.
 	defer l.mutate(t, "is_charge_lost", "BEGIN", "BEGIN RETURN false;")()
 	l.requireFound(t, mutation{
 		"a list is final only after its lag", "claim_list", "p_lag > interval '0'", "false", "retry_debited/stripe", 1408,
@@ -105,7 +106,8 @@ func TestBrokenRulesOfFailoversAreFound(t *testing.T) {
 	})
 }
 
-// Each mutation restores a message that once made a shop or its staff move money twice.
+// Each mutation makes payonce tell a shop or its staff something that leads them to move money twice. The simulation
+// must find each of them.
 func TestBrokenRulesOfMessagesAreFound(t *testing.T) {
 	l := newLab(t)
 	for _, m := range []mutation{
@@ -149,7 +151,7 @@ func (l *lab) requireFound(t *testing.T, m mutation, relevant func(setup) bool) 
 
 func hasStripeBackOffice(s setup) bool { return s.backOffice && slices.Contains(s.providers, stripe) }
 
-// These rules concern single faults, so the systematic search has to find their mutations.
+// A single fault is enough to expose each of these mutations, so the systematic search must find them.
 func TestBrokenRulesOfProgressAreFound(t *testing.T) {
 	l := newLab(t)
 	for _, m := range []struct{ rule, function, original, broken, violation, methods, faults string }{

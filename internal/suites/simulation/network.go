@@ -30,13 +30,14 @@ const callsPerAttempt = 10
 func (w *world) callLimit(in *installation) int {
 	units := len(in.states) + 1
 	if w.hasRecovered() {
-		// Recovery also lists each day since its window began, and queries the trades and events that it finds.
+		// Recovery makes extra calls: it fetches the provider's list for each day of the recovery window, and queries
+		// the trades and events in those lists.
 		units += len(in.shops) * (len(w.trades) + len(w.webhooks) + int(clock.Now().Sub(w.start)/day))
 	}
 	return callsPerAttempt * units
 }
 
-// callProvider is the network between a server and the providers.
+// callProvider carries a server's request to the simulated providers, and injects network faults and crashes.
 func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response, err error) {
 	in := s.installation
 	if in.calls++; in.stop != nil && in.calls > w.callLimit(in) {
@@ -45,7 +46,8 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 		in.stop()
 		in.halt()
 	}
-	// Record the call as "list" for now. Observe renames it if it is an operation that pspsim can fault.
+	// Record the call under the placeholder name "list". If it is an operation into which pspsim can inject a fault,
+	// Observe replaces the placeholder with the real provider and operation.
 	w.recordCall(call{provider: "provider", name: "list", isAboutOrder: true})
 	w.calling = r.URL.Path
 	defer func() { w.calling = "" }()
@@ -55,8 +57,8 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 	if w.strikes(unavailable) {
 		return servertest.Serve(http.HandlerFunc(respondUnavailable), r)
 	}
-	// Do not simulate a crash once recovery has run, because recovery calls providers from goroutines that the crash
-	// would not freeze.
+	// Simulate no crashes after a loss of commits or a failover. Recovery then calls providers from its own
+	// goroutines, and a simulated crash freezes only the request's goroutine.
 	canCrash := w.cause.request != nil && !w.hasRecovered()
 	if canCrash && w.strikes(crashBefore) {
 		w.crash()
@@ -65,7 +67,8 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 	w.runAs(cause{shop: s, request: w.cause.request}, func() { response, err = servertest.Serve(w.pspHandler, r) }) //nolint:bodyclose // the caller closes it
 	disarm()
 	w.checkRetryAfter(s, r, response)
-	// In a recovery window, refunds are not queued, so WeChat Pay may rate-limit one. That justifies a delay.
+	// In a recovery window, payonce does not queue refunds, so WeChat Pay may reject one with 429. Setting leased
+	// makes the progress check allow for the resulting delay.
 	w.leased = w.leased || w.hasRecovered() && response != nil && response.StatusCode == http.StatusTooManyRequests
 	if canCrash && w.strikes(crashAfter) {
 		w.crash()

@@ -23,7 +23,7 @@ type task struct {
 	action casetext.Action
 	trade  *trade
 	amount int64
-	// isFinal means that the case asks for a transfer, because the provider would refuse the refund again.
+	// isFinal means that the case asks for a bank transfer, because the provider would refuse a retry of the refund.
 	isFinal bool
 }
 
@@ -35,7 +35,7 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 	db.syncClock()
 	found, err := db.desk.Cases(w.t.Context(), operator.CaseFilter{ID: reported.ID, State: "open", Limit: 1})
 	require.NoError(w.t, err)
-	// After a loss, another case may have this ID.
+	// After a loss of commits, the database may have reused this ID for another case.
 	if len(found) == 0 || found[0].Kind != reported.Kind || found[0].OrderID != reported.OrderID || found[0].Merchant != s.name {
 		return task{}, false
 	}
@@ -51,7 +51,8 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 			k.trade = o.view.payment
 		}
 	}
-	// These two kinds of advice also end in repaying the buyer, so they are handled and checked like refund_again.
+	// The advice RepayOutside or CheckTransfers can also come down to repaying a failed refund. When it does, handle
+	// and check it as RefundAgain.
 	k.isFinal = k.action == casetext.RepayOutside && k.Kind == "refund_failed" && k.State.Disputed == 0
 	if k.isFinal || k.action == casetext.CheckTransfers && (k.trade == nil || len(w.listLostTransfers(k.trade)) == 0) {
 		k.action = casetext.RefundAgain
@@ -59,8 +60,8 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 	return k, true
 }
 
-// followAdvice has the operator look at a case some time after the shop was notified of it, and follow the advice that
-// it shows at that time.
+// followAdvice has the operator open a case that the shop was notified of earlier, and follow the case's current
+// advice.
 func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
 	k, open := w.readTask(s, reported)
 	if !open {
@@ -75,8 +76,8 @@ func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
 	if k.trade == nil {
 		return
 	}
-	// If payonce lacks a webhook, its advice can be wrong. The advice says to check the provider's portal first, so the
-	// operator notices and does nothing.
+	// If payonce has missed a provider webhook, its advice can be wrong. The advice tells the operator to check the
+	// provider's portal first, so the operator notices the error and does nothing.
 	if harm := w.checkAdvice(k); harm != "" {
 		w.notef("the portal shows that the advice is wrong: %s", harm)
 		w.count("advice corrected by the portal:", harm)
@@ -117,7 +118,7 @@ func (w *world) closeCase(k task) {
 	require.NoError(w.t, err)
 }
 
-// refundAgain pays what a failed refund owes, through the API or by bank transfer.
+// refundAgain repays the buyer after a failed refund, through the API or by bank transfer.
 func (w *world) refundAgain(k task, r *rand.Rand) {
 	t, i := k.trade, w.findRefund(k.trade.order, k.amount)
 	replaced, exceeds := i != nil && i.isPaid(t), k.amount > t.left()
@@ -138,16 +139,17 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 	}
 }
 
-// isSeparateRefund reports whether payonce sees a repayment as unrelated to refund i. If so, the shop must stop
-// retrying i. A refund that merely still has the status failed does not qualify, because the repayment should have
-// replaced it. In that case the shop keeps retrying, and a second payout counts as a violation.
+// isSeparateRefund reports whether payonce treats a bank transfer as unrelated to refund i. If so, the shop must stop
+// retrying i. replacedID is the refund that payonce says the transfer replaced.
+// A refund that is still recorded as failed does not count as unrelated, because payonce should have linked the
+// transfer to it. The shop then keeps retrying, and a second payout counts as a violation.
 func (w *world) isSeparateRefund(i *intent, replacedID string) bool {
 	id, hasID := i.body["refund_id"].(string)
 	return i.startedOver || hasID && id != replacedID && w.get(i.order.shop, "refunds", id).Status != "failed"
 }
 
-// refundExtra refunds a payment that does not pay for any order. Such a payment is never returned through the order's
-// own refunds.
+// refundExtra refunds an extra payment, one that pays for no order. A refund of the order would not return that
+// payment, so the operator uses the case's refund action or the provider's dashboard.
 func (w *world) refundExtra(k task) {
 	t := k.trade
 	if t.order.shop != k.shop || t == t.order.view.payment {
@@ -173,8 +175,8 @@ func (w *world) refundOrder(k task, r *rand.Rand) {
 	}
 }
 
-// endCharge first lets payonce try to reach the provider again. If the case then still advises it, the operator ends
-// the unpaid charge.
+// endCharge follows the advice to end an unpaid charge. The operator first has payonce query the provider again, and
+// ends the charge only if the case still advises that.
 func (w *world) endCharge(k task, reported *reportedCase) {
 	charges := queryAll[string](k.shop.installation.db, "SELECT charge_id FROM payments.cases WHERE case_id = $1", k.ID)
 	w.disarmFaults()

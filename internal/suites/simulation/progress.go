@@ -17,16 +17,17 @@ import (
 type ending int
 
 const (
-	// refundsRetried retries only the refunds. It skips the progress check, so that open charges can still expire or be
-	// paid late.
+	// refundsRetried means that clients retry only their refunds. checkProgress is skipped, so that open charges can
+	// still expire or be paid late.
 	refundsRetried ending = iota
-	// clientsRetry repeats each unfinished request with its key.
+	// clientsRetry means that clients repeat each unfinished request with the same key.
 	clientsRetry
-	// clientsGiveUp leaves unfinished requests to payonce. Buyers pay with a new key.
+	// clientsGiveUp means that clients leave unfinished requests for payonce to finish. Buyers pay with a new key.
 	clientsGiveUp
 )
 
-// These are the times that docs/simulation.md states, counted from the end of the faults.
+// These are the time limits within which charges and refunds must work again after the last fault. They come from
+// docs/simulation.md.
 const (
 	promptly    = 5 * time.Second
 	afterLease  = 90 * time.Second
@@ -43,7 +44,8 @@ const rateLimitPause = 30 * time.Second
 // delays records the events that justify making a client wait.
 type delays struct {
 	firstFaultAt, rateLimitedAt time.Time
-	// leased means that a server has died without ending its claim, or that a provider has asked for a pause.
+	// leased means that clients may have to wait for the afterLease limit. It is set after a server's crash, a rate
+	// limit, or a database fault in background work.
 	leased bool
 	// databaseFailed means that a database call failed, so a server may hold results in memory that it has yet to
 	// write.
@@ -69,9 +71,9 @@ func (w *world) noteFault(fault string) {
 	if sent != nil && sent.intent.method.direct && (!inDatabase || isCrash(fault)) && fault != responseLost {
 		sent.intent.order.debitUnknown = true
 	}
-	// An unpaid WeChat Pay payment code ends only when the reconciler has reversed it, and the reconciler backs off
-	// after a fault. Only two kinds of fault justify that delay: a fault in a call about this payment, and WeChat Pay's
-	// rate limit, which pauses all calls.
+	// An unpaid charge by WeChat Pay payment code blocks its order until the reconciler has reversed it. The
+	// reconciler backs off after a fault, so the buyer may have to wait longer. Allow that longer wait only after a
+	// fault in a call about this payment, or after WeChat Pay's rate limit, which pauses all calls.
 	isPaused := fault == "rate_limit" && strings.Contains(w.calling, "/v3/")
 	for _, t := range w.trades {
 		if sent == nil && t.Provider == wechat && t.debit != nil && t.Paid == 0 && (isPaused || strings.Contains(w.calling, t.OutTradeNo)) {
@@ -80,8 +82,8 @@ func (w *world) noteFault(fault string) {
 	}
 }
 
-// endLeftovers records that a server no longer holds unwritten results of interrupted requests, because it has written
-// them or has died.
+// endLeftovers records that a server has no more results in memory that a database fault kept it from writing. The
+// server has either written them or died. If it died, the results are lost, and clients may have to wait longer.
 func (w *world) endLeftovers(in *installation, died bool) {
 	for _, o := range w.orders {
 		if o.shop.installation == in && o.claimUnwritten {
@@ -175,13 +177,13 @@ func (w *world) checkBuyerCanPay(o *order, passed time.Duration) {
 	}
 }
 
-// wasAccepted reports whether the response said that the refund was created, or that its outcome is unknown and payonce
-// will resolve it.
+// wasAccepted reports whether payonce has taken responsibility for the refund: the last response was 201, or
+// outcome_unknown, which payonce must resolve.
 func (i *intent) wasAccepted() bool {
 	return i.last.code == http.StatusCreated || i.last.Problem == "outcome_unknown"
 }
 
-// canRefund reports whether a healthy provider would make the refund now, if it is sent under its reference.
+// canRefund reports whether refund i is still unpaid, and a working provider would pay it if it were sent now.
 func (w *world) canRefund(i *intent) bool {
 	if i.op != opRefund || i.moved > 0 || w.aborted {
 		return false
@@ -190,8 +192,8 @@ func (w *world) canRefund(i *intent) bool {
 	return t != nil && t.Kept()-t.transferred >= i.amount && !t.EverDisputed && !t.staffRefunded && (t.Provider != stripe || !w.storedError)
 }
 
-// isRefundOwed reports whether payonce must send the refund by itself. After a bank transfer, payonce no longer sends the
-// refund; it only queries its status and reports a failure.
+// isRefundOwed reports whether payonce must send the refund without a retry from the client. It need not once the
+// buyer has been repaid by bank transfer: payonce then only queries the refund's status and reports a failure.
 func (w *world) isRefundOwed(i *intent) bool {
 	return w.canRefund(i) && i.order.view.payment.transferred == 0 && i.wasAccepted() && !i.bounced && !i.order.view.failed[i.amount] && !w.suspectsLoss()
 }
@@ -221,7 +223,7 @@ func (w *world) checkRefundRetries() {
 	}
 }
 
-// repeatRefundsLate has the shop resend the refunds from the lost period after their idempotency keys have expired.
+// repeatRefundsLate has the shop resend the refunds whose commits were lost, once their idempotency keys have expired.
 func (w *world) repeatRefundsLate() {
 	var repeated []*intent
 	for _, i := range w.intents {

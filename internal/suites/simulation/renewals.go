@@ -24,8 +24,8 @@ var renewalCards = []method{
 	{stripe, "revoked renewal", true, map[string]any{"payment_method": "pm_card_revokedAuthorization", "off_session": true}},
 }
 
-// withRenewals turns a setup into that of a subscription whose price or card changes, and whose shop follows the
-// instructions in every refusal. Its buyer also has one way to pay in person.
+// withRenewals changes a setup to simulate a subscription whose price or card changes. The shop follows the
+// instructions in every error response. The buyer also has one method for paying on-session.
 func (s setup) withRenewals(seed uint64) setup {
 	r := newRandom(seed, "renewal setup")
 	own := pick(r, methods...)
@@ -64,8 +64,8 @@ func (w *world) addRenewalActions(a actions) {
 	}
 }
 
-// obeyRefusal has the shop follow the instructions in the text of a refused charge. It ignores the error code, and uses
-// only what the API returns.
+// obeyRefusal has the shop follow the instructions in the error message of a refused charge. The shop reads the
+// message text and ignores the error code. It knows only what the API tells it.
 func (w *world) obeyRefusal(i *intent) {
 	o := i.order
 	switch says := func(words string) bool { return strings.Contains(strings.ToLower(i.last.Detail), words) }; {
@@ -95,8 +95,8 @@ func (w *world) replaceOrder(o *order) {
 	w.chargeBy(o.replacement, renewalCards[0])
 }
 
-// checkReplacement checks that following a refusal's instructions has not charged one purchase twice, unless a case
-// reports it (invariant 8).
+// checkReplacement checks that an order and its replacement were not both paid, unless a paid_after_close case reports
+// it (invariant 8).
 func (w *world) checkReplacement(o *order, cases []ledger.Case) {
 	if o.replacement != nil && o.view.confirmed && o.replacement.view.confirmed && !slices.ContainsFunc(cases, func(c ledger.Case) bool {
 		return c.OrderID == o.id && c.Kind == "paid_after_close"
@@ -105,12 +105,15 @@ func (w *world) checkReplacement(o *order, cases []ledger.Case) {
 	}
 }
 
-// buyerVisit is how long an off-session charge must leave a buyer's own charge open, as docs/orders.md states.
+// buyerVisit is how long a charge that the buyer started stays safe from being closed by an off-session charge. The
+// value comes from docs/orders.md.
 const buyerVisit = time.Hour
 
-// mustWait reports whether it is correct for a charge to wait although no direct debit is in progress. That is so in
-// three cases. The order has expired or was cancelled, but is not closed yet. A voucher is outstanding. Or the charge
-// is off-session, and the buyer has their own payment open.
+// mustWait reports whether charge i may correctly get charge_in_progress although no direct debit is in progress. That
+// is so in three situations:
+//   - The charge is off-session, and a voucher was issued for the order.
+//   - The charge is off-session, and the buyer started a charge of their own within buyerVisit.
+//   - The order has expired or was cancelled, but is not closed yet.
 func (w *world) mustWait(i *intent) bool {
 	o, now := i.order, clock.Now()
 	others := slices.DeleteFunc(slices.Clone(w.intents), func(other *intent) bool { return other.order != o || other.op != opCharge })

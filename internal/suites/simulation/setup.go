@@ -21,12 +21,13 @@ const (
 
 	day = 24 * time.Hour
 
-	// Every order has the same price, so that a mix-up of two orders cannot be caught merely by a different amount.
+	// Every order has the same price. If payonce mixes up two orders, its check of the amount then cannot hide the
+	// bug.
 	price    = 5000
 	currency = "CNY"
 
-	// longestListLag is slightly shorter than the delay that the manual assumes before Alipay and Stripe list a new
-	// entry.
+	// longestListLag is the longest time that a new entry takes to appear in Alipay's and Stripe's lists. It is
+	// slightly shorter than the lag that payonce allows for.
 	longestListLag = 24 * time.Second
 )
 
@@ -40,8 +41,8 @@ type method struct {
 
 const passwordCode = "payment code with password"
 
-// methods are available in every history. Add a new method to directDebits instead, because changing this list would change
-// the histories of the regression seeds.
+// methods are the payment methods that random histories pick from. Changing this list would change the histories of
+// the regression seeds, so add any new method to directDebits.
 var methods = []method{
 	{alipay, "QR code", false, nil},
 	{alipay, "page", false, map[string]any{"method": "page"}},
@@ -68,8 +69,8 @@ func inFlightWindow(provider, op string) time.Duration {
 	return 10 * time.Minute
 }
 
-// setup is what stays fixed during a history. Each history enables only a few providers, faults and actions, which
-// makes long sequences of the same few more likely.
+// setup is what stays fixed during a history. Each history enables only a few providers, faults and actions, so that
+// those few are likely to combine into long sequences.
 type setup struct {
 	start     time.Time
 	providers []string
@@ -82,17 +83,19 @@ type setup struct {
 	faultRate, holdRate float64
 	loseWebhooks        bool
 	autoRefund          bool
-	// losses is how often the database may lose commits.
+	// losses is how many times the database may lose commits.
 	losses int
 	// listLag is how long a new entry takes to appear in the providers' lists.
 	listLag time.Duration
-	// backOffice is set by withBackOffice.
+	// backOffice means that staff also move money, by dashboard refund or bank transfer. See withBackOffice.
 	backOffice bool
-	// obeys is set by withRenewals, and transfersFreely by withTransfers.
+	// obeys means that the shop follows the instructions in error messages (see withRenewals). transfersFreely means
+	// that staff make bank transfers even while a refund is pending or commits may be lost (see withTransfers).
 	obeys, transfersFreely bool
 	// singleRefund lets a shop refund an order only once, so that a case's advice can only be about that refund.
 	singleRefund bool
-	// neighbor adds a second installation with the same accounts and order ids.
+	// neighbor adds a second installation with the same provider accounts and order IDs. prefixes gives each shop its
+	// own prefix for references.
 	neighbor, prefixes bool
 	// listed names the additional merchants in the first installation's merchants file. They too have the same accounts
 	// and order ids.
@@ -161,7 +164,7 @@ func chance(r *rand.Rand, p float64) bool { return r.Float64() < p }
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
-// pickSome returns one to n different values.
+// pickSome picks n times at random and removes duplicates, so it returns between 1 and n values.
 func pickSome(r *rand.Rand, n int, from ...string) []string {
 	picked := make([]string, n)
 	for i := range picked {

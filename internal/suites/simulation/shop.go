@@ -29,7 +29,7 @@ type shop struct {
 	failing bool
 	seen    map[string]bool
 	stored  []event
-	// sequences has the newest applied event of each refund and dispute.
+	// sequences maps each refund ID and dispute ID to the sequence number of the newest event applied to it.
 	sequences map[string]int64
 	// announced holds every case that the shop was told about. inbox holds those that may still be open.
 	announced, inbox []*reportedCase
@@ -45,8 +45,8 @@ func (s *shop) notifyURL(provider string) string {
 
 func (s *shop) sku() string { return "tea-" + s.name }
 
-// newRefundID returns a new refund ID. If prefixes keep the shops apart, all shops use the same IDs; otherwise the ID
-// includes the shop's name.
+// newRefundID returns a new refund ID. With reference prefixes, all shops deliberately use the same IDs, because the
+// prefixes must keep them apart. Without prefixes, the ID includes the shop's name.
 func (s *shop) newRefundID(prefixes bool) string {
 	s.refunds++
 	if prefixes {
@@ -89,9 +89,9 @@ func (e event) String() string {
 // view is an order as its shop knows it from webhooks alone.
 type view struct {
 	confirmed, closed bool
-	// repeated has the amount of each duplicate payout that a refunded_twice case told the shop to add to its books.
+	// repeated lists the amounts of duplicate refunds. The shop learns of them only from refunded_twice cases.
 	repeated []int64
-	// status is that of the event with the highest sequence.
+	// status is the order status in the event with the highest sequence number.
 	status            string
 	sequence          int64
 	payment           *trade
@@ -104,7 +104,7 @@ func newView() view {
 	return view{refunds: map[string]int64{}, disputes: map[string]int64{}, failed: map[int64]bool{}}
 }
 
-// deliverOutboxes runs the outboxes. Each shop stores its webhooks and applies them afterwards.
+// deliverOutboxes delivers the merchant webhooks that are due. Each shop first stores them, and then applies them.
 func (w *world) deliverOutboxes() {
 	for _, in := range w.installations {
 		if !in.db.hasWork(dueEventsSQL) {
@@ -204,7 +204,7 @@ func (w *world) findOrder(s *shop, id string) *order {
 	return nil
 }
 
-// checkShop compares the shop's conclusions with the API (invariant 5).
+// checkShop compares the order as the shop knows it from webhooks with the order as the API returns it (invariant 5).
 func (w *world) checkShop(o *order, recorded response) {
 	if final := recorded.PaidChargeID != "" || recorded.Status == "closed"; final && o.view.status != recorded.Status {
 		w.violateOrderf(o, "shop_state/status", "%s is %s; the shop has %q", o, recorded.Status, o.view.status)
@@ -245,8 +245,8 @@ func (w *world) checkShop(o *order, recorded response) {
 	}
 }
 
-// sumFailedRepeats adds up the duplicate payouts that cases reported, and that have since failed according to the provider's
-// ledger.
+// sumFailedRepeats adds up the duplicate refunds that have failed in the provider's ledger. It counts only those that
+// refunded_twice cases have reported.
 func (t *trade) sumFailedRepeats(reported []int64) (total int64) {
 	cases, payouts, failures := map[int64]int64{}, map[int64]int64{}, map[int64]int64{}
 	for _, amount := range reported {

@@ -64,8 +64,8 @@ func (l *lab) runIsolated(h history) result {
 	return got
 }
 
-// Regression seeds for the themed histories. Most of them once moved money twice, or would have, although the shop and
-// its staff followed payonce's advice.
+// These seeds once found a bug in a history with a theme, such as renewals. In most of them, money moved twice, or
+// would have, although the shop and its staff followed payonce's advice.
 func TestRegressionSeedsOfAdvice(t *testing.T) {
 	l := newLab(t)
 	for _, seed := range []uint64{68245421, 68268994, 68287342, 70000792, 70000882, 70001204, 70008334, 70007322, 70010678, 70014851} {
@@ -77,7 +77,7 @@ func TestRegressionSeedsOfAdvice(t *testing.T) {
 	}
 }
 
-// These seeds once found a bug. Changing the generator changes their histories.
+// These seeds once found a bug. A change to how histories are generated also changes what these seeds test.
 func TestRegressionSeeds(t *testing.T) {
 	l := newLab(t)
 	for _, seed := range []uint64{
@@ -107,7 +107,8 @@ func report(t *testing.T, l *lab, h history, got result, signature string) {
 		signature, h.seed, h.dice.steps(), strings.Join(got.timeline, "\n"), h.seed, signature)
 }
 
-// The second run has other databases, other keys and the seeds in reverse order.
+// The second run uses other databases and provider keys, and runs the seeds in reverse order. None of that may change
+// a history.
 func TestSameSeedGivesSameHistory(t *testing.T) {
 	first, second := newLab(t), newLab(t)
 	const seeds = 30

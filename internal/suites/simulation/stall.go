@@ -16,8 +16,8 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// The faults of a database call. A stall lasts until the server gives up. A crash is a stall after which the server
-// restarts.
+// These are the faults that can hit a database call. In a stall, that call and all later ones fail until the server
+// gives up. A crash is a stall after which the payonce server restarts.
 const (
 	commitUnconfirmed = "database_response_lost"
 	stallBefore       = "database_stall_before_commit"
@@ -28,7 +28,7 @@ const (
 
 var databaseFaults = []string{commitUnconfirmed, stallBefore, stallAfter, crashBeforeCommit, crashAfterCommit}
 
-// delivery is what becomes of a database call.
+// delivery says whether a database call succeeds, runs but loses its response, or never reaches the database.
 type delivery int32
 
 const (
@@ -37,11 +37,11 @@ const (
 	undelivered
 )
 
-// connectionFailure is the SQLSTATE of a faulted call.
+// connectionFailure is the SQLSTATE that a call returns when a fault is injected into it.
 const connectionFailure = "08006"
 
-// link is the network between a server and its database. To simulate a lost response, it returns an error instead of
-// cutting the connection, because a new backend would have to plan every statement again.
+// link is the network between a server and its database. It simulates a lost response by replacing the response with
+// an error. Cutting the connection would be slow, because a new backend has to plan every statement again.
 type link struct {
 	intercept func(function string, args []any) delivery
 	next      atomic.Int32
@@ -58,8 +58,8 @@ func (l *link) attach(config *pgx.ConnConfig) {
 
 var calledFunction = regexp.MustCompile(`payments\.(\w+)\(`)
 
-// TraceQueryStart chooses the fault for a call. It never faults the API key check, whose cache expires by the real
-// clock and so would make histories unrepeatable.
+// TraceQueryStart chooses the fault for a call. It skips the API key check: that check is cached by the real clock, so
+// it runs at unpredictable times, and a fault in it would make histories unrepeatable.
 func (l *link) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
 	if l.intercept == nil {
 		return ctx
@@ -124,10 +124,11 @@ func (c *linkedConn) Read(into []byte) (int, error) {
 	return c.response.Read(into)
 }
 
-// exposeToFaults lets the step's database fault strike during do. It returns the fault if one did.
+// exposeToFaults runs do, and injects the current step's database fault into its calls. It returns the name of the
+// fault, or "" if no call was hit.
 func (w *world) exposeToFaults(in *installation, do func()) (struck string) {
-	// Inject no database faults once recovery has run, because recovery calls the database from several goroutines in
-	// no fixed order.
+	// Inject no database faults after a loss of commits or a failover. Recovery then calls the database from several
+	// goroutines in no fixed order, so the history would not be repeatable.
 	if in.db.link.intercept != nil || w.hasRecovered() || !w.recording && !slices.Contains(databaseFaults, w.trouble.fault) {
 		do()
 		return ""

@@ -30,7 +30,7 @@ type injection struct {
 	path    path
 	trouble trouble
 	at      call
-	// paysLate lets a buyer type the password after the fault.
+	// paysLate makes the buyer confirm a payment code with their password after the fault.
 	paysLate bool
 }
 
@@ -114,8 +114,8 @@ func (l *lab) searchFaults(s search, visit func(injection, result) bool) {
 	})
 }
 
-// explore visits the paths, shortest first. It skips a call that an earlier path already made in the same situation,
-// and does not extend a path that ends in a known state.
+// explore yields the injections of every path, shortest path first. It skips a call that an earlier path already made
+// in the same situation. It does not extend a path that ends in the same state as an earlier path.
 func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
 	var queue []path
 	for _, m := range listCharges(allowed) {
@@ -145,8 +145,8 @@ func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
 				}
 			}
 		}
-		// Extend a path that ends in a second charge only if it had new faults to try, because most pairs of methods
-		// behave alike in later moves.
+		// If a path ends in a second charge and gave no new injections, do not extend it. Most pairs of payment
+		// methods behave alike in later moves.
 		isWorthExtending := p.count(opCharge) == 1 || len(injections) > 0 || !p.endsWith(opCharge)
 		if isWorthExtending && isNew(w.describeState(), p.losesWebhooks, p.count(waitDay), p.count(loseAll, loseLast), p.count(failOver)) {
 			for _, m := range w.listMoves(p, allowed) {
@@ -171,7 +171,8 @@ func countCalls(calls []call, matches func(call) bool) (n int) {
 	return n
 }
 
-// fact is one part of a world's state. Its detail matters only for calls to its own provider.
+// fact describes one order, movement or trade. describeSituation uses its detail only for calls to the fact's
+// provider.
 type fact struct{ provider, text, detail string }
 
 const factsSQL = `
@@ -213,7 +214,7 @@ func describeSituation(p path, state []fact, c call) string {
 	return strings.Join(append(parts, facts...), "|")
 }
 
-// listFaults returns the faults that a call can meet.
+// listFaults returns the faults that can be injected into a call.
 func (w *world) listFaults(p path, c call) []string {
 	if c.provider == "" {
 		return databaseFaults

@@ -14,11 +14,11 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// transferKinds are the actions that only histories with free transfers have.
+// transferKinds are the actions that occur only in histories set up by withTransfers.
 var transferKinds = []string{"transfer beside a refund"}
 
-// withTransfers turns a setup into one with a back office whose staff also repay by bank transfer, even while a refund is
-// pending or commits may be lost.
+// withTransfers changes a setup so that the shop's staff repay buyers by bank transfer, even while a refund is pending
+// or commits may be lost.
 func (s setup) withTransfers(seed uint64) setup {
 	r := newRandom(seed, "transfer setup")
 	s = s.withBackOffice(seed)
@@ -52,8 +52,8 @@ func (w *world) addTransferActions(a actions) {
 	}
 }
 
-// transfer repays the buyer by bank transfer, and records the transfer twice, as an operator would after a lost
-// response. i is the refund that the transfer replaces, or nil.
+// transfer repays the buyer by bank transfer. It submits the record of the transfer twice, as an operator would after
+// a lost response. i is the refund that the transfer replaces, or nil.
 func (w *world) transfer(t *trade, amount int64, i *intent) {
 	if w.losses > 0 && w.backedUpAt.IsZero() { // Back up now. A backup at a random time would rarely lose only the transfer's record.
 		w.backUp()
@@ -72,7 +72,8 @@ func (w *world) transfer(t *trade, amount int64, i *intent) {
 	t.transferred += amount
 	t.repayments = append(t.repayments, amount)
 	if i != nil {
-		// If the transfer's record may be lost, the only safe course is for the shop to stop retrying the refund.
+		// If the database can lose the transfer's record, a retry of the refund could repay the buyer again. In such a
+		// history the shop must stop retrying, so set handedOver.
 		i.movedOn = append(i.movedOn, t)
 		i.moved, i.transferred, i.handedOver = i.moved+1, true, i.handedOver || w.losses > 0 || w.isSeparateRefund(i, result.RefundID)
 	}
@@ -94,7 +95,7 @@ func (w *world) recordTransfer(made *bankTransfer) operator.RepaymentResult {
 	return result
 }
 
-// listLostTransfers returns the transfers for a payment whose record is lost. A nil payment means all.
+// listLostTransfers returns the bank transfers for payment t whose records were lost. A nil t means all payments.
 func (w *world) listLostTransfers(t *trade) []*bankTransfer {
 	return slices.DeleteFunc(slices.Clone(w.transfers), func(made *bankTransfer) bool {
 		return t != nil && made.trade != t || !w.wasLost(made.recordedAt)

@@ -35,10 +35,10 @@ func newLab(t *testing.T) *lab {
 // result is what a history produced.
 type result struct {
 	timeline []string
-	// violations has the first message of each signature, such as "double_refund/wechat".
+	// violations maps each kind of violation (its signature, such as "double_refund/wechat") to its first message.
 	violations map[string]string
 	coverage   map[string]int
-	// exempted has the exemptions that were used, each with the signature that it covered.
+	// exempted lists the exemptions that were used, each with the signature of the violation that it excused.
 	exempted map[string]bool
 }
 
@@ -69,7 +69,7 @@ type world struct {
 
 	step  int
 	names map[string]int
-	// backedUpAt is the time of the latest backup, and lostAt the end of the last of the lost periods.
+	// backedUpAt is the time of the latest backup, and lostAt the time of the latest restore.
 	backedUpAt, lostAt time.Time
 	lost               []period
 	failover           failover
@@ -77,17 +77,17 @@ type world struct {
 	cause              cause
 	// calling is the path of the provider call in progress.
 	calling string
-	// aborted means that the history has ended early, because the violation stopAt occurred or payonce kept calling a
-	// provider without end.
+	// aborted means that the history has ended early: the violation named in stopAt occurred, or payonce called a
+	// provider in an endless loop.
 	aborted bool
 	stopAt  string
 	ending  ending
-	// While recording is set, calls collects the calls that a fault could strike.
+	// While recording is set, every call into which a fault could be injected is appended to calls.
 	recording bool
 	calls     []call
 }
 
-// cause says on whose behalf a provider is working. The zero value is a buyer or a bank.
+// cause says who triggered what the simulated provider is doing. The zero value means a buyer or a bank.
 type cause struct {
 	// shop is the merchant whose adapter made the call.
 	shop    *shop
@@ -141,7 +141,8 @@ func (w *world) close() {
 	w.psp.Close()
 }
 
-// newName names a thing after the step that created it, so that the name survives shrinking.
+// newName returns a name with the number of the current step, such as "refund7". Such a name stays the same when other
+// steps are removed to shrink a failing history.
 func (w *world) newName(kind string) string {
 	name := kind + strconv.Itoa(w.step)
 	if w.names[name]++; w.names[name] > 1 {
@@ -157,7 +158,7 @@ func (w *world) logf(format string, args ...any) {
 	w.timeline = append(w.timeline, at+fmt.Sprintf(format, args...))
 }
 
-// notef adds a consequence to the timeline.
+// notef adds an indented line to the timeline, for a consequence of the last action.
 func (w *world) notef(format string, args ...any) { w.logf("    "+format, args...) }
 
 func (w *world) count(parts ...string) { w.coverage[strings.Join(parts, " ")]++ }
@@ -175,7 +176,7 @@ func (w *world) violatef(signature, format string, args ...any) {
 	}
 }
 
-// runAs attributes to a cause whatever happens at the providers during do.
+// runAs runs do, and attributes to c everything that happens at the providers meanwhile.
 func (w *world) runAs(c cause, do func()) {
 	outer := w.cause
 	w.cause = c

@@ -55,9 +55,9 @@ func runCommand(t *testing.T, db *pgtest.DB, program string, args ...string) str
 	return string(output)
 }
 
-// skipLostRefundWait skips a delay that would slow the test, and must run before the server starts. A restored dump counts
-// as a loss of commits, after which the webhook of a failed refund is held for ten minutes, and then until its order has
-// been looked up.
+// skipLostRefundWait turns off a wait that would slow the test. Call it before the server starts. A restored dump
+// counts as a loss of commits. After a loss, payonce holds the webhook of a failed refund for ten minutes, and then
+// until it has looked up the order at the provider.
 func skipLostRefundWait(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
 	_, err := conn.Exec(t.Context(), "ALTER DATABASE "+conn.Config().Database+" SET payonce.test_lost_refund_wait = '0'")
@@ -113,7 +113,8 @@ type answer struct {
 	RetryAfter           string `json:",omitempty"`
 }
 
-// send retries after server_busy: on a busy machine, a new server's connections open slowly.
+// send sends the request, and retries after server_busy. On a busy machine, a server that has just started gives that
+// error while its database connections are still opening.
 func (c call) send(ctx context.Context, server string) (answer, error) {
 	got := apiclient.Client{
 		URL: server, APIKey: apiKey, HTTP: &http.Client{Timeout: time.Minute}, Retry: apiclient.Retry{While: apiclient.Response.IsBusy, Times: 9},

@@ -32,14 +32,15 @@ UNION SELECT 'message ' || CASE WHEN delivered_at IS NULL THEN 'waiting' ELSE 'd
 UNION SELECT 'api key ' || CASE WHEN revoked_at IS NULL THEN 'in use' ELSE 'revoked' END FROM payments.api_keys
 UNION SELECT 'ended by a person: ' || action FROM guard.operator_log `
 
-// waitingWebhooksSQL lists the ids of the merchant webhooks that a released dump has yet to deliver.
-// The tests give the listed merchant no endpoint.
+// waitingWebhooksSQL lists the IDs of the undelivered merchant webhooks in a release's dump. It leaves out the order
+// "listed", whose merchant has no webhook endpoint in these tests.
 const waitingWebhooksSQL = `
 SELECT kind || ':' || CASE WHEN kind = 'recovery_started' THEN (to_jsonb(e) ->> 'merchant') || '/' ELSE '' END || coalesce(nullif(reference, ''), order_id)
   FROM payments.outbox AS e
  WHERE delivered_at IS NULL AND to_jsonb(e) ->> 'withdrawn_at' IS NULL AND order_id <> 'listed'`
 
-// columnsSince18 maps rows that a dump of schema 18 or later must have to the columns that an upgrade must keep.
+// columnsSince18 applies to dumps of schema 18 or later. Each key selects rows that the dump must contain. Its value
+// lists the columns of those rows that an upgrade must not change.
 var columnsSince18 = map[string]string{
 	"guard.idempotency_keys WHERE has_effects":           "key, claim_token",
 	"payments.movements":                                 "movement_id, origin, request_state, key_hash, parameter_hash, subject, reason",
@@ -137,8 +138,8 @@ func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 	require.Empty(t, slices.DeleteFunc(want, func(state string) bool { return slices.Contains(found, state) }), "missing in the dump")
 }
 
-// readContents lists stored facts that no migration may change. Migration 005 moved
-// unpaid orders from processing to pending, so the two count as one.
+// readContents lists stored values that no migration may change. It treats the order statuses processing and pending
+// as equal, because migration 005 moved unpaid orders from one to the other.
 func readContents(t *testing.T, release Release, conn *pgx.Conn) []string {
 	t.Helper()
 	sql := `SELECT (order_id, merchant, amount, currency, replace(status, 'processing', 'pending'), paid_charge_id)::text FROM payments.orders
@@ -183,7 +184,7 @@ func TestReleasedData(t *testing.T) {
 	}
 }
 
-// requireAlterableTables checks that nothing blocks the next migration.
+// requireAlterableTables checks that a future migration could add a column to every table.
 func requireAlterableTables(t *testing.T, conn *pgx.Conn) {
 	tables := queryStrings(t, conn, "SELECT schemaname || '.' || tablename FROM pg_tables WHERE schemaname IN ('guard', 'payments')")
 	require.Contains(t, tables, "payments.movements")
@@ -250,8 +251,9 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 			if err == nil && got.Status != http.StatusCreated {
 				t.Logf("%s: %d %s", key, got.Status, got.Body)
 			}
-			// The reconciler may reach the unfinished Stripe charge before this retry. It cancels the intent, or
-			// finds none once the dump is a day old. Either way the client is told to use a new key.
+			// The reconciler may reach the unfinished Stripe charge before this retry does. It then cancels the
+			// PaymentIntent or, if the dump is over a day old, finds none. Either way, the client gets 402 and must
+			// use a new key.
 			isClosed := strings.Contains(got.Body, "cancelled unpaid") || strings.Contains(got.Body, "no payment was started")
 			if c.Key == "charge-running" && got.Status == http.StatusPaymentRequired && isClosed {
 				c.Key = "charge-running-again"
@@ -273,7 +275,8 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 	require.Eventually(t, func() bool { return len(mailbox.Mails()) >= len(waiting) }, time.Minute, 50*time.Millisecond, "messages that waited")
 }
 
-// recorded returns the requests that were sent to the released version, with its responses, by key or path.
+// recorded returns the requests that were sent to the released version, with its responses. They are indexed by
+// idempotency key, or by path if they have no key.
 func recorded(t *testing.T, release Release) map[string]call {
 	t.Helper()
 	content, err := release.ReadRecord("json")
@@ -291,7 +294,8 @@ func recorded(t *testing.T, release Release) map[string]call {
 	return by
 }
 
-// requireFields checks that the JSON object after has every field of before. It may have additional fields.
+// requireFields checks that every field of the JSON object `before` has the same value in `after`. New fields are
+// allowed.
 func requireFields(t *testing.T, before, after string) {
 	t.Helper()
 	var then, now map[string]any

@@ -15,9 +15,9 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// A released server leaves three things at each provider: a charge and a refund in doubt,
-// and a refund that it recorded as failed although the provider applied it. The new version finishes all three under
-// their old references, so no money moves twice.
+// A released server leaves a charge and a refund in doubt at each provider. Releases before schema 12 also leave a
+// refund that they recorded as failed although the provider applied it. The new version must finish all of these under
+// their old references, so that no money moves twice.
 func TestWorkInDoubt(t *testing.T) {
 	forEachRelease(t, listReleasesToRun(), func(t *testing.T, release Release) {
 		r := startReleased(t, release)
@@ -27,8 +27,8 @@ func TestWorkInDoubt(t *testing.T) {
 		failed := map[string]call{}
 		want, refundIDs := map[string]int64{}, map[string]string{}
 		for provider := range currencies {
-			// With schema 3, the refund query does not work at 2C2P, so that release never records the refund as
-			// failed. From schema 12 on, such a refund stays in doubt instead.
+			// Only some releases wrongly record the refund as failed. From schema 12 on, it stays in doubt. The
+			// release with schema 3 cannot query refunds at 2C2P, so it never marks one as failed there.
 			if late := "late" + provider; release.Schema < 12 && (provider != "2c2p" || release.Schema > 3) {
 				failed[late] = s.leaveFailedRefund(provider)
 				if provider == "2c2p" { // 2C2P learns the refund's reference only from the request itself, so resend that
@@ -79,8 +79,8 @@ func (r *rolling) sumLedger() map[string]int64 {
 	return moved
 }
 
-// capture2C2P restarts the first server behind a gateway that records its refund requests to 2C2P. resend delivers them
-// again, as if they had been delayed.
+// capture2C2P restarts the first server so that its refund requests to 2C2P pass through a gateway that records them.
+// resend delivers the recorded requests again, as if they had been delayed.
 func (r *rolling) capture2C2P() (resend func()) {
 	const path = "/2c2p/PaymentAction/2.0/action"
 	simulator := r.simulator.Handler()

@@ -8,7 +8,7 @@ import (
 	"testing/fstest"
 )
 
-// Copy copies files, so that a test can make a later version of them.
+// Copy returns an in-memory copy of the files, which a test can edit to imitate a later version.
 func Copy(from fs.FS) fstest.MapFS {
 	files := fstest.MapFS{}
 	err := fs.WalkDir(from, ".", func(path string, entry fs.DirEntry, err error) error {

@@ -17,8 +17,8 @@ import (
 
 var largeOrders = flag.Int("orders", 10_000, "how many paid orders TestLargeInstallation migrates")
 
-// fill stores orders as schema 12 has them. One in 20 was refunded, one in 100 waits for its buyer,
-// and the oldest fifth is from a release before that. Tables that the upgrade does not read stay empty.
+// fill inserts orders in the format of schema 12. One in 20 is partly refunded, and one in 100 is still unpaid. The
+// oldest fifth look as if an earlier release had written them. Tables that the upgrade does not read stay empty.
 const fill = `
 INSERT INTO payments.orders (order_id, merchant, amount, currency, status, paid_charge_id, open_charge_id, plain, created_at, updated_at)
 SELECT 'old-' || n, 'shop', 1000, 'CNY', CASE WHEN n % 100 = 0 THEN 'processing' WHEN n % 20 = 1 THEN 'partially_refunded' ELSE 'paid' END,
@@ -40,9 +40,9 @@ SELECT 'rf_' || md5(n::text), 'refund', 'old-' || n, 'ch_' || md5(n::text), 'sho
 //
 //	go test -tags slow,manual ./internal/suites/upgrade -run TestLargeInstallation -orders 1000000 -timeout 1h -v
 func TestLargeInstallation(t *testing.T) {
-	r := startReleased(t, Releases[2]) // the newest release whose tables have changed since
-	// A charge that was at its provider during the migration may get 504 until a status query resolves it, so retry
-	// that too.
+	r := startReleased(t, Releases[2]) // schema 12, the format that fill writes
+	// A charge whose provider call overlaps the migration may get 504 until a status query resolves it, so the clients
+	// retry 504 too.
 	r.again = append(r.again, http.StatusGatewayTimeout)
 	conn := r.db.Conn(t)
 	for _, statement := range statements(fill) {

@@ -31,7 +31,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
-// TestPromises checks that this version still has every public name of each release. New names are allowed.
+// TestPromises checks that this version still has every public name of each release, such as its commands, flags, SQL
+// functions, JSON fields and metrics. New names are allowed.
 func TestPromises(t *testing.T) { forEachRelease(t, Releases, checkPromises) }
 
 func checkPromises(t *testing.T, release Release) {
@@ -55,8 +56,8 @@ func checkPromises(t *testing.T, release Release) {
 	require.Empty(t, broken, "programs that know the released version depend on these, which are gone or changed:\n%s", strings.Join(broken, "\n"))
 }
 
-// namesFile has one line for each public name: the schema versions of the releases that showed it, a tab, and the name.
-// Some names appear only with the data of certain releases, so the first release alone would not be enough.
+// namesFile has one line for each public name: the schema versions of the releases that had it, a tab, and the name.
+// It lists all those releases, not only the first, because some names appear only with certain releases' data.
 const namesFile = "testdata/names.txt.gz"
 
 func readNames(t *testing.T) map[string][]string {
@@ -136,8 +137,8 @@ func (f facts) commands(t *testing.T, program, path string) {
 	}
 }
 
-// findVariables reports whether the program reads an environment variable that has
-// no flag: a provider looks it up, or the compiled program has its name.
+// findVariables returns a function that reports whether the program reads an environment variable that has no flag. A
+// variable counts as read if a provider adapter looks it up, or if the binary contains its name.
 func findVariables(t *testing.T, program string) func(name string) bool {
 	t.Helper()
 	keys, err := simulatorKeys()
@@ -153,7 +154,7 @@ func findVariables(t *testing.T, program string) func(name string) bool {
 	return func(name string) bool { return read[name] || bytes.Contains(compiled, []byte(name)) }
 }
 
-// functionsSQL lists the functions of schema guard as their callers see them.
+// functionsSQL lists the parameters and results of the public functions in the schema guard, and their SQLSTATEs.
 const functionsSQL = `
 WITH called AS (
     SELECT p.*, p.oid::regproc::text AS name
@@ -297,7 +298,7 @@ var (
 	metricLabel  = regexp.MustCompile(`(\w+)="`)
 )
 
-// server lists a server's responses, metrics and merchant webhooks.
+// server starts a server, and lists its merchant webhooks, its metrics and its OpenAPI description.
 func (f facts) server(t *testing.T, program, url string, calls map[string]call, waiting []string) {
 	t.Helper()
 	keys, err := simulatorKeys()
@@ -335,8 +336,8 @@ func (f facts) server(t *testing.T, program, url string, calls map[string]call, 
 			require.NoError(t, err)
 		}
 	}
-	// The restored dump has opened a recovery window, in which a card charge must wait until recovery has finished
-	// reading Stripe's event list.
+	// Restoring the dump has opened a recovery window. A card charge then succeeds only after recovery has read
+	// Stripe's event list, so retry until it does.
 	counted := call{Method: http.MethodPost, Path: "/v1/charges", Key: "counted", Body: `{"order_id":"counted",
 		"provider":"stripe","payment_method":"pm_card_visa","amount":1000,"currency":"USD","subject":"Tea"}`}
 	require.Eventually(t, func() bool {
@@ -380,14 +381,15 @@ func (f facts) server(t *testing.T, program, url string, calls map[string]call, 
 	f.add("routes testdata/routes.yaml")
 }
 
-// unseen lists the parts of an OpenAPI document that no program depends on. It includes bounds, which may be relaxed.
+// unseen lists the OpenAPI keywords that the comparison ignores, because no client program depends on them. Bounds
+// such as maxLength are ignored too, because a release may relax them.
 var unseen = []string{
 	"description", "summary", "example", "examples", "operationId", "tags", "title", "externalDocs", "pattern", "security",
 	"minimum", "maximum", "minLength", "maxLength", "minItems", "maxItems", "additionalProperties", "unevaluatedProperties",
 }
 
-// openAPI lists routes, parameters, fields, statuses and constants, independently of the names of the document's
-// components.
+// openAPI lists routes, parameters, fields, statuses and constants. It follows each $ref, so renaming a component does
+// not count as a change.
 func (f facts) openAPI(document map[string]any, path string, node any) {
 	switch node := node.(type) {
 	case map[string]any:

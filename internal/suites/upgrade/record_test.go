@@ -39,8 +39,8 @@ type recorder struct {
 	conn    *pgx.Conn
 }
 
-// TestRecordData writes the dump and the responses of the newest release. Use the
-// oldest supported PostgreSQL. The records of older releases never change.
+// TestRecordData writes the database dump and the responses of the newest release to testdata. Run it on the oldest
+// supported PostgreSQL. The files of older releases never change.
 func TestRecordData(t *testing.T) {
 	release := Releases[len(Releases)-1]
 	r := &recorder{scenario: scenario{t: t, release: release}, program: releasedProgram(t, release), db: pgtest.Empty(t)}
@@ -51,7 +51,8 @@ func TestRecordData(t *testing.T) {
 		SELECT payments.revoke_api_key(left(encode(sha256('sk_revoked'), 'hex'), 16));
 		SELECT payments.set_stock('tea', 100), payments.set_stock('rare', 1)`)
 	runCommand(t, r.db, r.program, "apikey", "create", "--merchant", "other", "--may", "read")
-	// Open and end this recovery window now. It counts as harmless, because it precedes the charge that is lost later.
+	// Open a recovery window and end it, so that the dump has one with the verdict harmless. This must happen first:
+	// the charge that the test loses later would change the verdict of any window opened after that charge.
 	runCommand(t, r.db, r.program, "recover", "--since", "1h")
 	runCommand(t, r.db, r.program, "recover", "--end", "--yes")
 	server := r.start()
@@ -89,8 +90,8 @@ func writeCompressed(t *testing.T, name string, content []byte) {
 	require.NoError(t, os.WriteFile(name, compressed.Bytes(), 0o600))
 }
 
-// TestRecordNames adds the public names of the newest release to the list. It needs the
-// embedded dump, so run it in a second `go test`, after TestRecordData.
+// TestRecordNames adds the public names of the newest release to namesFile. It reads the release's dump, which is
+// embedded at compile time, so run it in a separate `go test` after TestRecordData.
 func TestRecordNames(t *testing.T) {
 	release := Releases[len(Releases)-1]
 	program := releasedProgram(t, release)
@@ -276,8 +277,8 @@ func (r *recorder) makeSlowPayments() {
 	r.holdBuyer("waiting")
 }
 
-// makeTenantKeys creates the kinds of keys that the packages store in an application's transaction: responses, a claim in doubt, and
-// a forgotten key.
+// makeTenantKeys creates idempotency keys as the client packages do inside an application's transaction: one with a
+// stored response, one in doubt, and one that an operator removes with `keys forget`.
 func (r *recorder) makeTenantKeys() {
 	const entered = ` FROM (VALUES %s) AS k (key), guard.enter_request('app', key, 'POST /', sha256(''), p_schema => 'tenant')`
 	r.exec(`SELECT guard.store_request('app', key, ticket, 'POST /', sha256(''), 201, '{"location": "/1"}', 'made', p_ttl_seconds => 3e8)` +
@@ -297,7 +298,7 @@ func (r *recorder) makeListedPayment() {
 		           p_account => 'teahouse', p_ttl => '3600 days') AS s`)
 }
 
-// makeStatements imports three days from each provider, with discrepancies of each kind.
+// makeStatements imports three days of statements from each provider, with several kinds of discrepancy.
 func (r *recorder) makeStatements() {
 	for difference, provider := range map[string]string{
 		"missing": "wechat", "amount": "alipay", "fee": "wechat", "refund_missing": "alipay", "disputed": "2c2p", "refunded": "stripe",
@@ -327,7 +328,7 @@ func (r *recorder) makeStatements() {
 	}
 }
 
-// signOffMonth closes a past month that ends with a refund in transit.
+// signOffMonth signs off a past month whose last refund leaves the provider's balance only in the next month.
 func (r *recorder) signOffMonth() {
 	trades, funds := statementtest.October()
 	refund, _ := statementtest.MidnightRefund()
@@ -341,7 +342,8 @@ func (r *recorder) signOffMonth() {
 	runCommand(r.t, r.db, r.program, "statement", "sign-off", "2025-10", "--provider", "wechat", "--actor", "ann")
 }
 
-// applyWebhook applies, as a server would, a webhook that the simulator does not send. fields override those of the order's payment.
+// applyWebhook applies a provider webhook directly in SQL, for events that the simulator does not send. The webhook
+// describes the order's payment, and the JSON members in fields override its values.
 func (r *recorder) applyWebhook(provider, event, order, fields string, autoRefund bool) {
 	r.exec(fmt.Sprintf(`SELECT payments.apply_webhook('webhook:%[1]s:' || gen_random_uuid(), '%[2]s', jsonb_build_object(
 		'provider', '%[1]s', 'number', '%[3]s', 'order_id', '%[3]s', 'amount', 1000, 'currency', '%[4]s',
@@ -408,7 +410,8 @@ func (r *recorder) crashWithWorkInFlight(server *testenv.Server) {
 	server.Kill()
 }
 
-// leaveBackgroundWork adds states that a running server would soon change, and those that operators and the middleware make.
+// leaveBackgroundWork adds the states that a running server would soon change, so the server must be stopped. It also
+// adds states that only operators and the middleware create.
 func (r *recorder) leaveBackgroundWork() {
 	marks := queryStrings(r.t, r.conn, `SELECT format('"mark": "%s", "trade_no": "t-%s", "paid_at": "now"', movement_id, order_id)
 		FROM payments.movements WHERE order_id IN ('lost', 'too-late') ORDER BY order_id`)

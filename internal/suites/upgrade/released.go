@@ -70,8 +70,8 @@ func (r Release) Restore(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// Build compiles the release's programs and returns their folder, which is cached.
-// It needs Go, and the current folder in a git clone that has the commit.
+// Build compiles the release's programs and returns their folder, which is cached. Go must be installed, and the
+// working directory must be inside a git clone that has the release's commit.
 func (r Release) Build(ctx context.Context) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {

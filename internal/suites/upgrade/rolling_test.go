@@ -27,8 +27,8 @@ var (
 	clients = flag.Int("clients", 4, "how many clients charge in TestRollingRestart")
 )
 
-// oldestWorkingSchema is the schema version of the oldest release whose running servers keep working after the
-// migration. It may be raised, but not beyond the previous release's version.
+// oldestWorkingSchema identifies the oldest release whose running servers keep working after the current version has
+// migrated their database. It may be raised, but servers of the previous release must always keep working.
 const oldestWorkingSchema = 18
 
 // listReleasesToRun returns the releases whose programs are built and run: with -short, only the newest.
@@ -47,8 +47,8 @@ func rollingRestart(t *testing.T, release Release) {
 	keepsWorking := release.Schema >= oldestWorkingSchema
 	var environment []string
 	if !keepsWorking {
-		// After the migration, a server this old cannot store the result of a call that it has begun. The retry then
-		// waits for the lease, so shorten it.
+		// After the migration, a server this old cannot store the result of a provider call that it has begun. The
+		// client's retry then has to wait until the lease expires, so use a short lease.
 		environment = []string{"PAYONCE_LEASE=14s", "PAYONCE_PROVIDER_DEADLINE=4s"}
 	}
 	r := startReleased(t, release, environment...)
@@ -191,8 +191,8 @@ func (r *rolling) shop(ctx, open context.Context, client int) {
 	}
 }
 
-// insist retries a request across the servers until one returns the wanted status. Any other response must be a
-// retryable one.
+// insist sends a request to random servers until it gets a response that does not ask for a retry. If that response
+// does not have the wanted status, it is added to r.faults.
 func (r *rolling) insist(ctx context.Context, method, path, key string, want int, body string) {
 	c := call{Method: method, Path: path, Key: key, Body: body}
 	asked := time.Now()

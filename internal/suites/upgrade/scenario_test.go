@@ -16,10 +16,10 @@ import (
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
-// currencies has the providers of the released versions.
+// currencies maps each provider that the releases support to the currency that the tests use with it.
 var currencies = map[string]string{"alipay": "CNY", "wechat": "CNY", "stripe": "USD", "2c2p": "SGD"}
 
-// scenario drives a server and a simulator over HTTP, so either may be a released one.
+// scenario drives a server and a simulator. It uses only HTTP, so either program may come from an old release.
 type scenario struct {
 	t                 *testing.T
 	release           Release
@@ -57,7 +57,8 @@ func (s *scenario) poll(c call, status int, text string) answer {
 	return got
 }
 
-// send is like poll, but records the request. It also records the response if a retry must get the same one.
+// send is like poll, but appends the request to s.calls. It keeps the response too if its status is below 500, because
+// a retry must then get the same response.
 func (s *scenario) send(c call, status int) call {
 	s.t.Helper()
 	if got := s.poll(c, status, ""); status < http.StatusInternalServerError {
@@ -90,8 +91,8 @@ func (s *scenario) pay(order, provider string) string {
 	return paid.ChargeID
 }
 
-// leaveFailedRefund makes a refund that a released server records as failed, after a
-// system error and "not found". It returns the retry of that refund_id, under a new key.
+// leaveFailedRefund makes a refund that a released server records as failed: the provider returns a system error, and
+// the status query then finds nothing. It returns a request that retries the same refund_id under a new key.
 func (s *scenario) leaveFailedRefund(provider string) call {
 	s.t.Helper()
 	order := "late" + provider
@@ -110,7 +111,7 @@ func (s *scenario) leaveFailedRefund(provider string) call {
 // were lost. The provider's status queries fail from then on.
 func (s *scenario) leaveInDoubt(provider, paidOrder, refundID string) []call {
 	s.t.Helper()
-	if provider == "2c2p" && s.release.Schema >= 12 { // It reads the payment's currency before a refund.
+	if provider == "2c2p" && s.release.Schema >= 12 { // The refund first queries the currency. Let that succeed.
 		s.control("/faults", `{"provider":"2c2p","op":"query","fault":"delay","delay_ms":1}`)
 	}
 	s.armFault(provider, "query", "drop_after", 1000)

@@ -21,7 +21,7 @@ import (
 // seconds are the duration buckets, from the guard's overhead up to a provider's timeout.
 var seconds = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60}
 
-// Work is what a key is claimed for.
+// Work is the kind of request that an idempotency key is claimed for.
 type Work string
 
 // The kinds of work.
@@ -57,7 +57,8 @@ type Metrics struct {
 	prevented       prometheus.Counter
 }
 
-// New makes metrics that include the pool and the given readings of its database.
+// New creates a server's metrics. They include the pool's statistics, and the gauges that the readings query from the
+// database.
 func New(pool *pgxpool.Pool, log *slog.Logger, readings ...Reading) *Metrics {
 	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "payonce_" + name, Help: help}, labels)
@@ -118,7 +119,7 @@ func (m *Metrics) Handler() http.Handler {
 // Gatherer returns the metrics that Handler serves.
 func (m *Metrics) Gatherer() prometheus.Gatherer { return m.registry }
 
-// methods are those that have a label value of their own.
+// methods are the HTTP methods that may appear as a label value.
 var methods = map[string]bool{
 	http.MethodGet: true, http.MethodHead: true, http.MethodPost: true, http.MethodPut: true, http.MethodPatch: true,
 	http.MethodDelete: true, http.MethodOptions: true,
@@ -145,20 +146,20 @@ func (m *Metrics) Request(route, method string, status int, took time.Duration) 
 	m.requestSeconds.WithLabelValues(route).Observe(took.Seconds())
 }
 
-// Claim counts what SQL decided about a key.
+// Claim counts a try to claim an idempotency key, by its outcome, such as a replay.
 func (m *Metrics) Claim(work Work, outcome string) {
 	m.claims.WithLabelValues(string(work), outcome).Inc()
 }
 
-// TakeOver counts the resumption of work that was left in doubt.
+// TakeOver counts a takeover of a key whose work was left in doubt.
 func (m *Metrics) TakeOver(work Work, by By) {
 	m.takeovers.WithLabelValues(string(work), string(by)).Inc()
 }
 
-// Ended counts how claimed work ended.
+// Ended counts a piece of claimed work that has ended, by its result, such as "succeeded".
 func (m *Metrics) Ended(work Work, end string) { m.attempts.WithLabelValues(string(work), end).Inc() }
 
-// Found counts a finding of the reconciler.
+// Found counts a status query of the reconciler, by what the query found.
 func (m *Metrics) Found(work Work, finding string) {
 	m.findings.WithLabelValues(string(work), finding).Inc()
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Reading is one row read from the database at scrape time. Each of its columns
-// is a double precision and one gauge; null counts as 0.
+// Reading is a query that returns one row at scrape time. Each column must be a double precision, and becomes one
+// gauge. Null and negative values count as 0.
 type Reading struct {
 	Name   string
 	SQL    string
@@ -27,13 +27,12 @@ type Gauge struct {
 }
 
 const (
-	// scrapeWait bounds what a scrape waits for the database; Prometheus gives up
-	// after 10 seconds by default.
+	// scrapeWait limits how long a scrape waits for the database. Prometheus gives up after 10 seconds by default.
 	scrapeWait = 5 * time.Second
 	// readTimeout limits one query. A result that is too late for one scrape serves the next.
 	readTimeout = time.Minute
-	// A result is cached for at least freshFor, and for freshTimes the query's duration, so that reading a
-	// large table uses only a fraction of the database's time.
+	// A result is cached for freshFor, or for freshTimes times as long as its query took if that is longer. A slow
+	// query on a large table therefore runs only a small fraction of the time.
 	freshFor   = 15 * time.Second
 	freshTimes = 20
 )
@@ -126,7 +125,7 @@ type cached struct {
 	descriptions []*prometheus.Desc
 
 	mu      sync.Mutex
-	running chan struct{} // closed when the reading that runs has ended
+	running chan struct{} // closed when the latest query has ended
 	values  []float64
 	at      time.Time
 	took    time.Duration
@@ -139,7 +138,8 @@ func (c *cached) last() (values []float64, at time.Time, failed bool) {
 	return c.values, c.at, c.failed
 }
 
-// refresh starts the query unless its result is fresh or it is already running.
+// refresh starts the query, unless its result is still fresh or it is already running. The returned channel is closed
+// once the query has ended.
 func (c *cached) refresh() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()

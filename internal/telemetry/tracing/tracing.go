@@ -1,7 +1,7 @@
 // Package tracing sends OpenTelemetry traces of requests, SQL calls and provider calls to the collector at
 // OTEL_EXPORTER_OTLP_ENDPOINT. docs/observability.md lists the spans.
 //
-// Without that variable, *Tracing is nil. Its methods then return their arguments unchanged, so disabled
+// Without that variable, *Tracing is nil. Its methods then leave handlers, transports and pools unwrapped, so disabled
 // tracing costs nothing.
 package tracing
 
@@ -38,7 +38,7 @@ import (
 // scope is the instrumentation scope of payonce's own spans.
 const scope = "github.com/payonce/payonce"
 
-// flushTime bounds sending the last spans when the program ends.
+// flushTime limits how long a program that is stopping waits for its last spans to be sent.
 const flushTime = 5 * time.Second
 
 // Tracing makes spans and sends them.
@@ -78,7 +78,7 @@ func FromEnvironment(ctx context.Context, log *slog.Logger) (*Tracing, error) {
 // New creates a Tracing that exports in the background. It samples every trace unless OTEL_TRACES_SAMPLER
 // says otherwise.
 func New(ctx context.Context, exporter sdktrace.SpanExporter) (*Tracing, error) {
-	// The process detectors are left out, because a command line may contain a secret.
+	// Do not add OpenTelemetry's process detectors: they export the command line, which may contain a secret.
 	described, err := resource.New(ctx,
 		resource.WithAttributes(attribute.String("service.name", "payonce"), attribute.String("service.version", version.Get().Version)),
 		resource.WithTelemetrySDK(), resource.WithFromEnv())
@@ -114,8 +114,8 @@ func (t *Tracing) Flush(ctx context.Context) error {
 	return nil
 }
 
-// Handler makes a span for each request, below the span that its traceparent
-// header names (www.w3.org/TR/trace-context), except for these paths.
+// Handler creates a span for each request whose path is not in except. If the request has a traceparent header
+// (www.w3.org/TR/trace-context), the span is a child of the span that the header names.
 func (t *Tracing) Handler(next http.Handler, except ...string) http.Handler {
 	if t == nil {
 		return next
@@ -125,8 +125,8 @@ func (t *Tracing) Handler(next http.Handler, except ...string) http.Handler {
 }
 
 // Transport creates a span for each outgoing request and sends a traceparent header. A nil next means
-// httpclient.Transport. Protocol upgrades are not traced, because the library's body wrapper does not support
-// half-closing.
+// httpclient.Transport. Protocol upgrades such as WebSocket are not traced, because otelhttp wraps the response body
+// in a type that cannot half-close the connection.
 func (t *Tracing) Transport(next http.RoundTripper) http.RoundTripper {
 	if next == nil {
 		next = httpclient.Transport
@@ -138,13 +138,13 @@ func (t *Tracing) Transport(next http.RoundTripper) http.RoundTripper {
 		otelhttp.WithFilter(func(r *http.Request) bool { return r.Header.Get("Upgrade") == "" }))...)
 }
 
-// Client is a client for calls of providers.
+// Client returns a traced HTTP client for calling providers.
 func (t *Tracing) Client() *http.Client {
 	return &http.Client{Transport: t.Transport(nil)}
 }
 
-// Pool makes a span for each SQL call that is made below another span. It is
-// named by the SQL function that is called.
+// Pool configures a pool to create a span for each SQL call whose context already has a span. The new span is named
+// after the SQL function that is called.
 func (t *Tracing) Pool(config *pgxpool.Config) {
 	if t == nil {
 		return
@@ -152,8 +152,8 @@ func (t *Tracing) Pool(config *pgxpool.Config) {
 	config.ConnConfig.Tracer = otelpgx.NewTracer(
 		otelpgx.WithTracerProvider(t.provider), otelpgx.WithMeterProvider(metricnoop.NewMeterProvider()),
 		otelpgx.WithSpanNameFunc(statementName), otelpgx.WithDisableSQLStatementInAttributes(),
-		// The connection details are set once, because the library would copy the whole configuration for
-		// every call.
+		// Set the connection attributes once here. otelpgx would otherwise copy the whole connection configuration on
+		// every call to read them.
 		otelpgx.WithDisableConnectionDetailsInAttributes(), otelpgx.WithTracerAttributes(
 			attribute.String("db.namespace", config.ConnConfig.Database),
 			attribute.String("server.address", config.ConnConfig.Host)))
@@ -187,7 +187,7 @@ func Start(ctx context.Context, provider, operation string) (context.Context, tr
 	return parent.TracerProvider().Tracer(scope).Start(ctx, provider+" "+operation)
 }
 
-// RecordBatchedCall adds the span of an SQL call that has just ended in a batch of size calls.
+// RecordBatchedCall adds the span of a batched SQL call that has just ended. size is the number of calls in its batch.
 func RecordBatchedCall(ctx context.Context, sql string, queuedAt time.Time, size int, err error) {
 	parent := trace.SpanFromContext(ctx)
 	if !parent.IsRecording() {

@@ -25,7 +25,7 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
-// variables are all that FromEnvironment looks at.
+// variables are the environment variables that these tests set or clear.
 var variables = []string{
 	"OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_SDK_DISABLED", "OTEL_TRACES_EXPORTER", "OTEL_EXPORTER_OTLP_PROTOCOL",
 	"OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_SERVICE_NAME", "OTEL_RESOURCE_ATTRIBUTES",
@@ -90,7 +90,7 @@ func TestWrongEnvironment(t *testing.T) {
 	}
 }
 
-// inbox takes spans as a collector does (opentelemetry.io/docs/specs/otlp).
+// inbox is a fake OTLP collector that records the spans it receives (opentelemetry.io/docs/specs/otlp).
 type inbox struct {
 	mu    sync.Mutex
 	names map[string]string // span names by service

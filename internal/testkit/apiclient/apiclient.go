@@ -26,7 +26,7 @@ type Client struct {
 	URL, APIKey string
 	Header      http.Header
 	HTTP        *http.Client
-	// Retry names the responses after which Send tries again. By default there are none, not even server_busy.
+	// Retry says after which responses Send tries again. By default it never does, not even after server_busy.
 	Retry Retry
 	// NoResend keeps net/http from silently repeating a request whose reused connection broke.
 	NoResend bool
@@ -45,7 +45,7 @@ type Response struct {
 	Header http.Header
 	Body   string
 	Err    error
-	// Code and Retry are the fields of a problem.
+	// Code and Retry are the fields "code" and "retry" of an error response's JSON body.
 	Code, Retry string
 	// URL is where the response came from, after any redirects.
 	URL         *url.URL

@@ -30,7 +30,8 @@ func (c *Call) Send(ctx context.Context, timeout time.Duration) Response {
 	return got
 }
 
-// SendUntilFinal retries with growing pauses, as a buyer's app does. The status is 0 if its patience ran out.
+// SendUntilFinal retries with growing pauses until it gets a final response, as a buyer's app does. timeout limits
+// each try, and patience limits the total time. If that time runs out, the returned status is 0.
 func (c *Call) SendUntilFinal(ctx context.Context, timeout, patience time.Duration) Response {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

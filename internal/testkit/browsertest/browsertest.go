@@ -1,4 +1,4 @@
-// Package browsertest gives tests a Chromium.
+// Package browsertest starts a Chromium browser for tests.
 package browsertest
 
 import (

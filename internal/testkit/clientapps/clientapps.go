@@ -18,7 +18,7 @@ import (
 // Run runs a build command.
 var Run = process.Run
 
-// FindPackages returns where the suite's "npm" or "conda" packages are installed.
+// FindPackages returns the folder with the conformance suite's installed packages. manager is "npm" or "conda".
 func FindPackages(ctx context.Context, root, manager string) (string, error) {
 	path, err := Run(ctx, root, "scripts/"+manager+"-packages.sh", "clients/conformance", "path")
 	if err == nil {

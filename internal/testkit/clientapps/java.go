@@ -14,8 +14,8 @@ func FindMavenCache(ctx context.Context, root string) (string, error) {
 	return Run(ctx, root, "clients/java/install-needs.sh", "path")
 }
 
-// buildJava builds "java", the servlet app on the single file, or a Spring Boot app: "java/boot4-jpa",
-// "java/boot3-mybatis", "java/boot3.0-jdbc" or "java/twin".
+// buildJava builds a Java app. The runtime "java" is the servlet app that uses the single-file IdempotencyGuard.java.
+// The Spring Boot apps are "java/boot4-jpa", "java/boot3-mybatis", "java/boot3.0-jdbc" and "java/twin".
 func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error) {
 	_, stack, isSpring := strings.Cut(runtime, "/")
 	if !isSpring {
@@ -30,8 +30,8 @@ func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error)
 		app+"shop/*.java", app+layer+"/*.java", "clients/conformance/released/java/format*/*.java")
 }
 
-// BuildSpringApp compiles the starter and sources for one of the class paths of install-needs.sh, and returns the command
-// of the main class. resources is a folder of the repository.
+// BuildSpringApp compiles payonce's Spring Boot starter and the given sources, and returns the command that runs
+// class. stack names one of the class paths that install-needs.sh writes. resources is a folder of the repository.
 func BuildSpringApp(ctx context.Context, root, dir, stack, class, resources string, sources ...string) ([]string, error) {
 	// As in the published jars, the library is compiled against the oldest Spring Boot, whichever version it runs on.
 	if _, err := compileJava(ctx, root, dir, "library", "clients/java/*/src/main/java/io/github/payonce/*/*.java"); err != nil {
@@ -42,7 +42,7 @@ func BuildSpringApp(ctx context.Context, root, dir, stack, class, resources stri
 	return formatJavaCommand(dir, path, class), err
 }
 
-// BuildServletApp compiles sources with a main class App for Tomcat, and returns its command.
+// BuildServletApp compiles sources against Tomcat, and returns the command that runs their main class, App.
 func BuildServletApp(ctx context.Context, root, dir string, sources ...string) ([]string, error) {
 	path, err := compileJava(ctx, root, dir, "servlet", sources...)
 	return formatJavaCommand(dir, path, "App"), err

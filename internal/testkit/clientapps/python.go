@@ -19,8 +19,9 @@ func FindPython(ctx context.Context, root string) (string, error) {
 	return path, nil
 }
 
-// buildPython takes "python" or "debian-python", optionally followed by "/" and a tutorial app.
-// A suffix after "@" names a folder of the virtual environment that has older libraries.
+// buildPython returns the command of a Python app. runtime is "python" or "debian-python", optionally followed by "/"
+// and the name of a tutorial app. An optional suffix "@FOLDER" selects older libraries from that folder of the virtual
+// environment.
 func buildPython(ctx context.Context, root, _, runtime string) ([]string, error) {
 	venv, err := FindPython(ctx, root)
 	runtime, older, _ := strings.Cut(runtime, "@")

@@ -2,16 +2,18 @@ package clientapps
 
 import "context"
 
-// These are the releases whose packages the tests run beside the current packages, on the same idempotency keys.
+// These are commits of earlier releases. Tests run their client packages beside the current ones, on the same
+// idempotency keys.
 const (
-	// RowRelease is 0.4.0, which claims every key as a row.
+	// RowRelease is 0.4.0, which claims every key by inserting a row.
 	RowRelease = "f9bf0018"
-	// LockRelease is 0.5.0, which claims the key of a transactional route as a lock.
+	// LockRelease is 0.5.0, which claims the key of a transactional route by taking a lock.
 	LockRelease = "3eff043c"
 )
 
-// The extracted release gets the current lists of libraries, because only those libraries are installed. The link
-// appears atomically, so concurrent callers never see a partial folder.
+// extractScript extracts the release $0 into the cache and prints its folder. It replaces the release's dependency
+// lists with the current ones, because only those libraries are installed. The folder is published last, through a
+// symbolic link, so concurrent callers never see it half written.
 const extractScript = `
 lists=$(ls clients/conformance/package*.json clients/conformance/conda-packages.txt clients/python/tests/requirements*.txt scripts/node/conda-packages.txt)
 cache=${PAYONCE_CACHE_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/payonce}

@@ -35,8 +35,8 @@ func openCaseSQL(kind, orderID, payment string) string {
 	return fmt.Sprintf(`SELECT payments.open_case('shop', '%s', '%s', 'ch_%s', '%[3]s', '{"trade_no": "%[3]s"}');`, kind, orderID, payment)
 }
 
-// inventEvidence runs a script and then reads those orders, together with a ledger in which none of the three
-// payments was refunded. declined names the payment whose refund a provider declined.
+// inventEvidence stores the orders of storeOrdersSQL, runs script, and reads the result as Evidence. In its ledger,
+// none of the three payments was refunded. declined names the payment whose refund a provider declined.
 func inventEvidence(t *testing.T, conn *pgx.Conn, script, declined string) *Evidence {
 	t.Helper()
 	tx, err := conn.Begin(t.Context())
@@ -173,8 +173,8 @@ func TestUnpaidRefundNeedsAPendingResponseAWebhookAndACause(t *testing.T) {
 	require.True(t, excuse("pending"))
 }
 
-// After a crash, a recovery window stays provisional for up to 10 seconds while it waits for a server that has
-// stopped. The window's webhook is sent only afterwards.
+// After a database crash, a recovery window stays provisional for up to 10 seconds while it waits for a stopped server
+// to check in. Its merchant webhook is sent only afterwards, so the checker must count it as unfinished work.
 func TestAProvisionalWindowIsNotSettled(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)
@@ -190,7 +190,8 @@ func TestAProvisionalWindowIsNotSettled(t *testing.T) {
 	require.Empty(t, checkAfter("SELECT payments.add_recovery(detected_at, since) FROM payments.recoveries"))
 }
 
-// Neither order's confirmation was delivered, and only the order that was paid twice lost commits.
+// Neither order's confirmation was delivered, and only the order that was paid twice lost commits. The loss excuses
+// that order's missing webhook. The double payment and the other order's missing webhook remain violations.
 func TestLostCommitsExcuseOneOrderAndNoDoublePayment(t *testing.T) {
 	t.Parallel()
 	e := inventEvidence(t, pgtest.New(t).Conn(t), openCaseSQL("oversold", paidTwice, "A"), "")

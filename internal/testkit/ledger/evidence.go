@@ -12,7 +12,8 @@ import (
 
 // Evidence is everything that is known about a finished run. The run has one merchant and no disputes.
 type Evidence struct {
-	// Accounts has the providers' side of each order. OrderOf finds the order of a merchant reference.
+	// Accounts has each order's payments and refunds as the providers recorded them. OrderOf returns the order that a
+	// merchant reference belongs to.
 	Accounts map[string]Account
 	OrderOf  func(reference string) string
 	// Calls are the requests with an idempotency key.
@@ -20,8 +21,8 @@ type Evidence struct {
 	Webhooks []testenv.Mail
 	// Stock is the initial quantity of each SKU.
 	Stock map[string]int64
-	// Wavered has the orders whose buyer changed the payment method or left, so a charge that was started may have no
-	// payment.
+	// Wavered has the orders whose buyer changed the payment method or left. In these orders, a charge that got 201
+	// may never have been paid.
 	Wavered map[string]bool
 	// Outages are the crashes and failovers that the run caused. Exposed has the orders that may have lost commits.
 	Outages []Period
@@ -36,9 +37,9 @@ type Evidence struct {
 type Database struct {
 	Orders map[string]storedOrder
 	Cases  []Case
-	// Events has the name of each merchant webhook that is due: its order, kind and reference.
+	// Events names each merchant webhook that should have been sent, in the form "ORDER KIND REFERENCE".
 	Events []string
-	// Refunds is indexed by the name of the refund's refund_failed webhook.
+	// Refunds is indexed by "ORDER refund_failed REFUND_ID", the name that the refund's failure webhook would have.
 	Refunds map[string]struct {
 		OrderID, ID string
 		// Cases counts the refund's refund_failed cases, including resolved ones.
@@ -60,16 +61,17 @@ type storedOrder struct {
 	Amount, Refunded int64
 	// Provider, TradeNo and Number belong to the charge that paid the order.
 	Provider, TradeNo, Number string
-	// Refunds sums all successful refunds, and Returned those of payments that the order could not take.
+	// Refunds is the sum of all successful refunds. Returned is the part of that sum that refunded excess payments.
 	Refunds, Returned int64
-	// Excess lists the payments that the order could not take.
+	// Excess lists the successful payments that do not pay the order, such as a second payment.
 	Excess []struct {
 		TradeNo string
 		Amount  int64
 	}
 }
 
-// databaseSQL builds a Database. An order counts as closed if it ever was, since a payment made before a cancel may still pay it.
+// databaseSQL selects the fields of a Database. It expects an order_closed webhook for every order that was ever
+// closed, because a closed order can still become paid by a payment that was made before the cancel.
 const databaseSQL = `
 WITH succeeded AS (
     SELECT order_id, m.kind, m.amount, m.trade_no, coalesce(m.retry_of, m.movement_id) AS id,
@@ -107,14 +109,15 @@ SELECT (SELECT json_object_agg(order_id, o) FROM orders AS o),
        (SELECT json_agg(i) FROM items AS i),
        (SELECT json_object_agg(sku, json_build_object('onhand', on_hand, 'reserved', reserved)) FROM payments.inventory)`
 
-// Read reads a database in which all work has had the time to finish.
+// Read fills d from the database. Call it after all work has had time to finish.
 func (d *Database) Read(ctx context.Context, conn *pgx.Conn) (err error) {
 	d.Cases, err = ReadCases(ctx, conn)
 	return errors.Join(err, d.Unfinished.Read(ctx, conn),
 		conn.QueryRow(ctx, databaseSQL).Scan(&d.Orders, &d.Events, &d.Refunds, &d.Items, &d.Inventory))
 }
 
-// Unfinished counts the work that has no final state. Windows are recovery windows that are still provisional.
+// Unfinished counts the work that has not reached a final state. Windows counts the provisional recovery windows,
+// which still wait for servers to confirm whether commits were lost.
 type Unfinished struct{ Charges, Refunds, Webhooks, Keys, Windows int }
 
 // Read counts the unfinished work in the database.

@@ -12,44 +12,49 @@ import (
 	"github.com/payonce/payonce/internal/testkit/apiclient"
 )
 
-// Exemption is one place in one order where the checker accepted what an invariant otherwise forbids.
+// Exemption records that the checker accepted a violation of an invariant in one order, and under which rule.
 type Exemption struct {
 	Rule    string `json:"rule"`
 	OrderID string `json:"order_id"`
 	Detail  string `json:"detail"`
 }
 
-// The rules. Each needs a fact that payonce did not supply: from the providers, or from the run's own record of its faults.
+// These are the rules for exemptions. payonce's own records are not enough for an exemption: each rule also needs a
+// fact from the providers, or from the run's own record of its faults.
 const (
-	// ruleCase accepts a payment that its order cannot take, if the provider still has it and an open case names it.
+	// ruleCase accepts an excess payment that has not been refunded, if an open case names it.
 	ruleCase = "excess payment with a case"
-	// ruleDeclined accepts a second_payment case for a code or link, if the provider declined a refund of that payment.
+	// ruleDeclined accepts a second_payment case if the provider declined the automatic refund of that payment. It
+	// does not apply to direct debits.
 	ruleDeclined = "automatic refund declined"
-	// ruleOutage accepts an unverified_payment case for a charge that began before a crash or failover and ended after
-	// it. A refund of it could have been lost.
+	// ruleOutage accepts an unverified_payment case if the database crashed or failed over during the charge. payonce
+	// then cannot rule out that it has lost the record of a refund of that payment.
 	ruleOutage = "charge across a database outage"
-	// ruleRefundFailed accepts one refund_failed webhook for each attempt of an order's refund, if the provider
-	// declined a refund or the refund is recorded as failed. A retry can also reopen a failed attempt. The attempt's
-	// case then remains, and the client must have seen a request end without a final response.
+	// ruleRefundFailed accepts one refund_failed webhook per attempt of a refund, if an attempt is recorded as failed
+	// or the provider declined a refund of the order.
+	// A retry can also reopen a failed attempt, which is then no longer recorded as failed. Its webhook is accepted if
+	// its refund_failed case exists and the client saw a request end without a final response.
 	ruleRefundFailed = "webhook about a failed refund"
-	// rulePendingFailed accepts an unpaid refund whose 201 response said pending, if the merchant got its refund_failed
-	// webhook. The provider must have declined a refund of the order, or the database must have crashed or failed over
-	// before that webhook: the reconciler does not send a queued refund after a possible loss.
+	// rulePendingFailed accepts a refund that got 201 with the status pending but was never paid, if the merchant got
+	// its refund_failed webhook. The failure also needs a cause: the provider declined a refund of the order, or the
+	// database crashed or failed over before that webhook. An outage counts because the reconciler does not send a
+	// queued refund after a possible loss of commits.
 	rulePendingFailed = "pending refund failed later"
 	// ruleLostCommits accepts a violation in an order that was active while commits were lost. It never covers money
 	// that moved twice.
 	ruleLostCommits = "order in lost commits"
 )
 
-// Period is a time during which something happened to the database.
+// Period is the time span of a database outage or of a loss of commits.
 type Period struct{ From, Until time.Time }
 
 func (p Period) overlaps(from, until time.Time) bool {
 	return !from.After(p.Until) && !until.Before(p.From)
 }
 
-// FindExposed marks the orders that a loss of commits may have visibly affected: those with a request, a movement of
-// money or a webhook during the loss. It uses nothing that payonce says about the loss. calls includes cancellations.
+// FindExposed fills Exposed with the orders that a loss of commits may have visibly affected: those with a request, a
+// ledger entry or a merchant webhook during the loss. It does not rely on payonce's own report of the loss. calls must
+// include the cancel requests.
 func (e *Evidence) FindExposed(losses []Period, calls []*apiclient.Call, lease time.Duration) {
 	e.Exposed = map[string]bool{}
 	for _, loss := range losses {
@@ -125,7 +130,7 @@ func (e *Evidence) excuseExcess(orderID string, p *Payment) bool {
 	})
 }
 
-// sumHeld adds up the excess payments of an order that are left to an operator.
+// sumHeld adds up an order's excess payments that are not refunded but have an open case.
 func (e *Evidence) sumHeld(orderID string) (held int64) {
 	for _, excess := range e.Orders[orderID].Excess {
 		if e.excuseExcess(orderID, e.findPayment(orderID, excess.TradeNo)) {
@@ -162,7 +167,7 @@ func (e *Evidence) excuseRefundFailed(webhook string, sent int) bool {
 	return (failed || sent <= min(refund.Cases, e.countInterruptions(refund.OrderID, refund.ID))) && e.exempt(ruleRefundFailed, refund.OrderID, "refund %s", refund.ID)
 }
 
-// countInterruptions counts the requests for a refund that left their client without its result, by the clients' own records.
+// countInterruptions counts how often a request for the refund ended without a final response, as the clients saw it.
 func (e *Evidence) countInterruptions(orderID, refundID string) (count int) {
 	names := func(got apiclient.Response) bool { return strings.Contains(got.Body, `"refund_id":"`+refundID+`"`) }
 	for _, call := range e.Calls {
@@ -178,8 +183,8 @@ func (e *Evidence) countInterruptions(orderID, refundID string) (count int) {
 	return count
 }
 
-// excusePendingRefund reports whether a call's refund was accepted as pending, and the merchant later got a webhook
-// about its failure.
+// excusePendingRefund reports whether rulePendingFailed applies: the call's refund was accepted as pending and later
+// failed for a known cause, and the merchant got a webhook about the failure.
 func (e *Evidence) excusePendingRefund(call *apiclient.Call) bool {
 	return slices.ContainsFunc(call.Outcomes(), func(got apiclient.Response) bool {
 		var refund struct {

@@ -18,7 +18,7 @@ type Verdict struct {
 	Violations []string `json:"broken,omitempty"`
 }
 
-// Check checks every invariant, after Read.
+// Check checks every invariant. Call Read first.
 func (e *Evidence) Check() []Verdict {
 	return []Verdict{
 		e.run(checkOnePayment, "nobody paid an order twice, or one that was cancelled, without a refund or a case"),
@@ -93,8 +93,8 @@ func checkEachPayment(c *checker) {
 	}
 }
 
-// checkPaidOnce checks an invariant that must hold even after lost commits, so it does not rely on the database's
-// payments and refunds.
+// checkPaidOnce checks that no order keeps two payments, unless a case reports the extra one. This must hold even
+// after lost commits, so it counts the payments and refunds in the providers' ledger, not those in the database.
 func checkPaidOnce(c *checker) {
 	for id, account := range c.Accounts {
 		kept := slices.DeleteFunc(slices.Clone(account.Payments), func(p *Payment) bool { return p.Kept() <= 0 })
@@ -105,8 +105,8 @@ func checkPaidOnce(c *checker) {
 	}
 }
 
-// checkNotOverRefunded checks another invariant that must hold after lost commits. It allows one refund for each
-// refund's idempotency key, plus the refunds of payments that do not pay their order.
+// checkNotOverRefunded checks that no order was refunded more than its clients requested, counting each idempotency
+// key once. Excess payments may be refunded on top of that. This must hold even after lost commits.
 func checkNotOverRefunded(c *checker) {
 	requested, webhooks := map[string]int64{}, c.countWebhooks()
 	for _, call := range c.Calls {

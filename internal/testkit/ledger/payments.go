@@ -47,13 +47,13 @@ func (p *Payment) BelongsTo(provider, tradeNo, reference string) bool {
 	return p.Provider == provider && (p.TradeNo == tradeNo || p.OutTradeNo == reference)
 }
 
-// Account is the money of one order, or of any other set of trades.
+// Account has the payments and totals of one order, or of any other group of trades.
 type Account struct {
 	Totals
 	Payments []*Payment
 }
 
-// Group sums the trades on which money has moved, by a key such as their order.
+// Group groups trades into accounts by a key, such as their order. It skips trades on which no money has moved.
 func Group(trades []pspsim.Trade, key func(pspsim.Trade) string) map[string]Account {
 	accounts := map[string]Account{}
 	for _, t := range trades {

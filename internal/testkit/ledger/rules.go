@@ -21,8 +21,8 @@ type Case struct {
 		TradeNo  string `json:"trade_no"`
 		Amount   int64  `json:"amount"`
 		Excess   int64  `json:"excess"`
-		// Announced is false for a second success under the same refund_id. A shop records one amount for each
-		// refund_id, so its records lack this refund.
+		// Announced is false if a refund was paid out twice under the same refund_id. A shop records one amount for
+		// each refund_id, so only this case tells it about the second payout.
 		Announced *bool `json:"announced"`
 	} `json:"detail"`
 	// Charge is the attempt that the case refers to, if any.
@@ -45,16 +45,17 @@ func (c Case) IsOpen(kinds ...string) bool {
 	return c.ResolvedAt == nil && slices.Contains(kinds, c.Kind)
 }
 
-// Rules are the facts of a run that decide which cases may explain money. The zero value is the strictest.
+// Rules describe a run, and so decide which kinds of case may explain an excess payment. The zero value accepts the
+// fewest kinds.
 type Rules struct {
 	// Statements means that the run imports the providers' statements.
 	Statements bool
-	// Unmarked means that a payment may lack the passback metadata that shows whose it is.
+	// Unmarked means that a provider may report a payment without its mark, the charge ID that proves it is ours.
 	Unmarked bool
 }
 
-// ReportsExcess reports whether an open case tells an operator that this particular payment must or may have to be
-// refunded. A buyer has paid twice if a payment that does not pay the order is kept without such a case.
+// ReportsExcess reports whether c is an open case that tells an operator that payment p may need a refund. An excess
+// payment that has neither a refund nor such a case means that the buyer has paid twice.
 func (r Rules) ReportsExcess(c Case, p *Payment) bool {
 	switch {
 	case c.Detail.TradeNo != p.TradeNo:
@@ -71,12 +72,13 @@ func (r Rules) ReportsExcess(c Case, p *Payment) bool {
 	return c.IsOpen("earlier_payment") && r.Unmarked
 }
 
-// Order is what the providers and payonce have about one order.
+// Order combines the providers' and payonce's records of one order.
 type Order struct {
 	Payments []*Payment
 	// Paying is the payment that pays the order according to payonce, or nil.
 	Paying *Payment
-	// Refunded and Disputed are the order's totals in payonce. SucceededRefunds is the sum of its successful refunds of Paying.
+	// Refunded and Disputed are the order's totals in payonce. SucceededRefunds is the sum of the refunds of Paying
+	// that payonce records as successful.
 	Refunded, Disputed, SucceededRefunds int64
 	Cases                                []Case
 }
@@ -99,7 +101,8 @@ func (r Rules) Compare(o Order, report func(signature, format string, args ...an
 	}
 	explained := o.HasOpenCase("unknown_refund", "refunded_at_provider")
 	if o.Refunded > p.Refunded {
-		// The order's total may differ only until the failed refund itself is recorded.
+		// payonce shows more refunded than the ledger. A refund_failed case explains that only while payonce still
+		// records the failed refund as successful.
 		explained = o.HasOpenCase("missing_refund") || o.SucceededRefunds > p.Refunded && o.HasOpenCase("refund_failed")
 	}
 	if o.Refunded != p.Refunded && !explained {

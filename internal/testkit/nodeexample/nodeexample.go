@@ -1,4 +1,5 @@
-// Package nodeexample runs the Node.js examples that use the package payonce. It is for tests in a folder directly under examples.
+// Package nodeexample runs the Node.js examples that use the npm package payonce. The calling test must be in a folder
+// directly under examples/.
 package nodeexample
 
 import (

@@ -33,7 +33,7 @@ func Backdate(interval string, columns ...string) string {
 
 // Citus is a coordinator and its workers, started from the local binaries.
 type Citus struct {
-	// Nodes has the coordinator first.
+	// Nodes lists the servers. The first is the coordinator.
 	Nodes    []*localpg.Cluster
 	settings map[string]string
 	password string
@@ -58,7 +58,7 @@ func startNodes(ctx context.Context, settings map[string]string) (*Citus, error)
 	return c, nil
 }
 
-// StartCitus starts three servers for this test alone. They are not connected yet.
+// StartCitus starts three PostgreSQL servers with Citus for this test alone. The caller must join them into a cluster.
 func StartCitus(t testing.TB, settings map[string]string) *Citus {
 	t.Helper()
 	c, err := startNodes(t.Context(), settings)
@@ -99,7 +99,7 @@ func (c *Citus) stop(ctx context.Context) {
 	}
 }
 
-// startCitus uses the cluster whose coordinator has the URL given. If given is empty, it starts a
+// startCitus connects to the cluster whose coordinator is at the URL `given`. If that URL is empty, it starts a new
 // cluster.
 func startCitus(ctx context.Context, given string) (*server, error) {
 	if given == "" {
@@ -127,8 +127,8 @@ func startCitus(ctx context.Context, given string) (*server, error) {
 	return prepare(ctx, s)
 }
 
-// runOnWorkers runs each statement in the given database on every worker. An empty name means the
-// database of the admin URL.
+// runOnWorkers runs each statement in the given database on every worker. An empty database name means the database in
+// s.admin.
 func (s *server) runOnWorkers(ctx context.Context, database string, statements ...string) error {
 	for _, worker := range s.workers {
 		u, err := url.Parse(s.admin)
@@ -185,7 +185,8 @@ func (s *server) distributeTemplate(ctx context.Context, template *pgx.Conn) err
 	if err := migrations.Distribute(ctx, template, nil); err != nil {
 		return err
 	}
-	// Citus keeps a background worker in each database, and a template must have no sessions.
+	// PostgreSQL cannot copy a template that has sessions, and Citus keeps a background worker connected to each
+	// database. So forbid new connections and end the existing ones.
 	seal := []string{
 		"SET citus.enable_ddl_propagation = off",
 		"ALTER DATABASE " + s.template + " ALLOW_CONNECTIONS false",

@@ -16,7 +16,7 @@ SELECT array_agg(DISTINCT event[1])
 	if err != nil || len(events) == 0 {
 		t.Fatalf("found no journal events: %v", err)
 	}
-	// These names are built from a movement's kind and status.
+	// The functions build these names from a movement's kind and status, so the search above cannot find them.
 	return append(events, "charge_pending", "charge_succeeded", "charge_failed", "charge_released",
 		"refund_pending", "refund_succeeded", "refund_failed")
 }

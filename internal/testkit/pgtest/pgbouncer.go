@@ -16,9 +16,8 @@ import (
 // each socket has its own folder.
 const pooler = 6432
 
-// PgBouncer starts a PgBouncer in transaction mode for this test, in front of the
-// server of config, and changes config to connect to it. settings are additional lines
-// for pgbouncer.ini.
+// PgBouncer starts a PgBouncer in transaction mode for this test. It forwards to the PostgreSQL server that config
+// names, and config is changed to point at PgBouncer. settings are additional lines for pgbouncer.ini.
 func PgBouncer(t *testing.T, config *pgx.ConnConfig, settings string) {
 	t.Helper()
 	program, err := exec.LookPath("pgbouncer")

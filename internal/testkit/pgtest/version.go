@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Programs returns the folder of a major version of PostgreSQL, for WithBinDir:
-// the system's package if it is installed, else the build from conda-forge.
+// Programs returns the folder with the binaries of a major version of PostgreSQL, for WithBinDir. It prefers the
+// system's package, and falls back to the build from conda-forge.
 func Programs(t testing.TB, major int) string {
 	t.Helper()
 	system := filepath.Join("/usr/lib/postgresql", strconv.Itoa(major), "bin")

@@ -18,10 +18,11 @@ import (
 	"github.com/payonce/payonce/internal/testkit/apiclient"
 )
 
-// stopTimeout is longer than a server takes to finish or halt its requests.
+// stopTimeout is longer than a server needs after SIGTERM to finish or cancel its running requests.
 const stopTimeout = 75 * time.Second
 
-// Run runs a command in a folder and returns its standard output. An error includes all of its output.
+// Run runs a command in a folder and returns its standard output. If the command fails, the error includes its
+// standard output and standard error.
 func Run(ctx context.Context, dir string, command ...string) (string, error) {
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...) //nolint:gosec // the tests' own commands

@@ -1,6 +1,6 @@
-// Package psptest is the contract test that every provider adapter must pass. It checks
-// that each verdict correctly says whether money moved, whatever fails, and that a retry
-// never makes a second payment. Start here when you write a new adapter.
+// Package psptest is the contract test that every provider adapter must pass. Whatever fails, the adapter's result
+// (its psp.Verdict) must be right about whether money moved, and a retry must never make a second payment. Start here
+// when you write a new adapter.
 package psptest
 
 import (
@@ -49,7 +49,7 @@ func (a Adapter) setup(t *testing.T) *setup {
 // orderID contains characters that no provider accepts in a merchant reference.
 const orderID = "order 1/茶"
 
-// renumber gives the charge a new identity, as a new attempt to pay the same order.
+// renumber gives the charge a new ID and reference, which makes it a new attempt to pay the same order.
 func (s *setup) renumber() {
 	mark := psp.Mark{ChargeID: fmt.Sprintf("ch_%032x", rand.Uint64()), OrderID: orderID} //nolint:gosec // guards nothing
 	number, stem := s.Numbers(s.charge.Method).For("", orderID, mark.ChargeID)
@@ -200,8 +200,8 @@ func refunds(t *testing.T, a Adapter) {
 		require.Equal(t, psp.Succeeded, asked.Verdict, "%+v", asked)
 	}
 	require.Len(t, s.simulator.Ledger(), 3, "equal numbers are one refund")
-	// Some providers reject the reference permanently, and others report that it has
-	// already refunded a different amount.
+	// Reuse the refund reference r1 with another amount. Some providers reject that permanently. Others report that r1
+	// has already refunded a different amount, which leaves the request in doubt.
 	require.Contains(t, []psp.Verdict{psp.Terminal, psp.InDoubt}, s.Refund(t.Context(), s.refund("r1", 100)).Verdict,
 		"the same number over another amount")
 	require.Equal(t, psp.Terminal, s.Refund(t.Context(), s.refund("r3", 401)).Verdict, "more than is left")

@@ -21,7 +21,7 @@ import (
 
 var otherKeys = sync.OnceValues(pspsim.NewKeys)
 
-// Keys returns the keys of the simulated merchant, which all tests share.
+// Keys returns the simulated merchant's provider credentials, which all tests share.
 func Keys(t testing.TB) *pspsim.Keys {
 	keys, err := pspsim.SharedKeys()
 	require.NoError(t, err)
@@ -35,7 +35,7 @@ func OtherKeys(t testing.TB) *pspsim.Keys {
 	return keys
 }
 
-// Simulate serves a simulator until the test ends. Its keys default to Keys.
+// Simulate serves a simulator until the test ends. If options.Keys is nil, it uses the shared Keys.
 func Simulate(t testing.TB, options pspsim.Options) (*pspsim.Simulator, *httptest.Server) {
 	options.Keys = cmp.Or(options.Keys, Keys(t))
 	simulator := pspsim.New(options)

@@ -31,7 +31,8 @@ func Start(ctx context.Context, upstreams ...string) (*Relay, error) {
 	return Intercept(ctx, func() (Copier, Copier) { return io.Copy, io.Copy }, upstreams...)
 }
 
-// Intercept is Start with the caller's own copiers. It calls newCopiers once for each connection.
+// Intercept is like Start, but forwards data through the caller's copiers. It calls newCopiers once for each
+// connection.
 func Intercept(ctx context.Context, newCopiers func() (requests, responses Copier), upstreams ...string) (*Relay, error) {
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -123,7 +124,8 @@ func (g gate) Write(data []byte) (int, error) {
 	return g.to.Write(data)
 }
 
-// Inspect returns a Copier that calls check before it forwards each piece of data. An error cuts the connection instead.
+// Inspect returns a Copier that calls check before it forwards each piece of data. If check returns an error, the data
+// is dropped and the connection is cut.
 func Inspect(check func() error) Copier {
 	return func(to io.Writer, from io.Reader) (int64, error) {
 		return io.Copy(to, io.TeeReader(from, inspector(check)))

@@ -18,7 +18,8 @@ type inProcess struct{ handler http.Handler }
 
 func (p inProcess) RoundTrip(r *http.Request) (*http.Response, error) { return Serve(p.handler, r) }
 
-// Serve passes a client's request to a handler. A handler that aborts cuts the connection.
+// Serve passes a client's request to a handler. If the handler panics with http.ErrAbortHandler, Serve returns
+// io.ErrUnexpectedEOF, as a cut connection would.
 func Serve(handler http.Handler, r *http.Request) (response *http.Response, err error) {
 	defer func() {
 		if p := recover(); p != nil {

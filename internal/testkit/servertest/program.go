@@ -18,7 +18,7 @@ func Build(t testing.TB) string {
 	return program
 }
 
-// Start runs the program as a server until the test ends. A failed test shows the end of its log.
+// Start runs the program as a server until the test ends. If the test fails, it prints the end of the server's log.
 func Start(t testing.TB, options testenv.ServerOptions) *testenv.Server {
 	t.Helper()
 	options.Dir, options.Name = cmp.Or(options.Dir, t.TempDir()), cmp.Or(options.Name, options.Args[0])
@@ -34,7 +34,7 @@ func Start(t testing.TB, options testenv.ServerOptions) *testenv.Server {
 	return server
 }
 
-// StartSimulator serves the providers for such a server until the test ends.
+// StartSimulator runs the provider simulator until the test ends. Its webhooks go to notifyURL.
 func StartSimulator(t testing.TB, notifyURL string) *testenv.Simulator {
 	t.Helper()
 	simulator, err := testenv.NewSimulator(t.Context(), psptest.Keys(t), notifyURL)

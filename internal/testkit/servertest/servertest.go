@@ -14,7 +14,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// New returns a server whose shared account has the given providers, and its pool. No background work runs.
+// New returns a server and its connection pool. All merchants share the given providers. No background work runs.
 func New(t testing.TB, url string, providers []psp.Provider, config server.Config, log *slog.Logger) (*server.Server, *pgxpool.Pool) {
 	t.Helper()
 	config.AllowUnlisted = pgtest.OnCitus()

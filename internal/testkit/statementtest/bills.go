@@ -8,19 +8,20 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// Line is a line of a trade bill or a funds report. Amounts are in fen, and negative if they go out.
+// Line is a line of a trade bill (the provider's list of payments and refunds) or of a funds report (the changes to
+// the merchant's balance). Amounts are in fen, and negative if the merchant pays them.
 type Line struct {
 	// Kind is payment, refund, fee or payout.
 	Kind, At, Reference, RefundReference string
 	Amount, Fee                          int64
-	// ID and Balance are those of a funds line.
+	// ID and Balance are used only in a funds report.
 	ID      int
 	Balance int64
 }
 
 func yuan(fen int64) string { return money.Format(fen, "CNY") }
 
-// Book numbers funds lines from firstID, and gives them their running balance.
+// Book prepares lines for a funds report: it numbers them from firstID, and sets their running balance.
 func Book(firstID int, balance int64, lines ...Line) []Line {
 	booked := make([]Line, len(lines))
 	for i, line := range lines {
@@ -31,7 +32,7 @@ func Book(firstID int, balance int64, lines ...Line) []Line {
 	return booked
 }
 
-// TradeBill writes the payments report of alipay or wechat, with its totals.
+// TradeBill formats the lines as a trade bill of alipay or wechat, with its totals.
 func TradeBill(provider string, lines ...Line) string {
 	var rows strings.Builder
 	counts, sums := map[string]int{}, map[string]int64{}
@@ -80,7 +81,8 @@ func FundsReport(provider string, lines ...Line) string {
 		&rows, len(lines), yuan(sums[true]))
 }
 
-// October has three payments with 3.60 of fees, which take the balance from 5000.00 to 5596.40.
+// October returns the trade and funds lines of a month with three payments and 3.60 of fees. They take the balance
+// from 5000.00 to 5596.40.
 func October() (trades, funds []Line) {
 	for i, at := range []string{"2025-10-10 10:00:00", "2025-10-10 11:00:00", "2025-10-28 12:00:00"} {
 		paid := Line{Kind: "payment", At: at, Reference: fmt.Sprint("till", i), Amount: int64(i+1) * 10_000, Fee: int64(i+1) * 60}
@@ -89,7 +91,8 @@ func October() (trades, funds []Line) {
 	return trades, Book(1, 500_000, funds...)
 }
 
-// MidnightRefund is accepted at the end of October, and its 49.70 leave the balance in November.
+// MidnightRefund returns the lines of a refund that is accepted in the last seconds of October. Its 49.70 leave the
+// balance only in November.
 func MidnightRefund() (trade, funds Line) {
 	trade = Line{Kind: "refund", At: "2025-10-31 23:59:58", Reference: "till2", RefundReference: "back1", Amount: -5000, Fee: -30}
 	funds = trade
@@ -97,8 +100,9 @@ func MidnightRefund() (trade, funds Line) {
 	return trade, Book(100, 559_640, funds)[0]
 }
 
-// NovemberWithLateFee has fees only in its funds report. That report also books a payment and its fee of 12.00 in the
-// last second of the month. The trade bill lists that payment only on 1 December, and late is that line.
+// NovemberWithLateFee returns a month whose fees appear only in the funds report. That report books a payment and its
+// fee of 12.00 in the last second of the month, but the trade bill lists the payment on 1 December. late is that
+// December line.
 func NovemberWithLateFee() (trades, funds []Line, late Line) {
 	paid := Line{Kind: "payment", At: "2025-11-10 10:00:00", Reference: "till1", Amount: 10_000}
 	late = Line{Kind: "payment", At: "2025-11-30 23:59:59", Reference: "till2", Amount: 200_000}

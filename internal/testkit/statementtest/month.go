@@ -10,17 +10,19 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// Month is the month of Noon, with every statement imported.
+// Month is the result of RunMonth: November 2025, with every statement imported.
 type Month struct {
 	// Cases are the cases that the planted discrepancies must open, in the format of
 	// OpenCases.
 	Cases []string
-	// Corrected is a file that fixes one wrong amount, which has an open case of its own.
+	// Corrected is the correct version of a 2C2P statement that was imported with one wrong amount. That amount has
+	// opened a case, which is not in Cases.
 	Corrected []byte
 }
 
-// RunMonth simulates daily sales with coupons, a conversion, a failed debit, a quiet day,
-// another program on the accounts, a wrong file and one real difference per provider.
+// RunMonth simulates a month of daily sales and imports its statements. The month includes coupons, a currency
+// conversion, a failed bank debit, a day without sales, and another program's payments on the same accounts. It also
+// has one wrong statement file, and one real discrepancy at each provider.
 func (s *Shop) RunMonth() Month {
 	s.T.Helper()
 	const quietDay, days = 9, 30

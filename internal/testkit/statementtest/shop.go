@@ -59,7 +59,7 @@ func (s *Shop) Exec(sql string, args ...any) {
 	require.NoError(s.T, err)
 }
 
-// Query returns the texts of a query with one column.
+// Query runs a query with one text column and returns its values.
 func (s *Shop) Query(sql string, args ...any) []string {
 	s.T.Helper()
 	rows, err := s.Conn.Query(s.T.Context(), sql, args...)
@@ -88,7 +88,7 @@ func (s *Shop) Fetch(day time.Time) {
 // Currencies has the currency of each simulated provider.
 var Currencies = map[string]string{"alipay": "CNY", "wechat": "CNY", "stripe": "USD", "2c2p": "THB"}
 
-// Pay makes a payment at a provider. If known is true, it also records the payment for
+// Pay makes a payment at a provider. If known is true, it also adds the payment to Rows, so that Commit stores it in
 // payonce's database.
 func (s *Shop) Pay(provider, number string, amount int64, at time.Time, known bool) (chargeID string) {
 	s.T.Helper()
@@ -148,7 +148,7 @@ func (s *Shop) Download(provider string, day time.Time) []byte {
 	return []byte(s.Simulator.Settlement(day.Format(time.DateOnly), Currencies[provider]))
 }
 
-// Import imports a file that covers day, which may be zero.
+// Import imports the statement file of a day. day may be the zero time.
 func (s *Shop) Import(file []byte, day time.Time) reconciliation.Imported {
 	s.T.Helper()
 	imported, err := s.Books.Import(s.T.Context(), bytes.NewReader(file), int64(len(file)), day)
@@ -156,7 +156,8 @@ func (s *Shop) Import(file []byte, day time.Time) reconciliation.Imported {
 	return imported
 }
 
-// OpenCases lists kind, provider, reference and both amounts of each open case.
+// OpenCases returns one line for each open case: its kind, provider and reference, the amount in the statement, and
+// the amount in payonce.
 func (s *Shop) OpenCases() []string {
 	s.T.Helper()
 	return s.Query(`
@@ -164,7 +165,7 @@ SELECT concat_ws(' ', kind, detail ->> 'provider', detail ->> 'number', detail -
   FROM payments.cases WHERE resolved_at IS NULL ORDER BY 1`)
 }
 
-// ImportDays imports all statements of some days, counted from Noon.
+// ImportDays imports all statements of consecutive days. The first day is `from` days after Noon.
 func (s *Shop) ImportDays(from, days int) {
 	s.T.Helper()
 	for i := range days {
@@ -222,7 +223,7 @@ func (s *Shop) Plant(provider, number, difference string) string {
 	return ""
 }
 
-// Refund makes a refund at the provider and records it for payonce's database.
+// Refund makes a refund at the provider and adds it to Rows.
 func (s *Shop) Refund(provider, number, chargeID string, amount int64) {
 	s.T.Helper()
 	refundNo := "rf-" + chargeID

@@ -7,7 +7,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/apiclient"
 )
 
-// NewCall prepares a request to the servers, and remembers it for Calls. A nil body is left out.
+// NewCall prepares a request to the servers, and adds it to the list that Calls returns. body may be nil.
 func (e *Env) NewCall(path, key, orderID string, amount int64, body map[string]any) *apiclient.Call {
 	call := &apiclient.Call{Client: e.Client, Path: path, Key: key, OrderID: orderID, Amount: amount}
 	if body != nil {

@@ -12,7 +12,7 @@ import (
 // start while its database is down.
 const restartWithin = time.Minute
 
-// CountFault counts a fault by its name, which reports show.
+// CountFault counts one injected fault under the name that reports show for it.
 func (e *Env) CountFault(fault string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -1,6 +1,7 @@
 package testenv
 
-// ShortenLostRefundWaitSQL makes refunds wait 20 seconds after a loss of commits instead of ten minutes, so that a run in
-// real time can see them go out. That is still several times the longest delay of a simulated provider.
-// Unlike a setting of the database, a setting of the function also reaches open connections and Citus workers.
+// ShortenLostRefundWaitSQL shortens the time that refunds wait after a loss of commits from ten minutes to 20 seconds,
+// so that a test in real time can see them go out. That is still several times the longest delay of a simulated
+// provider. The setting is attached to the function, because a database setting would not reach open connections or
+// Citus workers.
 const ShortenLostRefundWaitSQL = `ALTER FUNCTION payments.weigh_loss SET payonce.test_lost_refund_wait = '20s'`

@@ -91,7 +91,7 @@ func (m *Mailbox) Mails() []Mail {
 	return append([]Mail{}, m.mails...)
 }
 
-// Deliveries counts all deliveries, those that were dropped included.
+// Deliveries counts all deliveries, including the duplicates that were dropped.
 func (m *Mailbox) Deliveries() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()

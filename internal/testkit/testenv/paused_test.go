@@ -16,9 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
-// A server is paused while the database claims the key for it. It resumes after the
-// lease has long expired and the buyer has paid by another method, and must then
-// charge nobody.
+// A server is paused while its SQL call to claim a key is running. By the time it resumes, the lease has long expired
+// and the buyer has paid by another method. The server must then not send its charge.
 func TestServerThatIsPausedWhileItClaimsChargesNobody(t *testing.T) {
 	t.Parallel()
 	simulator, db, binary := servertest.StartSimulator(t, nowhere), pgtest.New(t), servertest.Build(t)
@@ -56,7 +55,7 @@ func TestServerThatIsPausedWhileItClaimsChargesNobody(t *testing.T) {
 	paused.Pause()
 	exec("COMMIT")
 	require.Eventually(t, holds("SELECT FROM payments.charges WHERE status = 'in_doubt'"), time.Minute, 100*time.Millisecond)
-	// The pause also outlasts the in-flight window.
+	// Backdate the attempt, as if the pause had also outlasted the in-flight window.
 	exec("UPDATE payments.movements SET sent_at = sent_at - interval '1 hour', due_at = now()")
 	require.Eventually(t, holds("SELECT FROM payments.charges WHERE failure_kind = 'unsent'"), time.Minute, 100*time.Millisecond)
 	created("/v1/charges", `{"order_id":"order-1","provider":"alipay","amount":1000,"currency":"CNY"}`)
@@ -65,8 +64,8 @@ func TestServerThatIsPausedWhileItClaimsChargesNobody(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// post sends a request with a new idempotency key and returns the status, or 0 on
-// an error.
+// post sends a request and returns the status, or 0 on an error. The idempotency key is the server's address plus the
+// path, so each server's request has its own key.
 func post(t *testing.T, server *testenv.Server, path, body string) int {
 	return apiclient.Client{URL: server.URL(), APIKey: "sk_test"}.Post(t.Context(), path, server.Address()+path, body).Status
 }

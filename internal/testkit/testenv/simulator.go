@@ -38,8 +38,8 @@ func (s *Simulator) Close() {
 // URL is the simulator's base URL.
 func (s *Simulator) URL() string { return s.url }
 
-// Environment configures a server for all simulated providers, which notify the
-// server at notifyURL.
+// Environment returns the NAME=value settings that connect a server to all simulated providers. The providers send
+// their webhooks to notifyURL.
 func (s *Simulator) Environment(notifyURL string) []string {
 	var environment []string
 	for name, value := range s.keys.Environment(s.url, notifyURL) {
@@ -48,9 +48,8 @@ func (s *Simulator) Environment(notifyURL string) []string {
 	return environment
 }
 
-// Notify makes a provider send the webhook for an event of the trade with the
-// given merchant reference. The webhook is sent the given number of times at
-// once.
+// Notify makes a provider send the webhook for an event of a trade. orderID is the trade's merchant reference. The
+// provider sends `times` copies of the webhook in parallel.
 func (s *Simulator) Notify(ctx context.Context, provider, orderID, event string, times int) error {
 	body := fmt.Sprintf(`{"provider":%q,"out_trade_no":%q,"event":%q,"times":%d,"parallel":true}`, provider, orderID, event, times)
 	if got := (apiclient.Client{URL: s.url}).Post(ctx, "/notify", "", body); got.Status != http.StatusOK {

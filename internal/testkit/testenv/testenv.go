@@ -43,7 +43,7 @@ type Env struct {
 	Simulator *Simulator
 	Mailbox   *Mailbox
 	Servers   []*Server
-	// Client reaches the servers in turn, including a paused one.
+	// Client connects through a load balancer that uses the servers in turn. It does not skip a paused server.
 	Client apiclient.Client
 
 	balancer *relay.Relay
@@ -136,8 +136,8 @@ func Prepare(ctx context.Context, conn *pgx.Conn, stock map[string]int64, tamper
 	return nil
 }
 
-// Folder creates a folder for a run that PostgreSQL's account can enter. If given is empty, the folder is
-// temporary and remove deletes it. Otherwise the given folder is used and kept.
+// Folder creates a folder for a run, and makes it accessible to PostgreSQL's system user. If given is empty, the
+// folder is temporary and remove deletes it. Otherwise the given folder is used and kept.
 func Folder(given string) (dir string, remove func() error, err error) {
 	remove = func() error { return nil }
 	if dir = given; dir == "" {
@@ -152,9 +152,9 @@ func Folder(given string) (dir string, remove func() error, err error) {
 	return dir, remove, nil
 }
 
-// Build compiles the payonce program into dir and returns its path. It needs
-// the Go toolchain, and this module's folder as the current one or above it.
-// scripts/test.sh links the program once for all tests, and names it in PAYONCE_TEST_PROGRAM.
+// Build compiles the payonce program into dir and returns its path. Go must be installed, and the working directory
+// must be inside this module. If PAYONCE_TEST_PROGRAM is set, Build returns that path without compiling:
+// scripts/test.sh uses it to build the program once for all tests.
 func Build(ctx context.Context, dir string) (string, error) {
 	if built := os.Getenv("PAYONCE_TEST_PROGRAM"); built != "" {
 		return built, nil
