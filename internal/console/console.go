@@ -1,5 +1,6 @@
-// Package console is the operators' web interface: live figures, keys in flight or in doubt, and the timeline of an order or
-// key. Like the commands, it connects as the owner of the schemas and shows no secret, stored response body or payment link.
+// Package console is the operators' web interface. It shows live figures, the keys that are in flight or in doubt, and
+// the timeline of an order or key. Like the command-line tools, it connects to the database as the owner of the
+// schemas. It never shows a secret, a stored response body or a payment link.
 package console
 
 import (
@@ -27,7 +28,7 @@ import (
 // Root is the path prefix of the console.
 const Root = "/console"
 
-// maxListed limits each list that a page shows.
+// maxListed limits the rows of a list that is not split into pages, such as the search results.
 const maxListed = 100
 
 // maxForm bounds a form, in bytes.
@@ -47,9 +48,10 @@ type Options struct {
 	Refund Refunder
 	// Respond builds the response that is stored with an idempotency key.
 	Respond payments.Respond
-	// Books lists the accounts that statements can be uploaded to. If it is nil, there is only the shared one.
+	// Books lists the provider accounts that statements can be uploaded to. If it is nil, uploads go to the shared
+	// account, which is the one that the server's environment configures.
 	Books func() []*reconciliation.Books
-	// Figures are what this server has counted.
+	// Figures returns this server's counters, such as the number of requests and replays.
 	Figures func() metrics.Figures
 	Metrics *metrics.Metrics
 	Log     *slog.Logger
@@ -177,8 +179,8 @@ type snapshot struct {
 	cost time.Duration
 }
 
-// A snapshot is reused for freshFor, or for costFactor times its cost if that is longer. Many open pages therefore put no
-// more load on a large table than one.
+// A snapshot is reused for freshFor. If it was slow to read, it is reused for longer: costFactor times the time that
+// the read took. Many open pages therefore put no more load on the database than a single page.
 const (
 	freshFor   = time.Second
 	costFactor = 20

@@ -37,9 +37,9 @@ func TestOverviewCounts(t *testing.T) {
 	require.Regexp(t, `data-left="([1-8]?\d|90)"`, page.body)
 }
 
-// Two things count as a prevented double charge: a takeover whose status query
-// finds that the money has moved, and a request for an order that is already
-// paid or being paid.
+// Two things count as a prevented double charge. The first is a retry that takes a key over and learns from the
+// provider that the money has already moved. The second is a new charge for an order that is already paid or being
+// paid.
 func TestOverviewCountsWhatItPrevented(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -173,7 +173,7 @@ func TestReleaseByHand(t *testing.T) {
 	require.Equal(t, "unsent", h.one(`SELECT failure_kind FROM payments.charges`))
 }
 
-// A payment outcome is rejected for a key that started no charge or refund.
+// An operator cannot record "the money moved" for a key that started no charge or refund.
 func TestOutcomeNeedsACharge(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

@@ -16,8 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// Support finds a buyer by email address and returns a double payment, on a phone and in both languages.
-// With PAYONCE_TEST_SCREENSHOTS, the pages are saved in that folder.
+// A support agent finds a buyer by email address and refunds the buyer's second payment. The test uses a phone-sized
+// screen and both languages. If PAYONCE_TEST_SCREENSHOTS names a folder, it saves screenshots there.
 func doublePayment(t *testing.T, program string) {
 	t.Helper()
 	r := serve(t, program)

@@ -37,8 +37,8 @@ const (
 	password = "a password of tests"
 )
 
-// harness is a server with API, console, simulator and a database of its own.
-// No reconciler runs by itself.
+// harness is a test server with the API, the console, a provider simulator and its own database. It runs no background
+// reconciler.
 type harness struct {
 	t         *testing.T
 	server    *httptest.Server
@@ -53,7 +53,8 @@ func setup(t *testing.T) *harness {
 	return setupWith(t, console.Access{Password: password}, pgtest.New(t))
 }
 
-// setupWith sets up a server whose API has the app's role, as in production.
+// setupWith starts a harness. As in production, the API connects with the application's database role, and the console
+// connects as the owner of the schemas.
 func setupWith(t *testing.T, access console.Access, db *pgtest.DB) *harness {
 	t.Helper()
 	return setupSimulated(t, access, db, pspsim.Options{Quiet: true})
@@ -118,9 +119,8 @@ func (h *harness) post(path, key, body string) int {
 	return got.Status
 }
 
-// chargeInDoubt leaves a charge in doubt: the money moved, but the responses to
-// the charge and to the status queries were lost. The key's lease has expired
-// when it returns.
+// chargeInDoubt leaves a charge in doubt: the money moves, the provider's response is lost, and the status query that
+// follows fails. When chargeInDoubt returns, the key's lease has expired.
 func (h *harness) chargeInDoubt(key, orderID string) {
 	h.t.Helper()
 	require.NoError(h.t, h.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "charge", Fault: "drop_after", Times: 1}))
@@ -134,7 +134,7 @@ func (h *harness) one(sql string, args ...any) (value string) {
 	return value
 }
 
-// visitor is a browser without JavaScript.
+// visitor is an HTTP client with cookies, which stands in for a browser without JavaScript.
 type visitor struct {
 	*harness
 
@@ -148,7 +148,7 @@ func (h *harness) visitor() *visitor {
 	return &visitor{harness: h, client: &http.Client{Jar: jar}, header: http.Header{}}
 }
 
-// ann is a visitor who has logged in.
+// ann returns a new visitor who is logged in as "ann".
 func (h *harness) ann() *visitor {
 	h.t.Helper()
 	v := h.visitor()
@@ -182,7 +182,7 @@ func (p answered) text() string {
 	return strings.Join(strings.Fields(html.UnescapeString(text)), " ")
 }
 
-// figure is one of the live figures by its id.
+// figure returns the text of the element with this HTML ID, such as a number on the "Live figures" page.
 func (p answered) figure(id string) string {
 	found := regexp.MustCompile(`id="` + id + `">([^<]*)<`).FindStringSubmatch(p.body)
 	if found == nil {
@@ -198,7 +198,7 @@ func (v *visitor) get(path string) answered {
 
 var fieldPattern = regexp.MustCompile(`<input type="hidden" name="([^"]*)" value="([^"]*)">`)
 
-// submit sends the first form of a page with that action, with its hidden fields.
+// submit posts the first form on the page that has the given action. It sends the form's hidden fields plus fields.
 func (v *visitor) submit(from answered, action string, fields url.Values) answered {
 	v.t.Helper()
 	_, form, ok := strings.Cut(from.body, `action="`+action+`" method="post"`)

@@ -44,8 +44,7 @@ func TestJourneys(t *testing.T) {
 	}
 }
 
-// running is a server as a process of its own, with a database of its own and
-// the simulator.
+// running is a payonce server that runs as a separate process, with its own database and provider simulator.
 type running struct {
 	*testenv.Server
 
@@ -77,14 +76,15 @@ func serve(t *testing.T, program string) *running {
 	return r
 }
 
-// makePendingDue has the server query the provider now. It may skip a movement, so call it in a loop.
+// makePendingDue makes the status queries of all pending movements due now. It skips rows that the server has locked,
+// so call it in a loop.
 func (r *running) makePendingDue() {
 	r.t.Helper()
 	_, err := r.conn.Exec(r.t.Context(), testenv.UpdateUnlockedSQL("payments.movements", "due_at = now()", "status = 'pending'"))
 	require.NoError(r.t, err)
 }
 
-// charge sends what a client sends with curl, and returns the status.
+// charge posts body to /v1/charges and returns the HTTP status.
 func charge(t *testing.T, url, apiKey, key, body string) int {
 	t.Helper()
 	got := apiclient.Client{URL: url, APIKey: apiKey}.Post(t.Context(), "/v1/charges", key, body)
@@ -94,7 +94,8 @@ func charge(t *testing.T, url, apiKey, key, body string) int {
 
 func (r *running) charge(provider, key, orderID string) int {
 	r.t.Helper()
-	// A journey queries the provider by hand, so the server must not get there first.
+	// The tests request status queries through the console. These triggers postpone the server's automatic queries by
+	// an hour, so that the server does not resolve a charge first.
 	_, err := r.conn.Exec(r.t.Context(), `DO $do$ BEGIN
 		CREATE FUNCTION public.defer_query() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.due_at := now() + '1 hour'; RETURN NEW; END $$;
 		CREATE TRIGGER defer_query BEFORE INSERT ON payments.movements FOR EACH ROW WHEN (NEW.kind = 'charge') EXECUTE FUNCTION public.defer_query();
@@ -141,8 +142,8 @@ func (r *running) run(stdin string, args ...string) (output string, code int) {
 	return out.String(), command.ProcessState.ExitCode()
 }
 
-// A newcomer follows only the README: starts payonce dev, sends its charge twice, injects its fault,
-// and reads the order's timeline in the console.
+// A newcomer follows the README: they start `payonce dev`, send the example charge twice, inject the example fault,
+// and read the order's timeline in the console.
 func newcomer(t *testing.T, program string) {
 	t.Helper()
 	sim, err := freeport.Address(t.Context())
@@ -221,8 +222,8 @@ func newcomer(t *testing.T, program string) {
 	b.quiet()
 }
 
-// An operator finds a payment in doubt in the console, requests a status query and reads the result.
-// The provider does not know a second payment, which the operator resolves manually.
+// An operator finds two payments in doubt in the console, and requests a status query for each. The first query
+// resolves its payment. The second gets no response, so the operator resolves that payment manually.
 func operatorInAConsole(t *testing.T, program string) {
 	t.Helper()
 	r := serve(t, program)
@@ -294,7 +295,7 @@ func operatorInAShell(t *testing.T, program string) {
 	require.Contains(t, output, "Nobody knows yet whether the buyer paid.")
 	_, err := r.conn.Exec(t.Context(), `UPDATE payments.movements SET due_at = pg_catalog.clock_timestamp()`)
 	require.NoError(t, err)
-	// The server also queries by itself, so either of the two may resolve the payment.
+	// The running server also queries the provider, so either the server or this command may resolve the payment.
 	output, code = r.run("", "reconcile")
 	require.Zero(t, code, output)
 	require.Eventually(t, func() bool {

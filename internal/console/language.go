@@ -17,8 +17,8 @@ func (v *visit) chooseLanguage() i18n.Language {
 	return i18n.Negotiate(v.r.Header.Get("Accept-Language"))
 }
 
-// switchLanguage stores a ?lang= parameter in a cookie and redirects to the page without it. It reports whether it has done
-// so.
+// switchLanguage handles a ?lang= parameter: it stores the language in a cookie, and redirects to the same URL without
+// the parameter. It reports whether it has redirected.
 func (v *visit) switchLanguage() bool {
 	query := v.r.URL.Query()
 	chosen, ok := i18n.ParseLanguage(query.Get("lang"))
@@ -37,7 +37,7 @@ func (v *visit) otherLanguageURL() string {
 	there := *v.r.URL
 	query := there.Query()
 	if !v.reads() {
-		// After a POST, the URL does not identify the page, so copy the identifying fields from the form.
+		// After a POST, the URL does not say which idempotency key the page shows, so take that from the form.
 		for _, name := range []string{"scope", "key"} {
 			if value := v.form.Get(name); value != "" {
 				query.Set(name, value)
@@ -60,7 +60,7 @@ func translate(language i18n.Language, name string, args ...any) string {
 	return language.Sprintf(found, args...)
 }
 
-// formatPeriod writes a duration for people, in its largest unit.
+// formatPeriod formats a duration in a single unit, such as "90 s" or "3 h".
 func formatPeriod(l i18n.Language, d time.Duration) string {
 	switch d = max(d, 0).Round(time.Second); {
 	case d >= 48*time.Hour:

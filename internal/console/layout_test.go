@@ -47,8 +47,8 @@ func (r *running) fillShop() {
 	r.awaitFigures()
 }
 
-// awaitFigures waits until the figures include everything so far. It retries, because a call does nothing while the
-// server's own update is running.
+// awaitFigures updates the start page's figures until they include every payment so far. It loops, because
+// update_summaries does nothing while the server is running the same function.
 func (r *running) awaitFigures() {
 	r.t.Helper()
 	for start, since := time.Now(), r.one(`SELECT now()::text`); r.one(`SELECT (summarized_at > $1::text::timestamptz IS TRUE)::text FROM payments.installation`, since) != "true"; {
@@ -57,7 +57,7 @@ func (r *running) awaitFigures() {
 	}
 }
 
-// measure returns an edge of an element, in pixels from the top of the page.
+// measure returns the position of an element's edge, such as "bottom", in pixels from the top of the page.
 func (b *browser) measure(selector, edge string) float64 {
 	b.t.Helper()
 	return eval[float64](b, fmt.Sprintf(`document.querySelector(%q).getBoundingClientRect().%s + scrollY`, selector, edge))

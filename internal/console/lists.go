@@ -37,7 +37,7 @@ type listBody struct {
 	// Kind and Kinds apply only to cases.
 	Kind  string
 	Kinds []caseKind
-	// From and To are dates, and Min and Max amounts, as they were typed.
+	// From and To are dates, and Min and Max are amounts. All four hold the text that the user typed.
 	From, To, Min, Max string
 	Totals             operator.Totals
 	States, Providers  []string
@@ -98,7 +98,8 @@ func (c *Console) list(what string) func(*visit) error {
 	}
 }
 
-// readFilters builds the query. If a filter is invalid, it returns the name of the text that says so.
+// readFilters builds a query from the list's filters. If a filter is invalid, problem is the key of the error message
+// in texts.
 func (b listBody) readFilters(zone *time.Location) (query operator.Query, problem string) {
 	query = operator.Query{Merchant: b.Merchant, State: b.State, Provider: b.Provider, Kind: b.Kind, Limit: pageRows}
 	var errFrom, errTo error

@@ -10,11 +10,13 @@ import (
 // loginForm is what the login page shows.
 type loginForm struct {
 	Name, Next, Problem string
-	// Password means that password login is configured, and PlainHTTP that this connection is too insecure for it.
+	// Password means that login by password is configured. PlainHTTP means that the login was refused because the
+	// connection is not encrypted.
 	Password, PlainHTTP bool
 }
 
-// safeRedirect returns next if it is a console page, and Root otherwise, so that the login is no open redirect.
+// safeRedirect returns next if it is a console page, and Root otherwise. This keeps a login link from redirecting the
+// user to another site.
 func safeRedirect(next string) string {
 	to, err := url.Parse(next)
 	if err != nil || to.Scheme != "" || to.Host != "" || (to.Path != Root && !strings.HasPrefix(to.Path, Root+"/")) ||

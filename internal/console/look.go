@@ -32,7 +32,7 @@ func (c *Console) live(v *visit) error {
 type inDoubtBody struct {
 	Now    time.Time
 	Doubts []operator.Doubt
-	// Keys are in doubt and started no charge or refund.
+	// Keys has the other keys in doubt: those that belong to no charge or refund in Doubts.
 	Keys   []operator.Key
 	Listed int
 }

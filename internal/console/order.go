@@ -42,7 +42,7 @@ type day struct {
 	Lines []timeline.Line
 }
 
-// openWork is a charge or refund whose status can be queried.
+// openWork is an unfinished charge or refund. The page offers a status query for it.
 type openWork struct{ Kind, ID, OrderID, Provider, Text string }
 
 func (c *Console) order(v *visit) error {
@@ -57,7 +57,7 @@ func (c *Console) order(v *visit) error {
 	return v.orderPage(http.StatusOK, order, newRefundForm(order))
 }
 
-// merchant is the merchant that a link or form names; empty if it names none.
+// merchant returns the "merchant" parameter of the URL or the submitted form, or "" if there is none.
 func (v *visit) merchant() string {
 	name := v.form.Get("merchant")
 	if v.reads() {

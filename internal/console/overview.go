@@ -31,7 +31,8 @@ type startBody struct {
 	// Currency is the selected currency. Currencies lists all currencies, each with today's figures.
 	Currency   string
 	Currencies []figures
-	// AsOf is zero while the figures are first being computed.
+	// AsOf is the time up to which the figures are complete. It is zero until they have been computed for the first
+	// time.
 	AsOf         time.Time
 	Today, Month span
 	// Chart is nil if no money moved.
@@ -43,15 +44,15 @@ type startBody struct {
 type span struct {
 	// First and Last are dates, for links to the lists.
 	First, Last, Merchant string
-	// ByCurrency adds up all providers.
+	// ByCurrency has one total per currency. ByProvider splits each of those totals by provider.
 	ByCurrency, ByProvider []figures
 }
 
 type figures struct {
 	Provider, Currency string
 	Paid, Refunded     operator.Sum
-	// Failed counts the failed charges, except those that the buyer replaced with another payment
-	// method.
+	// Failed counts the failed charges. A charge does not count if it ended because the buyer switched to another
+	// payment method.
 	Failed int64
 }
 
@@ -77,7 +78,7 @@ func (s *span) add(row operator.Summary) {
 	s.ByProvider = addFigures(s.ByProvider, row.Provider, row)
 }
 
-// find returns the sum of all providers in one currency.
+// find returns the total for one currency, across all providers.
 func (s *span) find(currency string) figures {
 	if i := slices.IndexFunc(s.ByCurrency, func(f figures) bool { return f.Currency == currency }); i >= 0 {
 		return s.ByCurrency[i]
@@ -85,14 +86,14 @@ func (s *span) find(currency string) figures {
 	return figures{Currency: currency}
 }
 
-// keep drops all other currencies.
+// keep removes the figures of every currency except the given one.
 func (s *span) keep(currency string) {
 	isOther := func(f figures) bool { return f.Currency != currency }
 	s.ByCurrency, s.ByProvider = slices.DeleteFunc(s.ByCurrency, isOther), slices.DeleteFunc(s.ByProvider, isOther)
 }
 
-// chooseCurrency keeps only the figures of the wanted currency. If there are none, it uses the currency
-// with the most payments.
+// chooseCurrency selects the currency that the page shows, and removes the figures of all others. It selects wanted if
+// that currency has any figures, and otherwise the currency with the most payments.
 func (b *startBody) chooseCurrency(wanted string) {
 	slices.SortStableFunc(b.Month.ByCurrency, func(a, b figures) int { return cmp.Compare(b.Paid.Count, a.Paid.Count) })
 	for i, total := range b.Month.ByCurrency {
@@ -169,8 +170,8 @@ type decline struct {
 	Count  int64
 }
 
-// rankDeclines counts failed charges by the explanation of their decline code, so that different
-// providers' codes for the same reason are added up.
+// rankDeclines returns the most common reasons for failed charges. It groups by the text that explains a decline code,
+// because providers use different codes for the same reason.
 func rankDeclines(locale i18n.Locale, rows []operator.Summary) []decline {
 	counts := map[string]int64{}
 	for _, row := range rows {
@@ -186,12 +187,12 @@ func rankDeclines(locale i18n.Locale, rows []operator.Summary) []decline {
 	return ranked[:min(len(ranked), startDeclines)]
 }
 
-// salesChart shows the days of one currency: payments above the axis, refunds below.
+// salesChart has one bar per day, for one currency. Payments are above the axis, and refunds are below it.
 type salesChart struct {
 	Currency string
 	Width    int
 	Axis     float64
-	// Highest is the largest day's payments, in minor units.
+	// Highest is the largest amount that was paid on any one day, in minor units.
 	Highest int64
 	Bars    []salesBar
 }

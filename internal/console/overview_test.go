@@ -13,8 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// summarize runs the servers' background job that computes the figures, with
-// the servers' database role.
+// summarize computes the start page's figures, as a server's background job does. It uses the same database role as a
+// server.
 func (h *harness) summarize() {
 	h.t.Helper()
 	app := h.db.AppConn(h.t)
@@ -59,7 +59,7 @@ func TestTheStartPageEqualsTheLedger(t *testing.T) {
 		ledger[key] = s
 	}
 	require.Len(t, ledger, 4)
-	// Choose a time zone in which midnight cannot fall within this test.
+	// Choose a time zone in which midnight is hours away, so that "today" does not change during the test.
 	zone := h.one(`SELECT CASE WHEN extract(hour FROM now() AT TIME ZONE 'UTC') BETWEEN 3 AND 15 THEN 'Asia/Kathmandu' ELSE 'America/Los_Angeles' END`)
 	ann.header.Set("Cookie", "payonce_zone="+zone)
 	for _, path := range []string{"/console?", "/console?merchant=shop&"} {

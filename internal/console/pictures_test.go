@@ -20,8 +20,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the pictures in docs/images")
 
-// pictures takes the manual's picture of the overview, with real data. The function newcomer takes the
-// pictures for the READMEs.
+// pictures takes the screenshot of the overview page for the documentation. The screenshots for the READMEs are taken
+// in the newcomer test.
 func pictures(t *testing.T, program string) {
 	t.Helper()
 	r := serve(t, program)

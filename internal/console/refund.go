@@ -28,7 +28,7 @@ type Refunder func(context.Context, payments.RefundRequest, payments.Respond) (p
 // refundPath is the request path that is stored with the idempotency key of a console refund.
 const refundPath = "POST /v1/refunds"
 
-// keyPrefix is followed by the refund form's ID to make the idempotency key of a console refund.
+// The idempotency key of a console refund is keyPrefix plus the refund form's ID.
 const keyPrefix = "console-"
 
 // maxReason limits a refund's reason, in characters. The buyer may see it.
@@ -44,7 +44,7 @@ type refundForm struct {
 	Left money.Money
 	// seenLeft is the amount that was refundable when the form was shown.
 	seenLeft int64
-	// Warnings name the open cases that the refund could contradict.
+	// Warnings has a message for each open case whose advice may conflict with this refund.
 	Warnings []string
 }
 
@@ -74,8 +74,8 @@ func readRefundForm(sent url.Values) (refundForm, error) {
 	return form, nil
 }
 
-// isStale reports whether the order's refunds have changed since the form was shown. Somebody else may then have
-// made the very refund that this operator is about to make.
+// isStale reports whether the refundable amount has changed since the form was shown. If it has, somebody else may
+// already have made the refund that this operator intends.
 func (f *refundForm) isStale() bool { return f.seenLeft != f.Left.Amount }
 
 // check returns the form's amount, and sets Problem if the form is invalid.
@@ -163,8 +163,9 @@ func (c *Console) refund(v *visit) error {
 	}
 	refundID := chooseRefundID(order, form.ID, amount.Amount)
 	if chosen, _ := refundOf(order, refundID); chosen.Status == "failed" {
-		// If the failed refund was replaced by another refund, the shop can no longer retry it, so this refund gets a
-		// new ID. An operator who refunds despite the open case is taken to owe the buyer both refunds.
+		// A failed refund cannot be retried once the buyer has received its amount in another way, such as by bank
+		// transfer. If the operator still asks for a refund, we assume that the buyer is owed a second one, and send
+		// it under a new ID.
 		if isReplaced, err := c.desk.IsRefundReplaced(ctx, order, refundID); err != nil {
 			return err
 		} else if isReplaced {
@@ -211,9 +212,11 @@ func chargeOf(order operator.Order, id string) operator.Movement {
 	return operator.Movement{}
 }
 
-// chooseRefundID returns the ID to send a refund under. If a refund of the same amount has failed, its ID is reused,
-// and a failed refund with an open case is preferred. With a new ID, the buyer would be refunded twice if the shop also
-// retried the failed refund.
+// chooseRefundID returns the refund ID to use for a submitted form.
+//
+// If an earlier refund of the same amount has failed, the form counts as its retry and reuses its ID. With a new ID,
+// the buyer would be refunded twice if the shop also retried the failed refund. Among several failed refunds, one with
+// an open case is chosen first.
 func chooseRefundID(order operator.Order, formID string, amount int64) string {
 	if made, ok := refundOf(order, formID); ok {
 		return made.RefundID

@@ -9,7 +9,7 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// extraBody is the confirmation page for the refund of a case's extra payment.
+// extraBody is the page that confirms the refund of an extra payment, such as a buyer's second payment for one order.
 type extraBody struct {
 	caseCard
 
@@ -75,8 +75,8 @@ func (c *Console) refundExtra(v *visit) error {
 	return nil
 }
 
-// warnOfCases returns a warning for each open case whose advice could conflict with refunding the payment that paid
-// the order.
+// warnOfCases returns the warnings for the refund form, which refunds the order's main payment. It warns of each open
+// case that calls for something else, such as refunding an extra payment.
 func (v *visit) warnOfCases(order operator.Order) []string {
 	var warnings []string
 	for _, one := range order.Cases {

@@ -15,7 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// payTwice pays order-1 with Alipay and then on a 2C2P page that was still open. It returns the order's page.
+// payTwice pays order-1 twice: first with Alipay, and then on a 2C2P payment page that the buyer had opened earlier.
+// It returns the order's page in the console.
 func (h *harness) payTwice(v *visitor) answered {
 	h.t.Helper()
 	h.simulator.SetBuyer(pspsim.BuyerWaits)
@@ -33,7 +34,8 @@ func (h *harness) payTwice(v *visitor) answered {
 	return page
 }
 
-// findCase returns the ID of the case of a kind. On Citus, IDs do not start at 1.
+// findCase returns the ID of the case of the given kind. Tests cannot assume an ID, because on Citus, IDs do not start
+// at 1.
 func (h *harness) findCase(kind string) string {
 	h.t.Helper()
 	return h.one(`SELECT case_id::text FROM payments.cases WHERE kind = $1`, kind)
@@ -106,7 +108,7 @@ func TestTheButtonRetriesAFailedRefund(t *testing.T) {
 	h := setup(t)
 	ann := h.ann()
 	h.payTwice(ann)
-	// The provider declines the first try, as it does while the merchant's balance is too low.
+	// Queue a refund and record that the provider declined it, as happens when the merchant's balance is too low.
 	id := h.one(`SELECT r ->> 'refund_id' FROM payments.operator_refund_extra('shop', ` + h.findCase("second_payment") + `, 0, 'ann') AS r`)
 	require.Contains(t, ann.get("/console/cases").text(), "Do not refund anything: this payment is being refunded.")
 	_, err := h.conn.Exec(t.Context(), `SELECT payments.record_evidence('shop', 'order-1', $1, '{"source": "response", "result": "declined"}', 0)`, id)

@@ -25,7 +25,7 @@ import (
 	"github.com/payonce/payonce/internal/reconciliation"
 )
 
-// pages are the templates of one language by name.
+// pages maps each page's name to its template, for one language.
 type pages map[string]*template.Template
 
 func parsePages(l i18n.Language, assets map[string]asset) (pages, error) {
@@ -57,7 +57,7 @@ func parsePages(l i18n.Language, assets map[string]asset) (pages, error) {
 
 // render writes a page in the given locale.
 func (p pages) render(out io.Writer, name string, locale i18n.Locale, content page) error {
-	own, err := p[name].Clone() // a template cannot be cloned for another locale once it has been executed
+	own, err := p[name].Clone() // execute a copy, because an executed template can no longer be cloned
 	if err != nil {
 		return fmt.Errorf("make the console's page %s: %w", name, err)
 	}
@@ -69,7 +69,7 @@ func (p pages) render(out io.Writer, name string, locale i18n.Locale, content pa
 
 var errNoText = errors.New("there is no such text")
 
-// functions are what the templates of a language may call.
+// functions returns the template functions for a language.
 func functions(l i18n.Language, assets map[string]asset) template.FuncMap {
 	return template.FuncMap{
 		"lang": l.Tag,
@@ -79,7 +79,8 @@ func functions(l i18n.Language, assets map[string]asset) template.FuncMap {
 			}
 			return translate(l, name, args...), nil
 		},
-		// named translates a value from the database. A value without a text is shown as it is.
+		// named translates a value from the database, such as a state. A value that has no translation is shown
+		// unchanged.
 		"named": func(kind, value string) string {
 			if found, ok := texts[kind+"."+value]; ok {
 				return found[l]
@@ -130,7 +131,7 @@ func localeFunctions(locale i18n.Locale) template.FuncMap {
 	}
 }
 
-// menuItem is a navigation link. Name is the name of its text.
+// menuItem is a navigation link. Name is the key of its label in texts.
 type menuItem struct{ Path, Name string }
 
 // menu groups the pages by audience.
@@ -142,7 +143,7 @@ var menu = map[string][]menuItem{
 	"technicians": {{Root + "/in-doubt", "in_doubt_page"}, {Root + "/live", "live"}, {Root + "/upkeep", "upkeep"}},
 }
 
-// movementOf is a charge or a refund of an order.
+// movementOf is a charge, refund or dispute of an order.
 type movementOf struct {
 	operator.Movement
 

@@ -12,7 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// repaymentForm records money that went back to the buyer outside the provider.
+// repaymentForm is the form for recording a repayment: money that the merchant returned to the buyer without the
+// provider, such as by bank transfer.
 type repaymentForm struct{ Amount, Reference, Reason, Problem string }
 
 // repaymentBody is the confirmation page for recording or reversing a repayment.
@@ -24,8 +25,8 @@ type repaymentBody struct {
 	Pending int64
 }
 
-// recordRepayment asks for confirmation, and then stores the repayment as a refund of the order. The repayment's
-// reference makes a repeated submission harmless.
+// recordRepayment asks for confirmation, and then stores the repayment as a refund of the order. Submitting the form
+// twice is harmless, because an order can have only one repayment with a given reference.
 func (c *Console) recordRepayment(v *visit) error {
 	ctx, orderID := v.r.Context(), v.form.Get("order")
 	form := repaymentForm{
@@ -103,7 +104,7 @@ func (c *Console) confirmReversal(v *visit) error {
 	return c.findRepayment(v, v.r.URL.Query(), func(body repaymentBody) error { return v.renderReversal(http.StatusOK, body) })
 }
 
-// reverseRepayment withdraws the record of a repayment. Repeating it changes nothing.
+// reverseRepayment marks a recorded repayment as not received by the buyer. Submitting the form twice is harmless.
 func (c *Console) reverseRepayment(v *visit) error {
 	return c.findRepayment(v, v.form, func(body repaymentBody) error {
 		ctx, form := v.r.Context(), body.Form

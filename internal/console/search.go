@@ -11,24 +11,26 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// searchBody is the result page of a search that did not find exactly one match.
+// searchBody is the page of search results. A search with a single exact match skips this page.
 type searchBody struct {
 	Text, Problem string
 	// Orders has one row for each order that was found.
 	Orders []operator.Found
 	Keys   []operator.Key
 	Now    time.Time
-	// Partial means that only the start of an ID matched, and Cut that there may be more matches.
+	// Partial means that the text matched only the start of an ID. Cut means that the list reached its limit, so there
+	// may be more matches.
 	Partial, Cut bool
 	// IsAmount means that the text can be read as an amount.
 	IsAmount bool
-	// Indexed is the time up to which metadata can be found. It is zero while the index is first being filled.
+	// Indexed is the time up to which metadata has been indexed for searching. It is zero until the index has been
+	// filled for the first time.
 	Indexed time.Time
 
 	purchases map[operator.PurchaseKey]operator.Purchase
 }
 
-// PurchaseOf says what the order of a result was for.
+// PurchaseOf returns what was bought in the order that a search result belongs to.
 func (b searchBody) PurchaseOf(found operator.Found) operator.Purchase {
 	return b.purchases[found.OrderKey()]
 }

@@ -22,15 +22,15 @@ const (
 	pbkdf2Iterations = 600_000
 )
 
-// session is stored in a cookie, signed with a key that is derived from the password. Every server with that password
-// accepts it, and changing the password revokes it.
+// session is one login. It is stored in a cookie, which is signed with a key derived from the password. Every server
+// with the same password therefore accepts the cookie, and changing the password revokes it.
 type session struct {
 	Name  string `json:"n"`
 	Until int64  `json:"u"` // seconds since 1970
 	ID    string `json:"i"`
 }
 
-// sessions makes and reads the sessions of one password.
+// sessions issues and verifies the session tokens for one password.
 type sessions struct {
 	// canWrite means that this password allows refunding and resolving.
 	canWrite bool
@@ -118,9 +118,11 @@ func (s *sessions) end(ending session, now time.Time) {
 // sessionCookie is the cookie's name without the __Host- prefix.
 const sessionCookie = "payonce_console"
 
-// cookieFor builds a console cookie. A life of zero makes a session cookie, and a negative one deletes the cookie. The
-// __Host- prefix keeps other hosts of the domain from setting it. That prefix requires TLS, so it is omitted on
-// loopback.
+// cookieFor builds a console cookie. If life is zero, the cookie lasts until the browser closes. If life is negative,
+// the cookie is deleted.
+//
+// The cookie's name gets the __Host- prefix, so that other hosts in the same domain cannot set it. The prefix requires
+// TLS, so it is omitted on a loopback address.
 func cookieFor(r *http.Request, name, value string, life time.Duration) *http.Cookie {
 	cookie := &http.Cookie{ //nolint:gosec // Secure is off only on a loopback address
 		Name: cookieName(r, name), Value: value, Path: "/", MaxAge: int(life.Seconds()), HttpOnly: true,

@@ -29,13 +29,13 @@ type statementsBody struct {
 	// Problem says why a change was refused.
 	Problem string
 	Imports []reconciliation.ImportInfo
-	// MoreImports means that Imports is cut short.
+	// MoreImports means that there are more imports than Imports lists.
 	MoreImports bool
-	// Uploads are the accounts that accept a file.
+	// Uploads lists the provider accounts that a statement can be uploaded to.
 	Uploads []*reconciliation.Books
 }
 
-// Month is the month that contains the period.
+// Month returns the month that the page shows, or the month of the day that it shows.
 func (b statementsBody) Month() string { return statements.MonthOf(b.Period.First).String() }
 
 // MaxUpload is the limit of an uploaded file, in bytes.
@@ -52,14 +52,14 @@ func (b statementsBody) Mood() string {
 	return "waiting"
 }
 
-// shownFigure is a sum as the page writes it.
+// shownFigure is a figure together with its amount, formatted for display.
 type shownFigure struct {
 	reconciliation.Figure
 	Text string
 }
 
-// displayFigures formats sums with the same signs as the reports, in which a cost is positive. The label of a
-// cost says that it is deducted.
+// displayFigures formats the amounts of figures for display. As in the reports, a cost is shown as a positive amount,
+// and its label ("Less fees") says that it is deducted.
 func displayFigures(figures []reconciliation.Figure, currency string) []shownFigure {
 	shown := make([]shownFigure, len(figures))
 	for i, f := range figures {
@@ -68,7 +68,8 @@ func displayFigures(figures []reconciliation.Figure, currency string) []shownFig
 	return shown
 }
 
-// Compare returns the figure that was signed off, its adjustment and the current figure.
+// Compare formats a figure that has changed since its month was signed off. It returns the signed-off value, the
+// change and the current value.
 func (statementsBody) Compare(a reconciliation.Adjustment) []shownFigure {
 	return displayFigures([]reconciliation.Figure{a.Signed, a.Change, a.Present}, a.Currency)
 }
@@ -199,7 +200,7 @@ func (c *Console) recordSignOff(v *visit, reopen bool) error {
 	return c.finishStatementChange(v, err, notice)
 }
 
-// statementsQuery selects the page from which a form was sent.
+// statementsQuery returns the URL parameters of the statements page from which the current form was submitted.
 func (v *visit) statementsQuery() url.Values {
 	return url.Values{"month": {v.form.Get("month")}, "merchant": {v.form.Get("merchant")}}
 }
@@ -214,7 +215,7 @@ func (c *Console) finishStatementChange(v *visit, err error, notice string) erro
 	return v.redirectWithNotice(notice, statementsPath+"?"+v.statementsQuery().Encode())
 }
 
-// refuseStatementChange shows the page again, with the cause above its forms.
+// refuseStatementChange shows the statements page again, with an error message that explains cause.
 func (c *Console) refuseStatementChange(v *visit, cause error) error {
 	status, text := http.StatusUnprocessableEntity, "error.statement"
 	if errors.Is(cause, statements.ErrTooLarge) {

@@ -27,7 +27,7 @@ type chartBar struct {
 	Day     time.Time
 	X       int
 	In, Out int64
-	// Top is where the bar of the payments begins.
+	// Top is the y coordinate of the top of the bar for incoming money.
 	Top, InHeight, OutHeight float64
 	Missing, Differs         bool
 }

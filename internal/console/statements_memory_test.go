@@ -21,7 +21,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
-// writeFullWorkbook is near the limits of size, shared strings and lines at once.
+// writeFullWorkbook builds an Excel workbook that comes close to three upload limits: the file size, the size of the
+// shared strings and the number of lines.
 func writeFullWorkbook(t *testing.T) string {
 	var file bytes.Buffer
 	archive := zip.NewWriter(&file)

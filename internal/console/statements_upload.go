@@ -24,8 +24,8 @@ import (
 const (
 	maxUpload       = 32 << 20
 	uploadGCPercent = 30
-	// Look-ups are limited because the provider returns only 100 lines per call, and the browser
-	// waits until all calls have finished.
+	// maxUploadLookUps limits how many lines of an uploaded file may need their IDs looked up at the provider. The
+	// provider returns only 100 lines per call, and the browser has to wait for all of those calls.
 	maxUploadLookUps = 10_000
 )
 
@@ -38,8 +38,8 @@ var (
 	errLargeUpload = refusal{http.StatusRequestEntityTooLarge, "error.upload_size"}
 )
 
-// parseForm reads the request body. Of an upload it reads only the first field, which is the form
-// token, so that nothing large is read before the request is authorized.
+// parseForm reads the request body. For a statement upload, it reads only the first field, which is the form token.
+// The file is therefore not read until the request has been authorized.
 func (v *visit) parseForm() error {
 	if v.r.URL.Path != statementsPath || !v.canWrite {
 		v.r.Body = http.MaxBytesReader(v.w, v.r.Body, maxForm)
@@ -115,7 +115,7 @@ func (v *visit) findAccount() (*reconciliation.Books, error) {
 		return nil, errBadUpload
 	}
 	books := *accounts[at]
-	books.DB = v.Pool // a waiting import must not hold a connection of the API
+	books.DB = v.Pool // so that a slow import does not use up one of the API's connections
 	return &books, nil
 }
 

@@ -2,8 +2,8 @@ package console
 
 import "github.com/payonce/payonce/internal/i18n"
 
-// texts has every console text in English and Chinese. Names with a dot, such as state.held, are built at run time, mostly
-// from a database value.
+// texts maps a name to a console text in English and Chinese. Most names with a dot, such as state.held, are put
+// together at run time from a prefix and a database value.
 var texts = map[string]i18n.Text{
 	"recovering": {
 		"The database may have lost recent changes, and payonce is checking with the providers. Before you refund an order, check at its provider that it has not been refunded.",

@@ -11,7 +11,7 @@ import (
 const (
 	// burst is how many passwords one address may try in a row.
 	burst = 5
-	// guessInterval is how long it must then wait for each further attempt.
+	// guessInterval is how long an address must wait for each further attempt once it has used up its burst.
 	guessInterval = 10 * time.Second
 	// maxThrottled limits how many addresses are tracked, to bound memory. Further addresses share one allowance.
 	maxThrottled = 10_000
@@ -48,8 +48,8 @@ func (t *throttle) reset(from netip.Addr, now time.Time) {
 	delete(t.byAddr, t.bucketFor(from, now))
 }
 
-// bucketFor returns the prefix that an address is throttled under: the address itself, the /64 of an IPv6 address, or the
-// shared zero prefix if the table is full. The caller must hold the lock.
+// bucketFor returns the key in byAddr that counts an address's attempts. That is the address itself for IPv4, and its
+// /64 network for IPv6. If byAddr is full, all new addresses share the zero prefix. The caller must hold t.mu.
 func (t *throttle) bucketFor(from netip.Addr, now time.Time) netip.Prefix {
 	bits := from.BitLen()
 	if from.Is6() {

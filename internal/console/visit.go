@@ -20,7 +20,8 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// formField repeats the value of formCookie, as a defense against cross-site request forgery.
+// These are the names of cookies, and of one form field. Every form must send the value of formCookie in formField, as
+// a defense against cross-site request forgery.
 const (
 	formCookie     = "payonce_form"
 	formField      = "form_token"
@@ -69,10 +70,11 @@ func (c *Console) public(serve func(*visit) error) http.HandlerFunc {
 		if v.switchLanguage() {
 			return
 		}
-		// Authenticate before the timeout starts, because a server's first check of a session derives a key, which is
-		// slow on purpose.
+		// Authenticate before the timeout starts. The first time that a server checks a session cookie, it derives the
+		// signing key from the password, which is deliberately slow.
 		v.identify()
-		// A read is cancelled when the client disconnects, but a change always runs to completion.
+		// A GET or HEAD request is cancelled when the client disconnects. A request that changes data runs to
+		// completion.
 		ctx := context.WithoutCancel(r.Context())
 		if reads(r) {
 			limit := pageTimeout
@@ -123,7 +125,7 @@ func (v *visit) locale() i18n.Locale {
 	return i18n.Locale{Language: v.language, Zone: v.zone}
 }
 
-// chooseZone is the browser's time zone, or else UTC.
+// chooseZone returns the browser's time zone, or UTC if that is unknown.
 func (v *visit) chooseZone() *time.Location {
 	if cookie, err := v.r.Cookie(zoneCookie); err == nil && cookie.Value != "Local" {
 		if zone, err := time.LoadLocation(cookie.Value); err == nil {
@@ -162,8 +164,8 @@ type refusal struct {
 
 func (r refusal) Error() string { return r.text }
 
-// readForm parses a submitted form and rejects cross-site requests. It checks the origin that the browser reports, and that
-// the form repeats a cookie that no other site can read or set.
+// readForm parses a submitted form and rejects cross-site requests. It checks the origin that the browser reports. It
+// also checks that the form's token equals a cookie that no other site can read or set.
 func (v *visit) readForm() error {
 	cookie, err := v.r.Cookie(cookieName(v.r, formCookie))
 	if err == nil && len(cookie.Value) >= 26 {
@@ -204,12 +206,12 @@ type page struct {
 	Notice string
 	// Recovering says that a recovery window is open.
 	Recovering bool
-	// Outstanding lists the first few items of recovery work that have failed.
+	// Outstanding lists up to five checks with providers that failed during recovery from a database failure.
 	Outstanding []operator.Outstanding
 	// Other is the address of this page in the other language.
 	Other string
 	Query string
-	// First marks the start page, which has its search box in the middle.
+	// First is true on the start page, which shows the search box in the middle.
 	First bool
 	Body  any
 }

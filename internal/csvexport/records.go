@@ -14,13 +14,14 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// moneyColumns hold minor units as JSON numbers, or major units as JSON strings.
+// moneyColumns names the JSON fields that hold amounts. A JSON number in such a field is in minor units (1050), and a
+// JSON string is in major units ("10.50").
 var moneyColumns = []string{"amount", "fees", "net"}
 
 var decimal = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
 
-// WriteRecords writes structs with one column per JSON field, whether or not a record
-// omits it. Nested values stay JSON. Amounts are in major units, as in every export.
+// WriteRecords writes one CSV row per struct. Every JSON field gets a column, even if some records omit the field. A
+// nested value is written as JSON. Amounts are in major units, as in every export.
 func WriteRecords[T any](out io.Writer, records []T) error {
 	columns := listColumns(reflect.TypeFor[T]())
 	sheet, err := New(out, columns...)

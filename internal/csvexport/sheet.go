@@ -22,7 +22,7 @@ func New(out io.Writer, head ...string) (Sheet, error) {
 	return s, s.write(head)
 }
 
-// Row writes texts, then numbers.
+// Row writes one row: first the texts, which it escapes with Text, and then the numbers, unchanged.
 func (s Sheet) Row(texts []string, numbers ...string) error {
 	cells := make([]string, 0, len(texts)+len(numbers))
 	for _, text := range texts {

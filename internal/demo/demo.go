@@ -173,7 +173,7 @@ func execute(ctx context.Context, databaseURL, sql string) error {
 	return err
 }
 
-// Table prints both sides beside each other.
+// Table prints the results without and with the guard, side by side.
 func (r Result) Table(out io.Writer) error {
 	var problems []error
 	line := func(name string, unguarded, guarded any) {

@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// setup builds the program and names the server that has the test's database.
+// setup builds the payonce program, and returns options that run the demo on the tests' PostgreSQL server.
 func setup(t *testing.T) Options {
 	t.Helper()
 	binary, err := testenv.Build(t.Context(), t.TempDir())
@@ -59,7 +59,7 @@ func TestTheGuardHoldsWhereTheOtherShopFails(t *testing.T) {
 	require.LessOrEqual(t, left, 1, "the demo's database is gone; another test's may be there")
 }
 
-// shown is the table that a README shows.
+// shown returns the table of demo results that is printed in a README.
 func shown(t *testing.T, readme string) string {
 	t.Helper()
 	text, err := os.ReadFile(readme)

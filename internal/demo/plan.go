@@ -17,8 +17,8 @@ type trouble struct {
 	// clicks is the number of concurrent requests that the customer sends. Zero
 	// means one.
 	clicks int
-	// event is a webhook that the provider sends after the payment, and times is
-	// how often it is sent.
+	// event is a webhook that the provider sends after the payment, in addition to its normal webhook. times is how
+	// often it sends event.
 	event string
 	times int
 	// killed means that the server is killed once, while all these customers are
@@ -79,8 +79,8 @@ func plan(seed uint64) []purchase {
 		}
 	}
 	for i := range all {
-		// 2C2P accepts only letters and digits, and WeChat Pay requires at least
-		// 6 characters.
+		// The ID must suit every provider: 2C2P accepts only letters and digits, and WeChat Pay requires at least 6
+		// characters.
 		all[i].orderID = fmt.Sprintf("order%02d", i+1)
 	}
 	return all

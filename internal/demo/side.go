@@ -18,7 +18,7 @@ import (
 type side struct {
 	name    string
 	command []string
-	// ordersSQL selects each order's merchant reference, the customer's order
+	// ordersSQL selects three columns for each order: the order number that the provider sees, the customer's order
 	// ID, and whether the order is paid.
 	ordersSQL string
 	stockSQL  string
@@ -32,11 +32,11 @@ var (
 	}
 	guardedSide = side{
 		name: "with the guard",
-		// This is the shortest lease that the server accepts. A charge that the
-		// kill interrupted can be queried only after its lease has expired.
+		// The demo kills the server during a charge, and must then wait for that charge's lease to expire. 12s is the
+		// shortest lease that the server accepts with this provider deadline.
 		command: []string{"serve", "--lease", "12s", "--provider-deadline", "2s"},
-		// Stripe identifies a payment by the order ID, and the other providers
-		// by the charge's merchant reference.
+		// Stripe identifies a payment by the order ID. The other providers identify it by the charge's reference
+		// (c.number).
 		ordersSQL: `SELECT CASE WHEN c.provider <> 'stripe' THEN c.number ELSE o.order_id END, o.order_id, o.status = 'paid'
   FROM payments.orders AS o LEFT JOIN payments.charges AS c ON c.charge_id = o.paid_charge_id`,
 		stockSQL: "SELECT on_hand FROM payments.inventory WHERE sku = $1",
@@ -51,9 +51,8 @@ const (
 	// limits how long a customer keeps retrying.
 	requestTimeout = 15 * time.Second
 	patience       = 40 * time.Second
-	// calmFor is how long the tally must stay unchanged before a side is
-	// checked. settleWithin is how long the guarded side may take to reach a
-	// correct tally.
+	// calmFor is how long a side's Tally must stay unchanged before it counts as final. settleWithin is how long the
+	// guarded side may take to reach a correct Tally.
 	calmFor      = 2 * time.Second
 	settleWithin = 30 * time.Second
 )
@@ -174,8 +173,7 @@ func together(customers []*customer, do func(*customer) error) error {
 	return errors.Join(errs...)
 }
 
-// awaitPayment waits until the order is paid, and returns its merchant
-// reference.
+// awaitPayment waits until the customer's order is paid, and returns the order number that the provider sees.
 func (p *trial) awaitPayment(ctx context.Context, c *customer) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, settleWithin)
 	defer cancel()
@@ -263,8 +261,8 @@ func (p *trial) settle(ctx context.Context) (Tally, error) {
 		if tally != last {
 			last, since = tally, time.Now()
 		}
-		// Waiting longer cannot undo a double charge, so such a tally is final
-		// too.
+		// The guarded side gets extra time to reach a correct tally, unless it has made a double charge. Waiting
+		// cannot undo that.
 		expected := p.name != guardedSide.name || len(tally.Broken()) == 0 || tally.DoubleCharges > 0
 		if time.Since(since) > calmFor && (expected || time.Since(started) > settleWithin) {
 			return tally, nil

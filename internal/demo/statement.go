@@ -20,8 +20,8 @@ type Statement struct {
 	Provider string `json:"provider"`
 	Currency string `json:"currency"`
 	Payments int64  `json:"payments"`
-	// Amount and Difference are in minor units; Difference is how much more the
-	// statement has than payonce.
+	// Amount and Difference are in minor units. Difference is the statement's total minus the total in payonce's
+	// records.
 	Amount     int64 `json:"amount"`
 	Difference int64 `json:"difference"`
 	// Cases is the number of statement lines that differ from payonce's records.

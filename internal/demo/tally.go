@@ -26,8 +26,8 @@ type Tally struct {
 	// StockSold is the number of packets that were taken from the stock.
 	StockSold int `json:"stock_sold"`
 	Mails     int `json:"mails"`
-	// Lost counts charges in the ledger whose order is not paid in the database, and customers who got a success
-	// response without being charged.
+	// Lost adds up two kinds of error: charges in the ledger whose order is not marked as paid, and customers who got
+	// a success response without being charged.
 	Lost int `json:"lost"`
 	// Unequal counts customers who got different final responses to the same request.
 	Unequal int `json:"unequal_answers"`
@@ -51,7 +51,8 @@ func (t Tally) Broken() []string {
 	return broken
 }
 
-// order is a row of a side's orders. Number is its merchant reference, and Reference is the customer's order ID.
+// order is a row of a side's orders table. Number is the order number that the provider sees, and Reference is the
+// customer's order ID.
 type order struct {
 	Number, Reference string
 	Paid              bool

@@ -76,7 +76,7 @@ const (
 	ProviderCertificateExpiring Code = "provider_certificate_expiring"
 )
 
-// explanation is the fixed part of a finding.
+// explanation is what all findings with the same Code share: the severity, why it matters, and what to do.
 type explanation struct {
 	severity Severity
 	why, do  string

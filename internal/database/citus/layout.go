@@ -1,5 +1,5 @@
-// Package citus lets background work address the workers of a distributed database one by one,
-// so that a worker that is down stops only its own merchants.
+// Package citus lets background jobs query each worker of a Citus database separately. If a worker is down, the jobs
+// then stop only for the merchants on that worker.
 package citus
 
 import (
@@ -16,10 +16,11 @@ import (
 )
 
 const (
-	// refreshEvery is how soon a server notices a new worker or a moved shard.
+	// refreshEvery is how long the list of workers is cached. It limits how late a new worker or a moved shard is
+	// noticed.
 	refreshEvery = 5 * time.Second
-	// callTimeout is how long a worker that stops responding can delay the others. That happens
-	// only once, because Collect then stops waiting for it.
+	// callTimeout limits each call that Collect makes. A worker that stops responding delays Collect by this long, but
+	// only once, because later calls of Collect do not wait for that worker.
 	callTimeout = 5 * time.Second
 )
 
@@ -28,8 +29,8 @@ type DB interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// IsDistributed reports whether Citus has distributed the keys. Each call must then be a
-// transaction of its own.
+// IsDistributed reports whether Citus has distributed the table of idempotency keys. If it has, each call of a SQL
+// function must run in its own transaction.
 func IsDistributed(ctx context.Context, db DB) (bool, error) {
 	var distributed bool
 	if err := db.QueryRow(ctx, `SELECT guard.is_distributed()`).Scan(&distributed); err != nil {
@@ -38,12 +39,13 @@ func IsDistributed(ctx context.Context, db DB) (bool, error) {
 	return distributed, nil
 }
 
-// Layout caches the nodes that store payments. Without Citus, it queries the database only once.
+// Layout caches the list of database nodes that store payments. Without Citus, it reads that list only once.
 type Layout struct {
 	db    DB
 	log   *slog.Logger
 	known atomic.Pointer[nodeList]
-	// failing has a mutex for each node whose last call failed. It is held during a retry.
+	// failing maps each node whose last call failed to a mutex. Collect holds that mutex while it retries the node in
+	// the background, so that only one retry runs at a time.
 	failing sync.Map
 }
 
@@ -57,7 +59,8 @@ func (l *nodeList) isSingle() bool { return slices.Equal(l.nodes, []string{""}) 
 // NewLayout creates a Layout without calling the database.
 func NewLayout(db DB, log *slog.Logger) *Layout { return &Layout{db: db, log: log} }
 
-// Nodes returns the values for the SQL parameter p_node: one for each worker, or only "".
+// Nodes returns one routing value for each Citus worker. Passing a value as p_node sends a SQL function call to that
+// worker. Without Citus, the only value is "", which means the whole database.
 func (l *Layout) Nodes(ctx context.Context) ([]string, error) {
 	if known := l.known.Load(); known != nil && (known.isSingle() || time.Since(known.readAt) < refreshEvery) {
 		return known.nodes, nil
@@ -90,9 +93,11 @@ func (l *Layout) CheckWorkers() error {
 	return nil
 }
 
-// Collect calls list for all nodes concurrently and interleaves their rows. It fails only if every node fails. After a
-// node has failed, Collect stops waiting for it, and calls it in the background until it responds. The rows of those
-// background calls are discarded, so list must not claim the rows that it returns.
+// Collect calls list for all nodes concurrently and interleaves their rows. It fails only if every node fails.
+//
+// Once a node has failed, later calls of Collect do not wait for it. They call list for that node in the background,
+// until one such call succeeds. Those background calls discard their rows, so list must not claim the rows that it
+// returns: nobody would process them.
 func Collect[T any](ctx context.Context, l *Layout, list func(ctx context.Context, node string) ([]T, error)) ([]T, error) {
 	nodes, err := l.Nodes(ctx)
 	if err != nil {

@@ -21,8 +21,8 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg"
 )
 
-// TestMain lets the test binary also run as a program that starts a cluster, so
-// that a test can kill it.
+// TestMain runs the tests, unless CLUSTER_TEST_DIR is set. In that case the test binary only starts PostgreSQL and
+// waits, so that TestProgramKilled has a program to kill.
 func TestMain(m *testing.M) {
 	if dir := os.Getenv("CLUSTER_TEST_DIR"); dir != "" {
 		started, err := localpg.Start(context.Background(), localpg.Options{DataDir: dir})
@@ -36,8 +36,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// folder returns a temporary folder that PostgreSQL's OS user can traverse,
-// which t.TempDir does not allow.
+// folder returns a temporary folder that PostgreSQL's OS user can enter. That user cannot enter a folder from
+// t.TempDir.
 func folder(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "payonce-cluster-")

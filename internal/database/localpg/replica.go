@@ -15,8 +15,9 @@ import (
 // Address is where the server listens, host:port.
 func (c *Cluster) Address() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(c.port)) }
 
-// Replicate starts a hot standby under options.DataDir. name identifies it in synchronous_standby_names. The argument
-// "through" is the address at which the standby reaches this server. If it is empty, the standby connects directly.
+// Replicate starts a hot standby of c in options.DataDir. The argument "name" identifies the standby in
+// synchronous_standby_names. The standby connects to c at the address "through", such as a proxy, or directly if
+// "through" is empty.
 func (c *Cluster) Replicate(ctx context.Context, name, through string, options Options) (*Cluster, error) {
 	options.Database = c.options.Database
 	if options.Logger == nil {

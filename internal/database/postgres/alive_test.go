@@ -50,8 +50,8 @@ func TestAlive(t *testing.T) {
 		require.NoError(t, client.Close())
 		require.False(t, alive(client))
 	})
-	// During a large write, pgx reads in the background, and may leave that
-	// read waiting. The check of the socket must not wait for it.
+	// During a large write, pgx starts a background read on the socket, and that read may still be blocked afterwards.
+	// The function alive must not wait for that read.
 	t.Run("while a read is waiting", func(t *testing.T) {
 		t.Parallel()
 		client, _ := pair(t)

@@ -14,17 +14,22 @@ import (
 )
 
 const (
-	// memberTimeout bounds each statement of a batch, but not its commit. A batch cannot follow the
-	// usual lock order, so in a lock conflict it must time out first: before a single call's
-	// lock_timeout (250 ms), and long before deadlock_timeout. It is set as statement_timeout, because
-	// the functions set their own lock_timeout.
+	// memberTimeout limits each statement of a batch, but not the commit.
+	//
+	// A batch takes locks for many calls, so it cannot follow the usual lock order and may deadlock. The batch should
+	// then be the side that gives up. This limit is therefore shorter than the lock_timeout of a single call (250 ms),
+	// and far shorter than deadlock_timeout.
+	//
+	// The limit is set as statement_timeout, because the SQL functions would override a lock_timeout with their own.
 	memberTimeout = 100 * time.Millisecond
-	// cancelWithin bounds the wait for the cancellation of a batch whose connection failed.
+	// When a batch's connection fails, pgx asks PostgreSQL to cancel the batch. cancelWithin limits the wait for that.
 	cancelWithin = 250 * time.Millisecond
 
-	// Batches must not run on Citus. Inside a transaction, Citus does not delegate calls to workers, and then hides a
-	// worker's warning that its standby lacks the commit. On Citus, openBatchSQL therefore sets statement_timeout to
-	// this invalid value. That aborts the batch, even if Citus was added after this server started.
+	// Batches must not run on Citus. Inside a transaction, Citus runs a function on the coordinator and not on a
+	// worker. It then drops a worker's warning that a commit has not reached the worker's standby.
+	//
+	// If openBatchSQL finds Citus, it sets statement_timeout to the text noBatches. That value is invalid, so the
+	// batch aborts. Every batch makes this check, because Citus may be installed after payonce has started.
 	noBatches    = "payonce does not batch on Citus"
 	openBatchSQL = `SELECT pg_catalog.set_config('statement_timeout',
        CASE WHEN pg_catalog.to_regclass('pg_catalog.pg_dist_partition') IS NULL THEN $1::text ELSE '` + noBatches + `' END, true)`
@@ -43,7 +48,8 @@ func (b *Batcher) runBatch(l *lane) {
 	}
 }
 
-// commitBatch runs a batch, and scans its members' rows only after the commit is confirmed.
+// commitBatch runs a lane's calls in one transaction. It gives the calls their result rows only after the commit is
+// confirmed.
 func (b *Batcher) commitBatch(l *lane) (scanErrors []error, err error) {
 	calls := l.calls
 	wait, timeout := combineLimits(calls)
@@ -59,8 +65,8 @@ func (b *Batcher) commitBatch(l *lane) (scanErrors []error, err error) {
 	batch.Queue(openBatchSQL, strconv.FormatInt(b.memberTimeout.Milliseconds(), 10))
 	queueCalls(&batch, calls)
 	if err := conn.SendBatch(ctx, &batch).Close(); err != nil {
-		// The database may still be running the batch. Wait for its cancellation, so that a member's
-		// retry does not run before it.
+		// If the connection has failed, the database may still be running the batch. Wait until the batch is
+		// cancelled, so that a caller's retry does not overtake it.
 		if conn.Conn().IsClosed() {
 			select {
 			case <-conn.Conn().PgConn().CleanupDone():
@@ -82,8 +88,8 @@ func (b *Batcher) commitBatch(l *lane) (scanErrors []error, err error) {
 	return scanErrors, nil
 }
 
-// combineLimits returns the longest wait for a connection and the longest timeout among the members of
-// a batch.
+// combineLimits returns the limits for a whole batch: how long to wait for a connection, and how long to run. Each is
+// the longest that any call in the batch allows.
 func combineLimits(calls []*call) (wait, timeout time.Duration) {
 	for _, c := range calls {
 		left := maxCallTime
@@ -95,7 +101,7 @@ func combineLimits(calls []*call) (wait, timeout time.Duration) {
 	return wait, timeout
 }
 
-// rawRow keeps a member's first row until the commit.
+// rawRow holds a call's result row, undecoded, until its batch has committed.
 type rawRow struct {
 	fields []pgconn.FieldDescription
 	values [][]byte
@@ -117,14 +123,15 @@ func cloneValues(values [][]byte) [][]byte {
 	return cloned
 }
 
-// sent is the error of a batch that may have reached the database.
+// sent wraps the error of a batch that may have reached the database, so that IsUnsent is false for it.
 type sent struct{ error }
 
 func (s sent) Unwrap() error     { return s.error }
 func (s sent) SafeToRetry() bool { return false }
 
-// rolledBack reports whether err proves that a batch had no effect. A standby warning, a fatal error
-// and a pooler's connection error do not prove that, because each can occur after the commit.
+// rolledBack reports whether err proves that a batch had no effect. Three kinds of error do not prove that, because
+// they can occur after the commit: a fatal error, a connection error from a pooler, and the warning that the commit
+// has not reached the standby.
 func rolledBack(err error) bool {
 	if _, ok := errors.AsType[pgx.ErrPreprocessingBatch](err); ok {
 		return true
@@ -139,7 +146,7 @@ func conflicted(err error) bool {
 	return ok && slices.Contains([]string{"57014", "55P03", "40001", "40P01"}, reported.Code)
 }
 
-// distributed reports that openBatchSQL found Citus.
+// distributed reports whether a batch failed because openBatchSQL found Citus.
 func distributed(err error) bool {
 	reported, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && reported.Code == "22023" && strings.Contains(reported.Message, noBatches)

@@ -9,27 +9,27 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// SetStatement is one SQL statement that does the work of many calls of another statement. Each of its parameters is an
-// array that holds one argument of all the calls. Each row that it returns has a call's position, counted from 1,
-// followed by the columns of that call's result.
+// SetStatement is a SQL statement that does the work of many calls in one execution. Its parameters are arrays: $1
+// holds the first argument of every call, $2 the second, and so on. It returns one row per call. The first column is
+// the call's position in the arrays, counted from 1, and the other columns are the call's result.
 //
 // The statement may skip a call by returning no row for it. It must then do none of that call's work, because the call
 // runs alone afterwards.
 type SetStatement struct {
 	SQL string
-	// Arguments is how many of a call's arguments the statement takes.
+	// Arguments is the number of array parameters. They are filled from the first arguments of each call.
 	Arguments int
 }
 
-// QueryRowInSet is like QueryRow, but when the call is part of a batch, set runs in place of its own
-// statement.
+// QueryRowInSet is like QueryRow, except in a batch. There, sql is not run: one execution of set does the work of all
+// calls that passed the same set.
 func (q Queue) QueryRowInSet(ctx context.Context, set *SetStatement, sql string, args ...any) pgx.Row {
 	c := q.newCall(ctx, sql, args)
 	c.set = set
 	return c
 }
 
-// queueCalls adds the statements for calls to batch. Running it fills in the rows of the calls.
+// queueCalls adds the calls' statements to batch. When the batch runs, each call's result is stored in its row field.
 func queueCalls(batch *pgx.Batch, calls []*call) {
 	var queued []*SetStatement
 	for _, c := range calls {
@@ -68,7 +68,7 @@ func (s *SetStatement) queue(batch *pgx.Batch, members []*call) {
 			position int
 		)
 		for rows.Next() {
-			if fields == nil { // a failed statement has none
+			if fields == nil { // read here, because a failed statement has no fields
 				fields = slices.Clone(rows.FieldDescriptions())
 				targets = make([]any, len(fields))
 				targets[0] = &position
@@ -93,5 +93,5 @@ func collectArgument[T any](members []*call, i int) []T {
 	return values
 }
 
-// isUndone reports that the call's SetStatement returned no row for it.
+// isUndone reports whether the call's SetStatement skipped it by returning no row for it.
 func (c *call) isUndone() bool { return c.set != nil && c.row.values == nil }

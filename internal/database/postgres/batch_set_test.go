@@ -20,7 +20,8 @@ func newAttempt(key string) *guard.Attempt {
 	return &guard.Attempt{Request: guard.Request{Scope: "m", Key: key, Path: "POST /", Hash: hash[:]}, Recovers: true, Lease: time.Hour, TTL: time.Hour}
 }
 
-// startAttempts puts one call per attempt into a batch: Open, or Store for an attempt that has a claim.
+// startAttempts starts a batch with one call per attempt. The call is Store if the attempt has already claimed its
+// key, and Open otherwise.
 func (r *batchRig) startAttempts(attempts ...*guard.Attempt) (outcomes []chan string, wait func()) {
 	calls := make([]func(), len(attempts))
 	for i, attempt := range attempts {
@@ -117,8 +118,8 @@ func TestManyLockedKeysLeaveConnectionsForOthers(t *testing.T) {
 	}
 }
 
-// An uncommitted insert of a key cannot be skipped, so the first batch with that key times out. The key's
-// retries then run outside batches.
+// A SetStatement skips locked rows, but it has to wait for a key that another transaction has inserted and not
+// committed. The first batch with such a key therefore times out. Later calls for that key run outside batches.
 func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	t.Parallel()
 	r := newBatchRig(t, pgtest.New(t))
@@ -127,7 +128,8 @@ func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	require.Equal(t, []string{"claimed", "55P03"}, r.runAttempts(newAttempt("a"), newAttempt("open")))
 	require.EqualValues(t, 1, r.Stats().RolledBack)
 
-	// The retry does not queue for the next batch, although the only lane is taken.
+	// The only lane is busy, so an ordinary call would queue for the next batch. The retry must run alone without
+	// waiting for that lane.
 	paused := make(pausedScan)
 	go func() { _ = r.queue.QueryRow(t.Context(), "SELECT 1").Scan(paused) }()
 	<-paused
@@ -136,8 +138,8 @@ func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	require.Equal(t, "55P03", guard.SQLState(err), err)
 }
 
-// The SetStatement skips the odd calls, so they are queued again while a new batch with the same subjects is starting.
-// This lets the race detector check concurrent access to that batch's lane.
+// The SetStatement skips every call with an odd argument. Those calls are queued again while new batches with the same
+// subjects are starting. This lets the race detector check concurrent access to the lanes of those batches.
 func TestCallsForFewSubjectsKeepTheirResults(t *testing.T) {
 	t.Parallel()
 	queue := postgres.NewBatcher(newBatchRig(t, pgtest.New(t)).pool, 0).Queue(postgres.Finishing, time.Minute)

@@ -14,11 +14,12 @@ import (
 )
 
 const (
-	// DefaultBatchSize is the most calls that share a transaction, unless configured.
+	// DefaultBatchSize is the default limit on the number of calls in one batch.
 	DefaultBatchSize = 32
 	// MaxBatchSize is the largest size that may be configured.
 	MaxBatchSize = 256
-	// maxMemberBytes keeps a large response from delaying the other members of a batch.
+	// A call with a []byte argument larger than maxMemberBytes, such as a large response to store, runs alone. It
+	// would otherwise delay the other calls of its batch.
 	maxMemberBytes = 64 << 10
 )
 
@@ -38,16 +39,18 @@ const (
 // consists of the calls that queued while the connections were busy. docs/decisions/0008-batching.md has the rules.
 type Batcher struct {
 	pool *pgxpool.Pool
-	// usualLanes is how many transactions (lanes) normally run at once. Further ones start only for a full batch.
+	// usualLanes is how many transactions (lanes) normally run at the same time. Beyond that number, a lane starts
+	// only for a full batch, or for a call that must run alone.
 	usualLanes                int
 	memberTimeout, stallAfter time.Duration
 
 	mu     sync.Mutex
 	queues [Starting + 1][]*call
 	lanes  []*lane
-	// subjects maps the subject of each running call (see Queue.For) to its lane.
+	// subjects maps what each running call locks (its subject, see Queue.For) to the call's lane.
 	subjects map[string]*lane
-	// blocked has the subjects whose locks most recently made a batch fail. Their retries run outside batches.
+	// blocked lists the subjects on which a call or batch most recently had a lock conflict. Later calls for these
+	// subjects run alone, so that they cannot make another batch fail.
 	blocked [16]string
 	// backlogSince is when the queue of new work was last empty.
 	backlogSince time.Time
@@ -58,17 +61,19 @@ type Batcher struct {
 
 // BatchStats is a snapshot of a Batcher's counters.
 type BatchStats struct {
-	// SingleCalls had a transaction of their own; BatchedCalls shared one that committed.
+	// SingleCalls counts the calls that had their own transaction. BatchedCalls counts the calls that were committed
+	// as part of a batch.
 	SingleCalls, BatchedCalls int64
-	// Batches counts the committed batches. RolledBack counts the batches whose members then ran again one by one. Lost
-	// counts those with an unknown result. Refused counts those that got no connection and were never sent.
+	// Batches counts the batches that committed. RolledBack counts those that failed, after which their calls ran
+	// again one by one. Lost counts those with an unknown result. Refused counts those that got no connection and were
+	// never sent.
 	Batches, RolledBack, Lost, Refused int64
-	// Queued calls are waiting now. SizeLimit is the current bound on a batch.
+	// Queued is the number of calls that are waiting. SizeLimit is the most calls that a batch may currently have.
 	Queued, SizeLimit int
 }
 
-// NewBatcher creates a Batcher for batches of up to size calls. Size 0 is the default. With size 1,
-// calls are only queued by priority.
+// NewBatcher creates a Batcher for batches of up to size calls. A size of 0 means DefaultBatchSize. A size of 1 turns
+// batching off, but calls still queue by priority.
 func NewBatcher(pool *pgxpool.Pool, size int) *Batcher {
 	size = cmp.Or(size, DefaultBatchSize)
 	connections := int(pool.Stat().MaxConns())
@@ -88,8 +93,8 @@ func (b *Batcher) Stats() BatchStats {
 	return stats
 }
 
-// Queue makes calls through a Batcher. Each must be one statement that returns one row, and must
-// not depend on having a transaction to itself.
+// Queue makes database calls through a Batcher. Each call must be one statement that returns one row. The statement
+// must also work when it shares its transaction with other calls.
 type Queue struct {
 	batcher  *Batcher
 	priority Priority
@@ -102,15 +107,15 @@ func (b *Batcher) Queue(priority Priority, wait time.Duration) Queue {
 	return Queue{batcher: b, priority: priority, wait: wait}
 }
 
-// For names what the calls lock, such as a key or an order. It only serves to avoid lock waits:
-// no result depends on it.
+// For returns a Queue whose calls lock the given subject, such as a key or an order. The Batcher uses the subject only
+// to avoid lock waits, so a wrong subject cannot change a result.
 func (q Queue) For(subject string) Queue {
 	q.subject = subject
 	return q
 }
 
-// QueryRow returns a row whose Scan makes the call and returns after the commit. Once a call is part
-// of a batch, ctx cannot cancel it: the batch ends by the latest deadline of its members.
+// QueryRow returns a row whose Scan method sends the call and waits for its commit. Once the call has joined a batch,
+// ctx cannot cancel it. The batch runs at most until the latest deadline among its calls.
 func (q Queue) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	return q.newCall(ctx, sql, args)
 }
@@ -133,17 +138,18 @@ type call struct {
 	set        *SetStatement
 	row        rawRow // its result in a batch, until the commit
 	queuedAt   time.Time
-	ahead      int // calls in its queue at that time
+	ahead      int // how many calls were ahead of it when it was queued
 	turn       chan turn
 	// mayWait says that the call is likely to wait for a lock.
 	mayWait bool
 }
 
-// turn ends a call's wait in one of three ways.
+// turn is the message that wakes a waiting call. It tells the caller to run the call itself, tells it to queue the
+// call again, or delivers the call's result.
 type turn struct {
 	// lane is set if the caller is to run the call itself.
 	lane *lane
-	// rerun means that its batch was rolled back, or that its SetStatement left it undone.
+	// rerun is set if the call must be queued again, because its batch was rolled back or its SetStatement skipped it.
 	rerun bool
 	// If neither lane nor rerun is set, the call ran in a batch. size is that batch's size, and err is the call's
 	// result.
@@ -170,7 +176,7 @@ func (c *call) Scan(into ...any) (err error) {
 	return NewBounded(c.batcher.pool, c.wait).QueryRow(c.ctx, c.sql, c.args...).Scan(into...)
 }
 
-// await queues the call and waits for its turn. After an error, nothing was sent.
+// await queues the call and waits for its turn. If it returns an error, the call was not sent to the database.
 func (c *call) await() (turn, error) {
 	if err := c.ctx.Err(); err != nil {
 		return turn{}, unsent{err}

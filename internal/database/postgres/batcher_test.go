@@ -46,7 +46,8 @@ func newBatchRig(t *testing.T, db *pgtest.DB, configure ...func(*pgx.ConnConfig)
 	return &batchRig{Batcher: batcher, t: t, owner: db.Conn(t), pool: pool, queue: batcher.Queue(postgres.Finishing, time.Minute)}
 }
 
-// pausedScan keeps its call's lane busy until the test has received from it twice.
+// pausedScan is a scan target that blocks, and so keeps a lane busy. The test receives from it once to learn that the
+// scan has begun, and a second time to let the scan finish.
 type pausedScan chan struct{}
 
 func (p pausedScan) Scan(any) error {
@@ -55,7 +56,8 @@ func (p pausedScan) Scan(any) error {
 	return nil
 }
 
-// start queues the calls in order behind a running one, then lets them go.
+// start makes the calls run as one batch. It keeps the only lane busy until all of them have queued in order, and then
+// frees the lane.
 func (r *batchRig) start(calls ...func()) (wait func()) {
 	var running sync.WaitGroup
 	paused := make(pausedScan)
@@ -187,7 +189,8 @@ func TestBatchGivesWayToALockedOrder(t *testing.T) {
 	require.EqualValues(t, 1, r.Stats().RolledBack)
 }
 
-// cutConn delivers the rows of the first claims, but not the confirmation of their commit.
+// cutConn simulates a connection that breaks just after a commit. For the first batch that claims keys, it delivers
+// the result rows but not the confirmation of the commit.
 type cutConn struct {
 	net.Conn
 
@@ -263,7 +266,8 @@ func TestBatchWithoutAConnectionIsRefusedAndNotLost(t *testing.T) {
 	r := newBatchRig(t, pgtest.New(t))
 	errs := make([]error, 2)
 	calls := []func(){func() { errs[0] = r.queue.QueryRow(t.Context(), "SELECT 1").Scan(nil) }, func() { errs[1] = r.queue.QueryRow(t.Context(), "SELECT 2").Scan(nil) }}
-	// Close waits for the running call's connection, and the pool hands out no other.
+	// Close the pool while the calls are queued, so that their batch gets no connection. Close runs in a goroutine,
+	// because it blocks until the running call has returned its connection.
 	closing := func() {
 		go r.pool.Close()
 		require.Eventually(t, func() bool { return r.pool.Ping(t.Context()) != nil }, time.Minute, time.Millisecond)

@@ -16,11 +16,12 @@ import (
 // sent to the database.
 var ErrBusy = errors.New("all database connections are in use")
 
-// maxCallTime bounds a call whatever its context allows. A database that waits for a lock or for an absent standby
-// must not tie up clients and connections.
+// maxCallTime limits every call, even if its context allows more time. Otherwise a database that is waiting for a
+// lock, or for a standby that is down, would tie up clients and connections.
 const maxCallTime = 5 * time.Second
 
-// idleCheckInterval is how often a call that waits for a new connection looks for an idle one.
+// idleCheckInterval is how often a call checks for an idle connection while the pool is opening a new connection for
+// it.
 const idleCheckInterval = 50 * time.Millisecond
 
 // Bounded makes calls through a pool, and limits how long each waits for a free connection. When the database is
@@ -59,8 +60,9 @@ func (b *Bounded) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	return nil, fmt.Errorf("%w after %s", ErrBusy, b.wait)
 }
 
-// acquireFirstFree is pgxpool.Pool.Acquire, except that it also takes a connection that becomes idle while a new one
-// is being opened. Acquire would wait for the new connection, which still joins the pool when it is ready.
+// acquireFirstFree takes the first connection that becomes available. Once pgxpool.Pool.Acquire has begun to open a
+// new connection, it waits for that connection even if another becomes idle. acquireFirstFree takes the idle one, and
+// the new connection joins the pool when it is ready.
 func (b *Bounded) acquireFirstFree(ctx context.Context) (*pgxpool.Conn, error) {
 	for {
 		attempt, interrupt := context.WithCancel(ctx)
@@ -81,7 +83,7 @@ func (b *Bounded) acquireFirstFree(ctx context.Context) (*pgxpool.Conn, error) {
 	}
 }
 
-// atMost is context.WithTimeout, but saves the timer if ctx already ends early enough.
+// atMost is like context.WithTimeout, but creates no timer if ctx already has an earlier deadline.
 func atMost(ctx context.Context, wait time.Duration) (context.Context, context.CancelFunc) {
 	if ends, ok := ctx.Deadline(); ok && time.Until(ends) <= wait {
 		return ctx, func() {}
@@ -89,13 +91,14 @@ func atMost(ctx context.Context, wait time.Duration) (context.Context, context.C
 	return context.WithTimeout(ctx, wait)
 }
 
-// full distinguishes a pool without a free connection from one that cannot connect.
+// full explains a wait for a connection that timed out. It returns true if the pool has open connections and is only
+// busy, and false if the pool cannot connect at all.
 func (b *Bounded) full() bool {
 	stat := b.pool.Stat()
 	return stat.AcquiredConns()+stat.IdleConns() > 0 // under load, opening one more may take longer than the wait
 }
 
-// unsent is an error before anything was sent.
+// unsent wraps an error that occurred before the call was sent to the database.
 type unsent struct{ error }
 
 func (u unsent) Unwrap() error     { return u.error }
@@ -134,8 +137,8 @@ func IsUniqueViolation(err error, index string) bool {
 	return errors.As(err, &reported) && reported.Code == "23505" && strings.Contains(reported.Message, index) // Citus drops ConstraintName
 }
 
-// IsRetryable reports whether a failed call is worth repeating: its result is unknown, the server is unavailable,
-// it conflicted with another transaction, or a migration changed the schema during the call.
+// IsRetryable reports whether a failed call is worth repeating. That is so if its result is unknown, PostgreSQL is
+// unavailable, it conflicted with another transaction, or a migration changed the schema during the call.
 func IsRetryable(err error) bool {
 	var reported *pgconn.PgError
 	var unconnected *pgconn.ConnectError
@@ -150,7 +153,7 @@ func IsRetryable(err error) bool {
 		unreplicated: // committed here, but perhaps not on the standby
 		return true
 	case "XX000":
-		// Citus reports the crash of its server without an error code of its own.
+		// When PostgreSQL crashes, Citus uses this generic error code, so only the message identifies the crash.
 		if reported.Message == "postmaster was shut down, exiting" {
 			return true
 		}

@@ -20,7 +20,8 @@ func TestSlowNewConnectionRefusesACallOnlyIfNoneIsIdle(t *testing.T) {
 		config, err := postgres.ParseServerConfig(db.URL)
 		require.NoError(t, err)
 		var held []*pgxpool.Conn
-		// The third connection never finishes opening. Meanwhile, some of the others become idle.
+		// The pool's third connection never finishes opening. Meanwhile, zero, one or both of the first two
+		// connections become idle.
 		stuck := make(chan struct{})
 		config.BeforeConnect = func(ctx context.Context, _ *pgx.ConnConfig) error {
 			if len(held) < 2 {
@@ -43,8 +44,9 @@ func TestSlowNewConnectionRefusesACallOnlyIfNoneIsIdle(t *testing.T) {
 			held = append(held, conn)
 		}
 
-		// The call must take an idle connection while it waits, not only when the wait ends, because
-		// another call may be using the connection by then.
+		// The call must take a connection as soon as it becomes idle. If the call checked only when its wait ended,
+		// another call could have taken the connection by then. A wait of an hour makes such a late check fail the
+		// test.
 		wait := time.Hour
 		if released == 0 {
 			wait = 2 * time.Second

@@ -14,15 +14,19 @@ import (
 )
 
 const (
-	// defaultCallTimeout bounds a server's database call whose context has no deadline.
+	// defaultCallTimeout limits a database call whose context has no deadline, in a pool from OpenForServer.
 	defaultCallTimeout = 10 * time.Second
-	// pingTimeout bounds the check of an idle connection after another one has timed out.
+	// pingTimeout limits the pings that check the idle connections after a call has timed out.
 	pingTimeout = 3 * time.Second
 )
 
-// OpenForServer is OpenConfig for a process that runs for a long time. When a primary loses power, its connections stay
-// open and silent, and afterwards its name may lead to a standby for a while. Therefore every call has a deadline, a
-// timeout triggers a check of the idle connections, and connections to a read-only server are refused.
+// OpenForServer is like OpenConfig, but for a long-running process that must survive a failover.
+//
+// When the primary loses power, connections to it stay open but never respond. Every call therefore gets a deadline,
+// and a timeout triggers a check of all idle connections.
+//
+// After the failure, the primary's host name may point to a standby for a while. The pool therefore refuses
+// connections to a read-only server.
 func OpenForServer(ctx context.Context, config *pgxpool.Config, statements ...string) (*pgxpool.Pool, error) {
 	RequirePrimary(config)
 	deadlines, tracing := new(deadlineTracer), config.ConnConfig.Tracer
@@ -42,8 +46,8 @@ func RequirePrimary(config *pgxpool.Config) {
 
 type callTimeoutKey struct{}
 
-// cancelKey finds a call's cancel function in its context. A query may prepare its statement, and the end of that step
-// must not cancel the query, so preparing and querying have separate keys.
+// cancelKey is the context key under which a call's cancel function is stored. There are two keys, because pgx may
+// prepare a statement in the middle of a query. With one key, the end of the preparation would cancel the query.
 type cancelKey int
 
 const (
@@ -84,7 +88,8 @@ func (d *deadlineTracer) end(ctx context.Context, key cancelKey, err error) {
 	}
 }
 
-// checkIdleConnections closes the idle connections that do not respond. Otherwise each of them would cost another call its timeout.
+// checkIdleConnections closes the idle connections that do not respond to a ping. Otherwise each dead connection would
+// make one more call wait until its timeout.
 func (d *deadlineTracer) checkIdleConnections(ctx context.Context) {
 	defer d.checking.Store(false)
 	pool := d.pool.Load()

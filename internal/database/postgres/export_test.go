@@ -2,13 +2,13 @@ package postgres
 
 import "time"
 
-// UseOneLane makes calls queue behind a running one, however long it takes.
+// UseOneLane makes new calls queue while another call is running, however long that call takes.
 func (b *Batcher) UseOneLane() { b.usualLanes, b.stallAfter = 1, time.Hour }
 
-// SetMemberTimeout keeps a busy machine from rolling batches back.
+// SetMemberTimeout overrides memberTimeout. Tests raise it so that batches do not time out on a busy machine.
 func (b *Batcher) SetMemberTimeout(timeout time.Duration) { b.memberTimeout = timeout }
 
-// StallAtOnce treats every running call as one that waits for a lock.
+// StallAtOnce makes every running lane count as stalled immediately, as if it were waiting for a lock.
 func (b *Batcher) StallAtOnce() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -10,8 +10,9 @@ const (
 	// stallAfter is how long a lane may run before it counts as stalled, perhaps waiting for a lock. A stalled lane
 	// does not count against usualLanes.
 	stallAfter = 100 * time.Millisecond
-	// A batch counts as stalled after stallAfter times its number of calls, but that factor is at most maxStallFactor.
-	// Batches get this extra time because on a slow database, starting more of them would only cause conflicts.
+	// A batch gets more time before it counts as stalled: stallAfter for each of its calls, up to maxStallFactor
+	// calls. Without this extra time, a slow database would make more batches start, which would only cause lock
+	// conflicts.
 	maxStallFactor = 5
 	// burstTime is how long new work may queue before that counts as a backlog.
 	burstTime = time.Second
@@ -21,10 +22,11 @@ const (
 
 // lane is one transaction: a single call or a batch.
 type lane struct {
-	// calls never changes, because the lane's goroutine reads it without the Batcher's mutex.
+	// calls must not be modified, because the lane's goroutine reads it without holding the Batcher's mutex.
 	calls    []*call
 	openedAt time.Time
-	// failedAt is the subject of the first member without a row, if the batch failed.
+	// failedAt is set when a batch fails. It is the subject of the first call that got no result row, which is
+	// probably the call that failed. It stays empty if that call used a SetStatement.
 	failedAt string
 }
 
@@ -40,7 +42,8 @@ func (b *Batcher) backlogAt(now time.Time) time.Duration {
 	if len(queue) == 0 || now.Sub(b.backlogSince) <= burstTime {
 		return 0
 	}
-	// The oldest call's wait shows how fast the queue moves.
+	// The oldest call's waiting time covers the calls that were ahead of it, plus one running batch. Scale that time
+	// to the current length of the queue.
 	oldest := queue[0]
 	return now.Sub(oldest.queuedAt) * time.Duration(len(queue)) / time.Duration(oldest.ahead+b.pace.size)
 }
@@ -80,7 +83,7 @@ func (b *Batcher) withdraw(c *call) bool {
 	return i >= 0
 }
 
-// dispatch opens lanes for the queued calls, as far as the rules allow.
+// dispatch opens lanes for the queued calls, until the queues are empty or no further lane may start.
 func (b *Batcher) dispatch(now time.Time) {
 	for b.countQueued() > 0 && len(b.lanes) < b.pace.maxLanes {
 		calls := b.takeCalls(now)
@@ -88,8 +91,8 @@ func (b *Batcher) dispatch(now time.Time) {
 			b.scheduleRecheck()
 			return
 		}
-		// When few connections are left, even a single call runs through its SetStatement, which skips locked rows and
-		// so never holds a connection while it waits for them.
+		// A lane with one call normally runs that call's plain statement, which may wait for a row lock. If too many
+		// connections are already waiting for locks, the call uses its SetStatement, which skips locked rows.
 		size, _ := b.pace.at(now)
 		isSingle := len(calls) == 1 && (calls[0].set == nil || calls[0].priority == alone || calls[0].mayWait || size == 1 || b.hasRoomToWait(now))
 		// Sort by subject, so that all servers lock keys and orders in the same order.
@@ -126,7 +129,8 @@ func (b *Batcher) isStalled(l *lane, now time.Time) bool {
 	return now.Sub(l.openedAt) >= b.stallAfter*time.Duration(min(len(l.calls), maxStallFactor))
 }
 
-// hasRoomToWait reports whether less than half of the connections may be waiting for locks. The rest is kept for other keys.
+// hasRoomToWait reports whether one more call may wait for a lock in the database. Such calls may use half of the
+// connections, but at least two. The other connections are kept for calls whose rows are not locked.
 func (b *Batcher) hasRoomToWait(now time.Time) bool {
 	waiting := 0
 	for _, l := range b.lanes {
@@ -142,7 +146,8 @@ func (b *Batcher) hasRoomToWait(now time.Time) bool {
 func (b *Batcher) takeCalls(now time.Time) []*call {
 	size, lanes := b.pace.at(now)
 	hasRoom := b.hasRoomToWait(now)
-	// At most one call per subject may wait for that subject's lock in the database.
+	// mayGoAndWait reports whether c may be sent although it will probably wait for a lock. Only one call per subject
+	// may wait in the database, and only if a connection can be spared for it.
 	mayGoAndWait := func(c *call) bool {
 		holder := b.subjects[c.subject]
 		return hasRoom && (holder == nil || !holder.calls[0].mayWait)
@@ -168,9 +173,9 @@ func (b *Batcher) takeCalls(now time.Time) []*call {
 				return false
 			}
 			if holder := b.subjects[c.subject]; holder != nil && size > 1 {
-				// A running lane has the same subject, so this call would wait for its locks. It stays in the queue
-				// instead. If that lane is a single call that has stalled, this call runs alone and waits in the
-				// database.
+				// A running lane has the same subject, so this call would wait for that lane's locks. The call
+				// normally stays in the queue. The exception is a running lane that is a single, stalled call: this
+				// call may then run alone and wait for the lock in the database.
 				if len(calls) > 0 || len(holder.calls) > 1 || !b.isStalled(holder, now) || !mayGoAndWait(c) {
 					return false
 				}
@@ -183,7 +188,8 @@ func (b *Batcher) takeCalls(now time.Time) []*call {
 	return calls
 }
 
-// closeLane makes room for the next lane. err is the error of the batch or single call.
+// closeLane removes a finished lane, records its outcome and starts the next lanes. err is the error of its batch or
+// single call.
 func (b *Batcher) closeLane(closed *lane, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -202,7 +208,7 @@ func (b *Batcher) closeLane(closed *lane, err error) {
 	case len(closed.calls) == 1:
 		b.stats.SingleCalls++
 		if only := closed.calls[0]; only.set != nil && conflicted(err) {
-			b.markBlocked(only.subject) // a failed SetStatement does not show which member was locked
+			b.markBlocked(only.subject) // with a SetStatement, only a single call reveals which subject is locked
 		}
 	case err == nil:
 		b.stats.Batches++
@@ -227,7 +233,8 @@ func (b *Batcher) closeLane(closed *lane, err error) {
 	b.dispatch(now)
 }
 
-// markBlocked makes later calls for subject run alone, until one of them succeeds.
+// markBlocked makes later calls for subject run alone, until one of them succeeds or newer subjects push this one out
+// of b.blocked.
 func (b *Batcher) markBlocked(subject string) {
 	if !slices.Contains(b.blocked[:], subject) {
 		copy(b.blocked[1:], b.blocked[:])

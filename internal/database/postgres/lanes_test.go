@@ -12,7 +12,8 @@ import (
 
 func TestWhichCallsGoNext(t *testing.T) {
 	t.Parallel()
-	// Each letter is the subject of a call.
+	// Each letter stands for one call, and is that call's subject. lanes has the running calls; alone, finishing and
+	// starting are the queues; and want has the calls that must be taken next.
 	for name, test := range map[string]struct {
 		lanes                            []string
 		stalled                          bool

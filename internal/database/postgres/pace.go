@@ -6,8 +6,9 @@ import "time"
 // is undone.
 const regrowAfter = 2 * time.Second
 
-// pace reduces batching while batches have lock conflicts. First fewer batches run at once, down
-// to one, which ends the conflicts within this server. If conflicts continue, batching pauses.
+// pace reduces batching while batches have lock conflicts. It first halves the number of batches that may run at the
+// same time, step by step. With only one left, this server's batches can no longer conflict with each other. If
+// conflicts still occur, batching pauses.
 type pace struct {
 	maxSize, maxLanes int
 	size, lanes       int
@@ -31,7 +32,8 @@ func (p *pace) at(now time.Time) (size, lanes int) {
 	return p.size, p.lanes
 }
 
-// backOff reduces batching by one step, unless the failed batch started before the previous step.
+// backOff reduces batching by one step after a lock conflict. It ignores a batch that started before the previous
+// step, so that a conflict between two batches counts only once.
 func (p *pace) backOff(openedAt, now time.Time, running int) {
 	if openedAt.Before(p.changedAt) {
 		return

@@ -12,20 +12,22 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// PostgreSQL keeps a commit whose wait for the synchronous standby was cancelled,
-// and reports success with a warning. A failover would lose such a commit, so no money
-// may move on it. Each connection therefore turns that warning into a retryable error.
-// Doing so in the protocol stream covers calls, batches and COMMIT alike.
+// If a commit's wait for the synchronous standby is cancelled, PostgreSQL keeps the commit and reports success with a
+// warning. A failover could lose that commit, so payonce must not rely on it to move money. Each connection therefore
+// turns the warning into a retryable error. It does that in the wire protocol, which covers single calls, batches and
+// COMMIT alike.
 
-// unreplicated is the code of that error, which is PostgreSQL's code for a warning.
+// unreplicated is the SQLSTATE of the error for a commit that the standby may lack. It is PostgreSQL's generic code
+// for warnings, because the error is a converted warning.
 const unreplicated = "01000"
 
-// cancelledWaits names the source routines of such a warning: PostgreSQL's own, and the routine through which
-// Citus forwards a worker's warning.
+// cancelledWaits identifies the warning about a cancelled wait for the standby by the C function that raised it. The
+// first function is PostgreSQL's own. Citus uses the second to forward a worker's warning.
 var cancelledWaits = map[string]bool{"SyncRepWaitForLSN": true, "DefaultCitusNoticeReceiver": true}
 
-// messages reads the server's protocol messages, each of which has a type byte, a length and a body. A notice
-// and an error differ only in their type byte.
+// messages reads PostgreSQL's protocol messages, and turns the warning about a cancelled wait into an error. Each
+// message has a type byte, a length and a body. Changing the type byte is enough, because a notice and an error have
+// the same format.
 type messages struct {
 	from *bufio.Reader
 	// left is the number of unread bytes in the current message.
@@ -66,7 +68,8 @@ func isCancelledWait(body []byte) bool {
 	return notice.Decode(body) == nil && notice.SeverityUnlocalized == "WARNING" && cancelledWaits[notice.Routine]
 }
 
-// ErrWarningsHidden says that this connection would not be warned of a commit that did not reach the standby.
+// ErrWarningsHidden means that client_min_messages suppresses warnings on this connection. payonce then could not tell
+// when a commit has not reached the standby.
 var ErrWarningsHidden = errors.New("client_min_messages hides warnings: PostgreSQL could not report that a payment did not reach its standby")
 
 func checkWarningsEnabled(ctx context.Context, conn *pgx.Conn) error {

@@ -17,9 +17,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// FF-33: PostgreSQL reports a commit whose wait for the standby was cancelled as
-// a success with a warning. We must treat it like a lost response, however the
-// commit was made.
+// FF-33: if a commit's wait for the standby is cancelled, PostgreSQL reports success with only a warning. Every way of
+// committing must turn that warning into a retryable error with an unknown result, like a lost response.
 func TestCommitThatTheStandbyMayLackIsAnError(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable(), pgtest.WithSetting("shared_preload_libraries", ""))

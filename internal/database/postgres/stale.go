@@ -12,7 +12,7 @@ func isStaleCatalog(reported *pgconn.PgError) bool {
 	switch reported.Code {
 	case "42703", "42883", "42P01", "42704": // no such column, function, table, type
 		return true
-	case "XX000": // these texts are never translated
+	case "XX000": // PostgreSQL and Citus never translate these messages
 		return strings.HasPrefix(reported.Message, "could not open relation with OID ") ||
 			strings.HasPrefix(reported.Message, "could not find valid entry for shard ") || // Citus split the shard
 			strings.HasPrefix(reported.Message, "cache lookup failed for ")
@@ -20,7 +20,8 @@ func isStaleCatalog(reported *pgconn.PgError) bool {
 	return isStaleStatement(reported)
 }
 
-// isStaleStatement reports whether a prepared statement's result type has changed. It then fails for as long as its connection lives.
+// isStaleStatement reports whether a prepared statement failed because its result type has changed. Such a statement
+// keeps failing until its connection is closed.
 func isStaleStatement(reported *pgconn.PgError) bool {
 	return reported.Code == "0A000" && reported.Routine == "RevalidateCachedQuery"
 }

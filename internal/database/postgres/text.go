@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Text replaces U+0000 and invalid UTF-8, which PostgreSQL refuses, with U+FFFD. Dropping them instead
-// could make outside text equal to an ID.
+// Text replaces U+0000 and invalid UTF-8, which PostgreSQL refuses, with U+FFFD. It does not simply drop them, because
+// untrusted input such as "order\x001" would then equal the real ID "order1".
 func Text(text string) string {
 	return strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", "\uFFFD"), "\uFFFD")
 }

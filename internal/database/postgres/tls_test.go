@@ -26,8 +26,8 @@ import (
 	"github.com/payonce/payonce/internal/database/postgres"
 )
 
-// certificate writes a self-signed certificate for loopback addresses and its
-// key, which PostgreSQL's account can read.
+// certificate writes a self-signed certificate for 127.0.0.1, and its private key. PostgreSQL's OS user can read both
+// files.
 func certificate(t *testing.T, dir, name string) (certFile, keyFile string) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

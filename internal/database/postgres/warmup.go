@@ -11,19 +11,19 @@ import (
 	"github.com/payonce/payonce/internal/database/citus"
 )
 
-// warmUpCalls exceeds the five executions after which PostgreSQL may cache a statement's plan (plan_cache_mode = auto).
+// warmUpCalls is six because PostgreSQL caches a statement's plan only after five executions (plan_cache_mode = auto).
 const warmUpCalls = 6
 
-// WarmUp warms up a new connection with a call that it rolls back.
-// PostgreSQL compiles a function and plans its statements in
-// each session anew, which makes a session's first call take ten times as long.
+// WarmUp returns a hook that runs call several times on each new connection, and then rolls back. PostgreSQL compiles
+// a function and plans its statements separately in each session. Without a warm-up, a session's first call therefore
+// takes ten times as long.
 //
-// Set it as AfterConnect of a configuration for OpenConfig. A temporary failure, such as on a standby,
-// is left for the first real call to report. A permanent one fails the connection.
+// Set the hook as AfterConnect in the configuration for OpenConfig. The hook ignores a temporary error, such as the
+// one from a read-only standby, and the first real call reports it. A permanent error fails the connection.
 func WarmUp(call func(context.Context, pgx.Tx) error) func(context.Context, *pgx.Conn) error {
 	return func(ctx context.Context, conn *pgx.Conn) error {
-		// Skip the warm-up on Citus. It does not delegate calls inside a transaction, and one worker's failure must not
-		// block new connections.
+		// Skip the warm-up on Citus, for two reasons. Inside a transaction, Citus does not forward a function call to
+		// a worker as it does for real calls. And a worker that is down must not block new connections.
 		if distributed, _ := citus.IsDistributed(ctx, conn); distributed {
 			return nil
 		}

@@ -50,12 +50,14 @@ SELECT outcome, fence, recovered, response_status, response_headers, response_bo
 
 type retrofitted struct{ handler }
 
-// Retrofit returns the handler of New with the guard added to its two SQL statements, as
-// in a service that keeps its own tables (docs/sql.md). A request needs an
-// Idempotency-Key. The merchant reference is derived from that key, so a retry refers to
-// the same payment at the provider. This handler trusts a provider's "not found"
-// immediately, whereas payonce's server waits until no request can still be in flight
-// (docs/decisions).
+// Retrofit returns the same handler as New, but with guard calls added to its two SQL statements. It shows how a
+// service with its own tables uses the guard (docs/sql.md).
+//
+// A request needs an Idempotency-Key. The order number for the provider is derived from that key, so a retry refers to
+// the same payment.
+//
+// This handler trusts a provider's "not found" immediately. payonce's own server is stricter: it waits until no
+// earlier request can still be in flight (docs/decisions/0004-only-proof-ends-doubt.md).
 func Retrofit(pool *pgxpool.Pool, providers ...psp.Provider) http.Handler {
 	return &retrofitted{*New(pool, providers...).(*handler)}
 }
@@ -118,9 +120,8 @@ func (h *retrofitted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	tell(w, ended)
 }
 
-// end stores the outcome of a charge with its response. If the outcome cannot be stored
-// as a result, end frees the key for a retry. That retry must query the provider first,
-// unless the money certainly did not move.
+// end stores the response if the charge succeeded, is pending or was declined. Otherwise it frees the key for a retry.
+// If the money may have moved, it leaves the key in doubt, so that the retry queries the provider first.
 func (h *retrofitted) end(
 	ctx context.Context, holder guard.Holder, c charge, orderID string, result psp.Result,
 ) (guard.Result, error) {

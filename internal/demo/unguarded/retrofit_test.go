@@ -84,7 +84,8 @@ func TestARetrofittedHandlerTellsARetryToWait(t *testing.T) {
 	require.Len(t, p.charged, 1)
 }
 
-// retrying is a provider whose client sends a retry during the charge.
+// retrying is a fake provider that runs a callback during each charge. The test uses it to send a retry while the
+// first request is still in progress.
 type retrying struct {
 	*provider
 	again func(context.Context)
@@ -95,8 +96,7 @@ func (r *retrying) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 	return r.provider.Charge(ctx, request)
 }
 
-// If a webhook arrives before the provider's response, the response does not overwrite
-// it: the paid order stays paid.
+// If a webhook marks the order as paid before the provider's "pending" response arrives, the order stays paid.
 func TestARetrofittedHandlerKeepsWhatANotificationTold(t *testing.T) {
 	t.Parallel()
 	p, pool := open(t)

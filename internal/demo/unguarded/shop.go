@@ -37,9 +37,8 @@ SELECT reference FROM paid`
 	mailTimeout     = 5 * time.Second
 )
 
-// Shop adds the rest of a shop to the charge handler: carts, stock, provider
-// webhooks and a mail for each payment. It verifies each webhook and applies it
-// as it is, in order of arrival.
+// Shop builds a small shop around the charge handler, with carts, stock, provider webhooks and confirmation mails. It
+// verifies each webhook's signature, but does not detect duplicate or outdated webhooks.
 type Shop struct {
 	pool      *pgxpool.Pool
 	providers map[string]psp.Provider
@@ -47,7 +46,7 @@ type Shop struct {
 	log       *slog.Logger
 }
 
-// NewShop makes a Shop that posts its mails to mailURL and serves the same
+// NewShop makes a Shop that posts its mails to mailURL. It serves orders, charges and provider webhooks on the same
 // paths as `payonce serve`.
 func NewShop(pool *pgxpool.Pool, mailURL string, log *slog.Logger, providers ...psp.Provider) http.Handler {
 	charges := New(pool, providers...).(*handler)

@@ -54,8 +54,7 @@ VALUES ($1::text, $2::text, $3::text, $4::bigint, $5::text, 'processing') RETURN
 // provider call, so that each new connection can prepare them.
 func Statements() []string { return []string{insertOrderSQL, updateOrderSQL} }
 
-// Install creates the orders table in the schema unguarded if it is missing. The
-// role payonce_app must exist.
+// Install creates the shop's tables in the schema "unguarded", unless they exist. The role payonce_app must exist.
 func Install(ctx context.Context, db interface {
 	Exec(ctx context.Context, sql string, arguments ...any) (pgconn.CommandTag, error)
 }) error {
@@ -80,11 +79,11 @@ func New(pool *pgxpool.Pool, providers ...psp.Provider) http.Handler {
 	return &handler{pool: pool, providers: byName}
 }
 
-// charge is the body of both the request and the response. The fields below
-// Subject appear only in the response.
+// charge is the body of both the request and the response. ChargeID and the fields after it appear only in the
+// response.
 type charge struct {
-	// OrderID is the client's order ID in a request. In a response it is the
-	// merchant reference under which the order was charged.
+	// In a request, OrderID is the client's order ID. In a response, it is the order number that was sent to the
+	// provider.
 	OrderID       string    `json:"order_id"`
 	Provider      string    `json:"provider"`
 	Amount        int64     `json:"amount"`

@@ -21,8 +21,8 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// provider records each charge request, and what the database held at that
-// moment.
+// provider is a fake provider that records each request. On a charge, it also checks that the order has already been
+// stored as "processing".
 type provider struct {
 	psp.Provider
 	t       *testing.T

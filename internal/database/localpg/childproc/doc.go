@@ -1,2 +1,3 @@
-// Package childproc starts processes that do not outlive this program.
+// Package childproc starts child processes. On Linux, the kernel signals them when this program dies, so that they do
+// not outlive it.
 package childproc

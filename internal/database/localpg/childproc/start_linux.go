@@ -6,9 +6,11 @@ import (
 	"syscall"
 )
 
-// Start starts cmd and has the kernel send it the signal when this program dies for any reason. exited is
-// closed when the process has exited. The kernel watches the thread that started the process, so that thread
-// is kept until then.
+// Start starts cmd, and closes exited when that process has exited. If this program dies for any reason, the kernel
+// sends signal to the process.
+//
+// The kernel would also send the signal if only the OS thread that started the process ended. Start therefore keeps
+// that thread alive until the process exits.
 func Start(cmd *exec.Cmd, signal syscall.Signal, exited chan<- struct{}) error {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}

@@ -1,5 +1,5 @@
-// Package freeport finds loopback ports for servers that need their port in advance, and for addresses that
-// must refuse connections.
+// Package freeport finds unused loopback ports. They are for servers whose port must be known before they start, and
+// for tests that need an address that refuses connections.
 package freeport
 
 import (
@@ -12,16 +12,16 @@ import (
 	"sync"
 )
 
-// The range is below Linux's ephemeral ports (32768 to 60999, ip_local_port_range), so a server that listens
-// on port 0 cannot take a chosen port.
+// Ports are chosen from this range, which is below Linux's ephemeral ports (32768 to 60999, ip_local_port_range). The
+// kernel therefore never gives one of them to a server that listens on port 0.
 const first, last = 10_000, 32_767
 
 // reserved holds the sockets that reserve this process's ports, so that the garbage collector does not close
 // them.
 var reserved sync.Map
 
-// Address returns an unused address on 127.0.0.1. Until this process ends, no caller in any process gets it
-// again, so a server that was stopped can start there again.
+// Address returns an unused address on 127.0.0.1, and reserves it until this process ends. No other caller, in any
+// process, gets the same address, so a stopped server can restart on it.
 func Address(ctx context.Context) (string, error) { return findAddress(ctx, first, last) }
 
 // Port is like Address, but returns only the port.
@@ -33,8 +33,8 @@ func Port(ctx context.Context) (int, error) {
 	return int(netip.MustParseAddrPort(address).Port()), nil
 }
 
-// Closed returns an address that refuses connections, for tests: this process listened
-// on it and closed it. It is outside the range of Address, so no test server takes it.
+// Closed returns an address on which nothing listens, so that connections to it are refused. Its port is outside the
+// range that Address uses, so no test server can take it.
 var Closed = sync.OnceValue(func() string {
 	address, err := findAddress(context.Background(), first-500, first-1)
 	if err != nil {
@@ -54,8 +54,8 @@ func findAddress(ctx context.Context, first, last int) (string, error) {
 	return "", fmt.Errorf("find a free port: %w", err)
 }
 
-// reserveAddress reserves a TCP port among processes by binding the UDP port with the same number. The TCP
-// port itself stays free.
+// reserveAddress reserves a TCP port by binding the UDP port with the same number. That socket acts as a lock between
+// all processes that use this package. The TCP port itself stays free.
 func reserveAddress(ctx context.Context, address string) error {
 	var config net.ListenConfig
 	lock, err := config.ListenPacket(ctx, "udp", address)

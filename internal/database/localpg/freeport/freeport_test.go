@@ -28,8 +28,8 @@ func TestAddress(t *testing.T) {
 	require.NoError(t, listener.Close())
 }
 
-// Without reservations, 600 random ports out of 22,768 would include a duplicate in all but 4 of
-// 10,000 runs.
+// If Address did not reserve its ports, this test would fail in 99.96% of runs. That is the chance of a duplicate
+// among 600 random ports out of 22,768.
 func TestAddressIsNeverReturnedTwice(t *testing.T) {
 	t.Parallel()
 	seen := map[string]bool{}
