@@ -25,9 +25,9 @@ var (
 
 const hasCitus = "SELECT EXISTS (SELECT FROM pg_catalog.pg_extension WHERE extname = 'citus')"
 
-// Distribute spreads a migrated database over its Citus workers by merchant. listed are the
-// merchants of the merchants file. The data moves in one transaction. Call it again after an
-// interruption, and after adding a worker.
+// Distribute spreads a migrated database over its Citus workers, by merchant. The argument listed names the merchants
+// in the merchants file. The data moves in one transaction. Call Distribute again after an interruption, and after
+// adding a worker.
 func Distribute(ctx context.Context, conn *pgx.Conn, listed []string) error {
 	if err := checkCluster(ctx, conn, listed); err != nil {
 		return fmt.Errorf("cannot distribute the database: %w", err)
@@ -40,12 +40,13 @@ func Distribute(ctx context.Context, conn *pgx.Conn, listed []string) error {
 	if err != nil {
 		return fmt.Errorf("distribute the tables: %w", err)
 	}
-	// This needs a second transaction, because Citus registers the functions' types over another connection, which
-	// must see the committed tables.
+	// Reinstall the functions in a second transaction. Citus registers their types over another connection, which can
+	// see the distributed tables only after they are committed.
 	return Apply(ctx, conn)
 }
 
-// refuseWorker keeps the schema off a Citus worker, where it would block the distribution.
+// refuseWorker returns an error if conn leads to a Citus worker. A schema that was installed directly on a worker
+// would prevent distributing the database later.
 func refuseWorker(ctx context.Context, conn *pgx.Conn) error {
 	var installed, worker bool
 	err := conn.QueryRow(ctx, hasCitus).Scan(&installed)
@@ -85,8 +86,9 @@ func checkCluster(ctx context.Context, conn *pgx.Conn, listed []string) error {
 	})
 }
 
-// prepareWorkers sets up the Citus workers, and does nothing unless the database is distributed. Each worker
-// commits separately, so it runs only after the schema change has committed on them.
+// prepareWorkers creates the recovery tables on the Citus workers. It does nothing unless the database is distributed.
+// Each worker commits these tables in a transaction of its own, so call this function only after the migration has
+// committed.
 func prepareWorkers(ctx context.Context, conn *pgx.Conn) error {
 	var role string
 	err := conn.QueryRow(ctx, "SELECT payments.get_node_role()").Scan(&role)

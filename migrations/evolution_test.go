@@ -20,8 +20,9 @@ func listTexts(t *testing.T, conn *pgx.Conn, sql string) []string {
 	return texts
 }
 
-// A default for a row-type parameter is a stored value of that row type, and PostgreSQL 15.20 then refuses
-// to alter the table. The catalog shows such defaults on every version.
+// If a function parameter has a table's row type and a default, PostgreSQL stores that default as a value of the row
+// type. PostgreSQL 15.20 then refuses to alter the table. This test looks for such defaults in the catalog, so it
+// finds them on every PostgreSQL version.
 func TestNoRowParameterHasADefault(t *testing.T) {
 	t.Parallel()
 	const listDefaults = `
@@ -36,7 +37,8 @@ func TestNoRowParameterHasADefault(t *testing.T) {
 	require.Equal(t, []string{"payments.planted"}, listTexts(t, conn, listDefaults))
 }
 
-// Change data capture and logical upgrades publish all tables, and an update then needs a replica identity.
+// Change data capture and upgrades by logical replication publish all tables. PostgreSQL refuses to update a published
+// table that has no replica identity, so every table needs one.
 func TestMigrateUnderAPublicationOfAllTables(t *testing.T) {
 	t.Parallel()
 	for _, release := range append([]upgrade.Release{{}}, upgrade.Releases...) {

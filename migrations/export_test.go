@@ -1,4 +1,4 @@
 package migrations
 
-// ApplyFiles is Apply for another version's files.
+// ApplyFiles is like Apply, but lets a test supply the migration files and the function files.
 var ApplyFiles = apply

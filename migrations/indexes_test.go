@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
-// An upgrade builds the indexes of a large table after it has committed, so that
-// claims do not wait for them.
+// If the key table is large, an upgrade builds its indexes only after the migration has committed, so that the build
+// does not block claims.
 func TestLargeTableGetsItsIndexes(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)

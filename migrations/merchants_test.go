@@ -12,7 +12,8 @@ import (
 	"github.com/payonce/payonce/sql"
 )
 
-// The first upgrade fails after its online steps, and a released server goes on writing.
+// The first try at the upgrade fails after it has backfilled the merchant columns, and a server of the old release
+// keeps creating orders. Those later rows must get their merchant too.
 func TestUpgradeGivesEveryRowItsMerchant(t *testing.T) {
 	t.Parallel()
 	for _, release := range upgrade.Releases[:2] {

@@ -82,8 +82,8 @@ func TestAnUpgradeThatFailsChangesNothing(t *testing.T) {
 	require.ErrorContains(t, migrations.Apply(t.Context(), db.Conn(t)), "a newer payonce has migrated the database")
 }
 
-// A server of the previous version still calls its own functions. Each call must reach the
-// function's successor or get a retryable error, until the version after this one.
+// During an upgrade, servers of the previous version still call the old functions. Each such call must either reach
+// the replacement function or get a retryable error. The old functions are dropped only by the next upgrade.
 func TestFunctionsOfTheVersionBefore(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -160,8 +160,8 @@ func version(t *testing.T, conn *pgx.Conn) int32 {
 	return have
 }
 
-// dump is the whole database as pg_dump writes it, without the random key that a
-// dump has since 15.14.
+// dump returns the output of pg_dump for the whole database. It removes the \restrict lines, whose random key
+// (PostgreSQL 15.14 and later) would make any two dumps differ.
 func dump(t *testing.T, db *pgtest.DB) string {
 	t.Helper()
 	output, err := exec.CommandContext(t.Context(), "pg_dump", "--dbname="+db.URL).CombinedOutput()

@@ -13,19 +13,21 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// onlineStep is the slow part of a migration. It runs first, while servers keep working,
-// so that the migration itself locks the tables only briefly. Its folder online/NNN holds
-// columns.sql, the backfills, and indexes.sql with one statement a line. All can be repeated.
+// onlineStep is the slow part of a migration. It runs first, while servers keep working, so that the migration itself
+// locks the tables only briefly. The step's folder, online/NNN, holds columns.sql, the backfill scripts and
+// indexes.sql, which has one statement per line. Each of these files is safe to run again.
 type onlineStep struct {
 	version int32
-	// since is the first schema that the step can run on. From an older one, the migration does all the work.
+	// since is the oldest schema version on which the step can run. On an older schema the step is skipped, and the
+	// migration does all the work.
 	since     int32
 	backfills []string
 }
 
 var onlineSteps = []onlineStep{
-	// The order of the backfills matters: a refund that changes after it was counted is found again by its
-	// status.
+	// The order of these backfills matters. refunds.sql records each refund's status, and refunded.sql then adds up
+	// the refunds of each order. If a status changes after it was recorded, the migration sees the difference and adds
+	// up that order's refunds again.
 	{version: 5, backfills: []string{"refunds.sql", "refunded.sql"}},
 	{version: 8, backfills: []string{"merchants.sql"}},
 	{version: 16, since: 9, backfills: []string{"origins.sql"}},
@@ -35,14 +37,16 @@ const (
 	firstReleased = 3
 	// lastWithRowDefaults is the last schema whose functions need online/row_defaults.sql.
 	lastWithRowDefaults = 12
-	// onlineLock is the advisory lock for the online steps. It is polled and not waited for, because CREATE
-	// INDEX CONCURRENTLY waits for every transaction, including one that is waiting for a lock.
+	// onlineLock is the advisory lock that lets only one process run the online steps. Other processes poll for it.
+	// Blocking on the lock could deadlock, because the holder's CREATE INDEX CONCURRENTLY waits for the blocked
+	// transaction to end.
 	onlineLock = 9628173550095225
 	// closeGate waits for running calls and holds back new ones; see online/gate.sql.
 	closeGate = "SELECT pg_catalog.pg_advisory_xact_lock(9628173550095226);"
 )
 
-// namesBefore5 lets later steps run on the table that migration 5 renames.
+// namesBefore5 rewrites a step's SQL for a schema older than version 5, in which payments.movements is still called
+// payments.charges.
 var namesBefore5 = strings.NewReplacer("payments.movements", "payments.charges", "movement_id", "charge_id")
 
 func (s onlineStep) read(name string, have int32) string {
@@ -53,7 +57,8 @@ func (s onlineStep) read(name string, have int32) string {
 	return text
 }
 
-// holdCalls returns the SQL that begins each transaction that changes tables.
+// holdCalls returns the SQL that must run first in every transaction that alters tables. It holds back the servers'
+// calls until that transaction ends. The argument have is the installed schema version.
 func holdCalls(have int32) string {
 	statements := closeGate
 	if have >= firstReleased && have < 5 {
@@ -73,7 +78,8 @@ func readOnline(name string) string {
 	return string(text)
 }
 
-// withOnlineSteps runs the online steps up to version want and then migrate, one process at a time.
+// withOnlineSteps runs the online steps up to schema version want, and then calls migrate. Only one process at a time
+// runs the steps.
 func withOnlineSteps(ctx context.Context, conn *pgx.Conn, want int32, migrate func() error) error {
 	have, _, err := Versions(ctx, conn)
 	if err != nil {
@@ -122,14 +128,16 @@ func runOnlineSteps(ctx context.Context, conn *pgx.Conn, want int32) error {
 			indexes = append(indexes, strings.Replace(statement, " INDEX ", " INDEX CONCURRENTLY ", 1))
 		}
 	}
-	// The gate and the columns are one transaction each. A backfill may commit in batches.
+	// gate.sql runs in one transaction, and all columns.sql files run in a second one. A backfill may commit in
+	// batches.
 	start := begin + holdCalls(have)
 	for _, text := range slices.Concat([]string{start + readOnline("gate.sql"), start + strings.Join(columns, "")}, backfills) {
 		if err := insist(ctx, func() error { return execAll(ctx, conn, text) }); err != nil {
 			return err
 		}
 	}
-	// An interrupted run leaves an invalid index, which IF NOT EXISTS would keep.
+	// An interrupted index build leaves an invalid index. Drop it, or CREATE INDEX IF NOT EXISTS would skip the
+	// rebuild.
 	rows, err := conn.Query(ctx, `
 		SELECT pg_catalog.format('DROP INDEX CONCURRENTLY %s', i.indexrelid::pg_catalog.regclass)
 		  FROM pg_catalog.pg_index AS i JOIN pg_catalog.pg_class AS c ON c.oid = i.indexrelid
@@ -153,8 +161,8 @@ func execAll(ctx context.Context, conn *pgx.Conn, statements ...string) error {
 	return nil
 }
 
-// insist retries do after a lock timeout. It pauses between tries, so that the requests that queued behind
-// the migration can run.
+// insist calls do, and retries it after a lock timeout or a deadlock, up to lockTries calls in all. It pauses between
+// tries, so that the requests that queued behind the migration can run.
 func insist(ctx context.Context, do func() error) error {
 	for tries := 1; ; tries++ {
 		err := do()

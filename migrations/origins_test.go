@@ -10,7 +10,8 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
-// Each row's ID is the origin and request state that it must get.
+// encodedRows inserts movements in an old schema, which has no origin or request_state column. Each movement_id starts
+// with the origin and the request state that the upgrade must give to that row.
 const encodedRows = `
 INSERT INTO payments.movements (movement_id, kind, status, failure_kind, idempotency_key, direct, sent_at, terms, due_at,
                                 order_id, merchant, fence, provider, amount, currency, created_at, updated_at)

@@ -20,7 +20,8 @@ import (
 	"github.com/payonce/payonce/sql"
 )
 
-// calls are statements of a released server, for its recorded database. A call continues the work of its before statement.
+// calls holds SQL statements that a server of an old release sends, by name. If before is set, it runs ahead of the
+// migration and creates the state that call needs.
 type calls map[string]struct{ before, call string }
 
 var callsOfSchema3 = calls{
@@ -92,7 +93,8 @@ func payOrder(orderID string) string {
 	return startCharge(orderID) + ";" + finishAttempt(orderID, orderID, "ch_"+orderID, "succeeded")
 }
 
-// A function that has waited for the migration continues with its old text. It must still fit the types and functions that it finds.
+// A function call that was blocked by the migration continues with the function's old body. That body must still work
+// with the new types and functions.
 var callsOfSchema18 = calls{
 	"a charge of a new order":  {call: startCharge("fresh")},
 	"a charge of a paid order": {before: payOrder("paid"), call: strings.Replace(startCharge("paid"), "'paid'", "'another-key'", 1)},
@@ -103,13 +105,13 @@ var callsOfSchema18 = calls{
 	"the reconciler":           {before: startCharge("due"), call: `SELECT r.task FROM payments.claim_due_movement('shop', 'due', 'ch_due', p_lease => '1 min') AS r`},
 }
 
-// releasedServer is what a test needs to act as a server of a release.
+// releasedServer describes how a server of an old release uses the database, so that a test can imitate it.
 type releasedServer struct {
 	release upgrade.Release
 	calls   calls
-	// retried are the SQLSTATEs after which the server repeats its call, or tells its client to.
+	// retried lists the SQLSTATEs after which that server repeats its call, or tells its client to retry.
 	retried []string
-	// keepsWorking says that its calls must succeed after the migration.
+	// keepsWorking means that the old server's calls must succeed once the migration has finished.
 	keepsWorking bool
 }
 
@@ -117,13 +119,15 @@ func (s releasedServer) accepts(err error) bool {
 	return err == nil || slices.Contains(s.retried, guard.SQLState(err)) || s.keepsWorking && namesDroppedFunction(err)
 }
 
-// namesDroppedFunction recognizes a prepared statement that PostgreSQL analyzed again while the migration replaced its function
-// by one with more parameters. A server of 0.4.0 responds 503 to that one call.
+// namesDroppedFunction recognizes the error of a prepared statement whose function no longer exists. The error occurs
+// if PostgreSQL analyzes the statement again just as the migration replaces the function by one with more parameters.
+// A server of release 0.4.0 responds 503 to that one call.
 func namesDroppedFunction(err error) bool {
 	return guard.SQLState(err) == "XX000" && strings.Contains(err.Error(), "cache lookup failed for function")
 }
 
-// knows is how far a released server's connection has prepared a call when the tables change.
+// knows says what an old server's connection has done with a statement before the migration starts: nothing, prepared
+// it, or also run earlier statements.
 type knows int
 
 const (
@@ -158,7 +162,7 @@ func callsUnderWay(t *testing.T, server releasedServer, known knows) {
 	_, err := admin.Exec(t.Context(), "SELECT pg_advisory_lock(42)")
 	require.NoError(t, err)
 
-	// A server prepares all its statements in order, and this one first.
+	// A real server prepares all its statements in a fixed order, starting with the one that begins a charge.
 	prepare := func(conn *pgx.Conn, call string) error {
 		_, err := conn.Prepare(t.Context(), "first", underWay["a charge of a new order"].call)
 		if err == nil {

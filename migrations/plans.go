@@ -9,12 +9,13 @@ import (
 )
 
 const (
-	// longestCall limits the wait for running transactions. A payonce call that was blocked by the upgrade ends within
-	// milliseconds, so a longer transaction belongs to another program.
+	// longestCall is how long discardPlans waits for running transactions. A payonce call that the upgrade had blocked
+	// ends within milliseconds, so a transaction that takes longer belongs to another program.
 	longestCall = 3 * time.Second
 	callPoll    = 10 * time.Millisecond
 
-	// listTransactions returns the transactions of this database's other sessions that are among $1, or all if $1 is null.
+	// listTransactions returns the IDs of the transactions that other sessions are running in this database. If $1 is
+	// not null, it returns only the IDs that are also in $1.
 	listTransactions = `SELECT coalesce(pg_catalog.array_agg(l.virtualxid), '{}')
   FROM pg_catalog.pg_locks AS l JOIN pg_catalog.pg_stat_activity AS a ON a.pid = l.pid
  WHERE l.locktype = 'virtualxid' AND l.granted AND l.pid <> pg_catalog.pg_backend_pid() AND a.datname = pg_catalog.current_database()
@@ -25,8 +26,9 @@ const (
 	touchSchema = "GRANT USAGE ON SCHEMA payments TO payonce_app"
 )
 
-// discardPlans makes running servers prepare their statements again. A statement that was being analyzed when it had to wait for
-// the upgrade misses the upgrade's own invalidation. If it names a function that was replaced, it would fail for the life of its connection.
+// discardPlans makes PostgreSQL analyze the prepared statements of running servers again. The upgrade normally causes
+// that by itself, but a statement misses it if the upgrade blocked the statement in the middle of its analysis. If
+// such a statement calls a function that the upgrade replaced, it would keep failing until its connection closes.
 func discardPlans(ctx context.Context, conn *pgx.Conn) error {
 	var running []string
 	for began := time.Now(); time.Since(began) < longestCall; {

@@ -60,7 +60,8 @@ func TestReleasedMigrationsAreFrozen(t *testing.T) {
 	}
 }
 
-// An upgraded database has every object of a new one. It may keep more, for the old servers.
+// An upgraded database must have every object that a new database has. It may have extra objects, which servers of the
+// old release still use.
 func TestUpgradedSchemaMatchesNewSchema(t *testing.T) {
 	t.Parallel()
 	want := migrateAndDescribe(t, pgtest.Empty(t))

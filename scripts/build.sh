@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
-# Builds the programs, and any packages named as arguments, into bin/. `make build` and `make run` both
-# use this script, so neither compiles what the other has compiled. STAMP is the linker flag that names a release.
+# Builds the programs, and any packages named as arguments, into bin/. `make build` and `make run` both use this
+# script, so they pass the same flags and share Go's build cache. STAMP is the linker flag that sets the release
+# version.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 scripts/check-go.sh
-# Go fails if it finds a repository that git refuses to read, such as one that another user owns.
+# Go embeds the commit in the program, and fails if git refuses to read the repository, for example because another
+# user owns it. Build without the commit in that case.
 stamp_commit=auto
 git rev-parse HEAD >/dev/null 2>&1 || stamp_commit=false
 

@@ -1,11 +1,11 @@
 #!/bin/sh
-# Installs the conda-forge packages listed in DIR/conda-packages.txt outside the
-# tree, unless they are there already, and prints their prefix. With a second
-# argument "path" it only prints.
+# conda-packages.sh DIR [path] installs the conda-forge packages listed in DIR/conda-packages.txt into a cache folder
+# outside the repository, and prints that folder. It skips the installation if the packages are already there, or if
+# the second argument is "path".
 set -eu
 packages=$(sed 's/#.*//' "$1/conda-packages.txt" | xargs)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/payonce
-# Under root, servers run in their own account, which cannot read root's home.
+# If root runs the tests, the installed servers, such as PostgreSQL, run as another user who cannot read root's home.
 if [ "$(id -u)" = 0 ]; then cache=/var/cache/payonce; fi
 prefix=${PAYONCE_CACHE_DIR:-$cache}/conda-$(echo "$packages" | cksum | cut -d ' ' -f 1)
 if [ "${2:-}" != path ] && [ ! -e "$prefix/complete" ]; then

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Checks the shipped sources that are not Go, each language with its own type checker or
-# linter. SQL is checked by tests: plpgsql_check reads every function that is
-# installed, and the examples and migrations run. `make lint` calls it.
+# `make lint` runs this script to check the sources that are not Go, each language with its own type checker or linter.
+# SQL is left to the tests, which run plpgsql_check on every installed function, and run the examples and migrations.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 work=$(mktemp -d)

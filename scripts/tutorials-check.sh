@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Follows both tutorials, that of the API with the binary of `make dist` and without Go, and runs the README's Python example.
-# It writes beside the repository, so quickstart-check.sh runs it in a temporary clone named payonce.
+# Follows both tutorials, and runs the README's Python example. The API tutorial uses the binary from `make dist`, and
+# must work without Go. This script writes to the repository's parent folder, so quickstart-check.sh runs it in a
+# temporary clone named payonce.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 clone=$PWD
@@ -30,7 +31,8 @@ chmod +x "$work/unpacked/go"
 # Skip the page's first step, which builds the program, because the archive already has it.
 (cd "$work/empty" && env -i USER=reader PATH="$work/unpacked:$PATH" "$clone/scripts/follow-page.sh" "$clone/docs/tutorial-api.md" 2)
 
-# The other tutorial needs an empty database, so start the private PostgreSQL server of `payonce dev` in that folder.
+# The guard tutorial needs an empty database. Run `payonce dev` in the same folder again, to use its private PostgreSQL
+# server.
 (cd "$work/empty" && exec "$work/unpacked/payonce" dev --listen 127.0.0.1:0 --sim-listen 127.0.0.1:0) >"$work/database.log" 2>&1 &
 until grep -qs 'is ready' "$work/database.log"; do
     kill -0 $! || fail "no database: $(cat "$work/database.log")"
@@ -45,8 +47,8 @@ create_database() {
 create_database shop
 scripts/follow-page.sh docs/tutorial-guard.md
 
-# Run the Python example from the README in each language. It installs the package from a git URL, which is redirected to
-# this clone.
+# Run the Python example from both the English and the Chinese README. The example installs the package from a git URL,
+# which is redirected to this clone.
 export GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$clone.insteadOf" GIT_CONFIG_VALUE_0=https://github.com/payonce/payonce
 read_blocks() { sed -n '/^<!-- python -->/,/^## /p' "$clone/$1" | awk -v fence="\`\`\`$2" '/^```/ { inside = $0 == fence; next } inside'; }
 check_example() {

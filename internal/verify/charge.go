@@ -14,7 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// orderLifetime outlasts the wait for the buyer, and is above the shortest expiry of a Stripe Checkout Session.
+// orderLifetime is how long a test order can be paid. It must be longer than the longest wait for the buyer, and
+// longer than the minimum lifetime that Stripe allows for a Checkout Session.
 const orderLifetime = maxTimeout + 5*time.Minute
 
 func (r *run) mark() map[string]string { return map[string]string{MetadataKey: r.Provider} }
@@ -22,7 +23,7 @@ func (r *run) mark() map[string]string { return map[string]string{MetadataKey: r
 // openCharge creates an order that is marked as a verification, and charges it. The returned step describes a
 // failure, and is nil on success.
 func (r *run) openCharge(ctx context.Context, how psp.ChargeRequest, subject string, into *movement) (request, response, *Step) {
-	// Twenty letters and digits are a valid reference at every provider.
+	// The order ID has 20 letters and digits, which every provider accepts as a reference.
 	orderID, amount := OrderPrefix+strings.ToLower(rand.Text()[:7]), r.plan.Paid.Money
 	if _, err := r.server.call(ctx, newPost("/v1/orders", map[string]any{
 		"order_id": orderID, "amount": amount.Amount, "currency": amount.Currency, "metadata": r.mark(),
@@ -49,8 +50,9 @@ func (r *run) openCharge(ctx context.Context, how psp.ChargeRequest, subject str
 	return charge, got, nil
 }
 
-// compareListing fails if the server would charge through another account than the one that was checked. The
-// server's account could be live even if the checked one is a sandbox.
+// compareListing checks that this command and the server agree on whether the merchant is in the merchants file. If
+// they disagree, the server would charge through a provider account that this command has not checked. That account
+// could be live even if the checked one is a sandbox.
 func (r *run) compareListing(ctx context.Context, orderID string) *Step {
 	switch h, err := r.records.readHistory(ctx, orderID); {
 	case err != nil:
@@ -134,8 +136,9 @@ func (r *run) awaitPayment(ctx context.Context) Step {
 	return step
 }
 
-// awaitPaidOrder waits until the order is paid. It also queries the provider, because without webhooks the
-// server's own queries become rare.
+// awaitPaidOrder waits until the order is paid. If no webhook arrives, the server may be slow to notice the payment,
+// because it queries the provider less and less often. This function therefore queries the provider too, and asks the
+// server for an immediate query once the provider reports the payment.
 func (r *run) awaitPaidOrder(ctx context.Context, charge movement, timeout time.Duration) Step {
 	var current order
 	var paidAtProvider bool
@@ -180,7 +183,7 @@ func (r *run) query(ctx context.Context, charge movement) psp.Result {
 
 func (r *run) queryPayment(ctx context.Context) Step {
 	trade := r.charge.trade()
-	// A query may lag behind the webhook.
+	// A status query may not show the payment yet even though its webhook has arrived, so keep querying.
 	_, _ = poll(ctx, providerInterval, r.provider.Policy().QueryLag, func() (bool, error) {
 		r.payment = r.query(ctx, r.charge)
 		return r.payment.Verdict == psp.Succeeded, nil

@@ -14,17 +14,18 @@ import (
 )
 
 const (
-	// listInterval is the pause between two reads of a provider's list. It is long, because each read makes a call for
-	// every entry.
+	// listInterval is the pause between two reads of a provider's event list. It is long, because one read may need a
+	// provider call for each entry of the list.
 	listInterval = 5 * time.Second
-	// statementDays is how many days are tried until one has a statement.
+	// statementDays is how many days, from the newest backwards, are searched for a statement.
 	statementDays = 7
 )
 
 var errListed = errors.New("the list has the payment")
 
-// checkDebitList reads the provider's list of direct debits right after the charge, because a recovery relies on that
-// list not to lag. It returns nil unless the list fails, which the step "event list" then reports.
+// checkDebitList checks that the provider's list of direct debits shows the test charge immediately. Recovery from
+// lost commits assumes that this list has no delay. The result is nil if the check passes or does not apply. A failure
+// is reported later, by the step "event list".
 func (r *run) checkDebitList(ctx context.Context) *Step {
 	lister, ok := r.provider.(psp.DebitLister)
 	if !ok || !r.provider.DebitsDirectly(r.plan.Paid) {
@@ -43,8 +44,8 @@ func (r *run) checkDebitList(ctx context.Context) *Step {
 	return nil
 }
 
-// listEvents reads the list that a recovery from lost commits would read, and waits no longer for the payment to appear
-// than a recovery would. It does not apply the events.
+// listEvents checks that the test order appears in the provider's list of events or refunds, which recovery from lost
+// commits relies on. It waits only as long as recovery expects the list to lag. It does not apply the events.
 func (r *run) listEvents(ctx context.Context) Step {
 	if r.debitListFailure != nil {
 		return *r.debitListFailure

@@ -8,8 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// scanPaymentCode returns the test payment with a code that the user has just given. The returned step is nil unless
-// the user gave no code.
+// scanPaymentCode asks the user for a payment code, and returns the test charge request with that code. If the user
+// gives no code or an invalid one, the returned step says so. Otherwise the step is nil.
 func (r *run) scanPaymentCode(ctx context.Context, purpose string) (psp.ChargeRequest, *Step) {
 	how, code := r.plan.Paid, r.ReadPaymentCode(ctx, purpose)
 	if code == "" {
@@ -23,8 +23,9 @@ func (r *run) scanPaymentCode(ctx context.Context, purpose string) (psp.ChargeRe
 	return how, nil
 }
 
-// reversePayment pays a second code and reverses that payment. It calls the provider directly, under a reference that
-// names no order, because the server never reverses a payment that it knows of.
+// reversePayment charges a second payment code, and then reverses that payment. The server never reverses a payment
+// that it knows to have succeeded, so this step calls the provider directly, under a reference that belongs to no
+// order.
 func (r *run) reversePayment(ctx context.Context) Step {
 	how, failure := r.scanPaymentCode(ctx, "for a second payment of "+r.plan.Paid.Money.String()+", which is then reversed")
 	if failure != nil {
@@ -32,7 +33,8 @@ func (r *run) reversePayment(ctx context.Context) Step {
 	}
 	how.Number, how.Subject = psp.NewProbeReference(), "payonce verify"
 	trade := psp.Trade{Number: how.Number, Money: how.Money, Method: how.Method, Direct: true, StartedAt: time.Now()}
-	// A later run could not find this payment to refund it, so the step finishes even after an interruption.
+	// This payment has no order, so a later run could not find and refund it. The step therefore runs to its end even
+	// if the user interrupts the command.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 4*stepTimeout)
 	defer cancel()
 

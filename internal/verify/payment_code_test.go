@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/verify"
 )
 
-// reversingAtOnce leaves out the wait before a reversal, which the simulator does not need.
+// reversingAtOnce wraps a provider and removes the wait before a reversal. The simulator needs no such wait.
 type reversingAtOnce struct {
 	psp.Verifiable
 

@@ -14,7 +14,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// records reads what the API does not show about one merchant's orders.
+// records reads one merchant's orders directly from the database, for the details that the API does not show.
 type records struct {
 	db       guard.DB
 	merchant string
@@ -32,7 +32,7 @@ func openRecords(ctx context.Context, db guard.DB, apiKey string) (records, erro
 	case !caller.May.Includes(apikeys.MayRefund):
 		return records{}, errors.New("--api-key may not refund, so the test payment could not be returned")
 	}
-	// Read the journal once now, so that a role that may not read it fails before any money moves.
+	// Try reading the journal now. If the database role lacks that permission, the run fails before any money moves.
 	r := records{db, caller.Merchant}
 	_, err := r.readHistory(ctx, OrderPrefix)
 	return r, err
@@ -64,8 +64,8 @@ func (r records) readHistory(ctx context.Context, orderID string) (h history, er
 	return h, nil
 }
 
-// hasWebhook reports whether the server verified and applied a provider webhook of one of these events. A status
-// query leaves no such entry.
+// hasWebhook reports whether the journal shows that the server accepted a provider webhook for one of these events. It
+// is false if the server learned of the event only through a status query.
 func (h history) hasWebhook(events []psp.Event) bool {
 	for _, entry := range h.Timeline {
 		if entry.Event == "notified" && slices.Contains(events, entry.Detail.Event) {
@@ -102,7 +102,8 @@ func (r records) listLeftovers(ctx context.Context, provider string) ([]string, 
 	return strings.Fields(ids), nil
 }
 
-// requestQuery has the server's reconciler query a charge or a refund now. One of the two IDs is empty.
+// requestQuery asks the server's reconciler to query the status of a charge or a refund now. Pass either chargeID or
+// refundID, and leave the other empty.
 func (r records) requestQuery(ctx context.Context, orderID, chargeID, refundID string) error {
 	var outcome string
 	err := r.db.QueryRow(ctx, `SELECT payments.operator_ask(p_charge_id => nullif($1::text, ''), p_refund_id => nullif($2::text, ''),

@@ -13,8 +13,8 @@ func (r *run) refundPayment(ctx context.Context) Step {
 	return step
 }
 
-// refundOrder refunds what is left of an order. The refund's ID follows from the order's, so a later run
-// continues or retries the same refund.
+// refundOrder refunds what is left of an order. The refund ID is derived from the order ID, so a later run continues
+// or retries the same refund.
 func (r *run) refundOrder(ctx context.Context, orderID string) Step {
 	refundID := orderID + "r"
 	explain := func(step Step) Step {
@@ -105,7 +105,8 @@ func (r *run) refundLeftover(ctx context.Context, orderID string) Step {
 	}
 }
 
-// testAssumption tests one assumption, and allows time for the provider's queries to catch up.
+// testAssumption checks one assumption that payonce makes about the provider's behaviour. It retries for a while,
+// because the provider's status queries may lag.
 func (r *run) testAssumption(ctx context.Context, assumption psp.Assumption) Step {
 	if r.payment.Verdict != psp.Succeeded {
 		return dependsOnEarlier

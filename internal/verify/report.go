@@ -18,7 +18,8 @@ type Status string
 const (
 	Passed Status = "passed"
 	Failed Status = "failed"
-	// NotChecked means that payonce relies on the step, but this run or this account could not do it.
+	// NotChecked means that payonce needs what the step tests, but the test was not possible in this run or with this
+	// account.
 	NotChecked Status = "not checked"
 	// NotApplicable means that there is nothing to check, such as a call that the provider does not have.
 	NotApplicable Status = "not applicable"
@@ -75,19 +76,20 @@ func (r Report) Summarize() string {
 type Step struct {
 	Name   string `json:"name"`
 	Status Status `json:"status"`
-	// Summary must not contain text from the settings or from a response.
+	// Summary is part of the public JSON, so it must not quote the settings or a response.
 	Summary  string    `json:"summary"`
 	Problems []Problem `json:"problems,omitempty"`
 }
 
-// Problem is one cause of a failed step. In any other step, it is a warning.
+// Problem is one cause of a step's failure. On a step that did not fail, it is a warning.
 type Problem struct {
 	// Finding is set if payonce doctor reports the problem too.
 	Finding doctor.Code `json:"finding,omitempty"`
-	// Code and RequestID are the provider's.
+	// Code is the provider's error code, and RequestID is the provider's ID of the request.
 	Code      string `json:"provider_code,omitempty"`
 	RequestID string `json:"request_id,omitempty"`
-	// Detail and Do may name accounts and addresses, and quote the provider.
+	// Detail says what went wrong, and Do says how to fix it. They are left out of the public JSON, because they may
+	// name accounts and addresses, or quote the provider.
 	Detail string `json:"-"`
 	Do     string `json:"-"`
 }
@@ -113,7 +115,7 @@ func failedWith(summary string, err error) Step {
 	return failed(summary, problem)
 }
 
-// describeResult is the problem of an unexpected response from the provider.
+// describeResult turns an unexpected response from the provider into a Problem, with do as its advice.
 func describeResult(result psp.Result, do string) Problem {
 	detail := "the outcome is " + result.Verdict.String() + " " + result.Message
 	if result.Err != nil {

@@ -27,7 +27,7 @@ var client = &http.Client{
 	Timeout: stepTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-// server is the API of the running payonce.
+// server calls the API of the running payonce server.
 type server struct{ url, apiKey string }
 
 type request struct {
@@ -41,7 +41,7 @@ type response struct {
 	body   []byte
 }
 
-// order and movement are the API's orders, and its charges and refunds.
+// These types decode the API's responses. A movement is a charge or a refund.
 type (
 	order struct {
 		Status       string `json:"status"`
@@ -65,7 +65,7 @@ type (
 	}
 )
 
-// trade identifies a charge to its provider.
+// trade returns the fields that identify this charge in a call to its provider.
 func (m movement) trade() psp.Trade {
 	return psp.Trade{
 		Number: m.Number, Mark: psp.Mark{ChargeID: m.ChargeID, OrderID: m.OrderID}, Method: m.Method,
@@ -149,7 +149,8 @@ func get[T any](ctx context.Context, s server, path string) (found T, err error)
 	return found, err
 }
 
-// countRejectedWebhooks reads one server's counter. It is zero if the metrics cannot be read.
+// countRejectedWebhooks reads from /metrics how many of the provider's webhooks the server has rejected. The count
+// covers only the server process that responds. It is zero if the metrics cannot be read.
 func (s server) countRejectedWebhooks(ctx context.Context, provider string) int {
 	metrics, _ := exchange(ctx, http.MethodGet, s.url+"/metrics", http.Header{}, nil)
 	series := fmt.Sprintf(`payonce_webhooks_total{provider=%q,result="notification_invalid"} `, provider)

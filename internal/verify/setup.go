@@ -10,12 +10,14 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// fatalTroubles are the problems that make every call fail or its response unverifiable.
+// fatalTroubles are the account problems with which no provider call can work: either the call fails, or its response
+// cannot be verified.
 var fatalTroubles = []psp.TroubleKind{
 	psp.TroubleUnreachable, psp.TroubleClock, psp.TroubleKey, psp.TroubleProviderKey, psp.TroubleCertificate, psp.TroubleAccount,
 }
 
-// checkAccount runs the check of payonce doctor. A problem that affects only a later step is reported in that step.
+// checkAccount runs the same account check as `payonce doctor`. If a problem affects only one feature, such as
+// refunds, it is reported by the later step that uses the feature.
 func (r *run) checkAccount(ctx context.Context) Step {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
@@ -27,8 +29,9 @@ func (r *run) checkAccount(ctx context.Context) Step {
 	return passed("the provider accepts the credentials")
 }
 
-// checkServer requests the list of orders and checks its content. A status alone proves nothing: payonce also responds
-// 404 if the base path is wrong, and a shop may respond 200 to anything.
+// checkServer checks that the URL leads to payonce's API, by listing orders and inspecting the response body. The HTTP
+// status alone proves nothing: payonce itself responds 404 if the base path is wrong, and a shop may respond 200 to
+// anything.
 func (r *run) checkServer(ctx context.Context) Step {
 	const do = "start `payonce serve`, or give its address with --url, without /v1 or /webhooks"
 	var page struct {

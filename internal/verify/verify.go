@@ -35,27 +35,29 @@ const (
 	stepTimeout = time.Minute
 	// serverInterval and providerInterval are the pauses between two polls.
 	serverInterval, providerInterval = 250 * time.Millisecond, 2 * time.Second
-	// maxTimeout keeps a run within the lifetime of every provider's code or link.
+	// maxTimeout is the upper limit of the timeout flags. With a longer wait, a provider's QR code or payment link
+	// could expire first.
 	maxTimeout = 30 * time.Minute
 )
 
 // ErrInterrupted means that the context ended before the last step.
 var ErrInterrupted = errors.New("interrupted: run the command again to refund a payment that was already made")
 
-// Options configure a run. Errors name them by their flags.
+// Options configure a run. Error messages refer to each option by its command-line flag.
 type Options struct {
 	Provider string
 	// URL is the server's address. APIKey selects the merchant.
 	URL, APIKey string
-	// DB is the server's database, as the owner of its schemas.
+	// DB is a connection to the server's database, as the role that owns payonce's schemas.
 	DB guard.DB
-	// Accounts has the providers of each listed merchant, and under "" those that all others share.
+	// Accounts maps each merchant in the merchants file to its providers. The key "" has the providers that all other
+	// merchants share.
 	Accounts map[string][]psp.Provider
 	// Method, Amount and Currency override the provider's defaults.
 	Method   string
 	Amount   int64
 	Currency string
-	// PaymentTimeout is the buyer's time to pay, and WebhookTimeout the provider's time for each webhook.
+	// PaymentTimeout is how long to wait for the buyer to pay. WebhookTimeout is how long to wait for each webhook.
 	PaymentTimeout, WebhookTimeout time.Duration
 
 	// Confirm asks whether real money may move.
@@ -69,7 +71,7 @@ type Options struct {
 	OnStep func(Step)
 }
 
-// Validate checks what needs neither the database nor the settings.
+// Validate checks the options as far as possible without the database or the provider settings.
 func (o Options) Validate() error {
 	switch {
 	case o.PaymentTimeout <= 0 || o.PaymentTimeout > maxTimeout:
@@ -97,9 +99,9 @@ type run struct {
 	provider psp.Verifiable
 	plan     psp.RoundTrip
 	troubles []psp.Trouble
-	// explained has the account functions whose problems a step has already reported.
+	// explained lists the account features, such as refunds, whose problems a step has already reported.
 	explained []psp.Function
-	// listed means that the account is the merchant's own, from the merchants file.
+	// listed means that the merchant is in the merchants file, and so has its own provider account.
 	listed bool
 
 	// These flags record what has succeeded so far, which decides which later steps can run.
@@ -120,10 +122,11 @@ type run struct {
 // stepPlan is one step of the sequence.
 type stepPlan struct {
 	name string
-	// needs is false if an earlier step has not provided what this one needs. Nil means that it needs nothing.
+	// needs points to the flag that an earlier step must have set for this step to run. If needs is nil, the step
+	// always runs.
 	needs *bool
-	// uses is the account function that the step needs. Problems that the account check found with it explain a
-	// failure of the step.
+	// uses is the feature of the provider account that the step tests, such as refunds. If the account check found
+	// problems with that feature, they are added to the step's result.
 	uses psp.Function
 	run  func(context.Context) Step
 }
@@ -146,8 +149,8 @@ func (r *run) listSteps() []stepPlan {
 		{"merchant webhook", &r.paid, 0, r.awaitMerchantWebhooks},
 	}
 	if r.plan.PaymentCode != nil {
-		// For a payment code, test a reversal instead of a close. A close needs one of the other payment methods,
-		// which a till's account may not have.
+		// For a payment code, test a reversal instead of a close. The close test needs another payment method, which
+		// an account for in-store payments may not have.
 		steps[slices.IndexFunc(steps, func(s stepPlan) bool { return s.name == "close" })] = stepPlan{"reversal", &r.refunded, 0, r.reversePayment}
 	}
 	for _, assumption := range r.plan.Assumptions {
@@ -156,7 +159,8 @@ func (r *run) listSteps() []stepPlan {
 	return steps
 }
 
-// Run takes every step. It returns an error only if it could not start, or was interrupted.
+// Run runs all steps. A failed step is part of the report. Run returns an error only if it could not start or was
+// interrupted.
 func Run(ctx context.Context, options Options) (Report, error) {
 	r, err := prepare(ctx, options)
 	if err != nil {
@@ -215,9 +219,10 @@ func prepare(ctx context.Context, options Options) (*run, error) {
 	return r, nil
 }
 
-// takeStep runs a step, and adds what the check of the account knows about it. A missing permission fails a step
-// even if it could not run. Each configuration problem is shown even if no step fails, because one payment does
-// not exercise everything: a webhook endpoint may lack only the dispute events, for example.
+// takeStep runs a step, and adds the problems that the account check found with the feature that the step uses. If the
+// account lacks a permission for that feature, the step fails even if it could not run. A problem is shown even if the
+// step passes, because one payment does not test everything. For example, a webhook endpoint may receive payment
+// events but not dispute events.
 func (r *run) takeStep(ctx context.Context, plan stepPlan) Step {
 	step := dependsOnEarlier
 	if plan.needs == nil || *plan.needs {
@@ -261,7 +266,8 @@ func (r *run) explainTroubles(function psp.Function) (problems []Problem) {
 	return problems
 }
 
-// poll calls check until it is done or fails, at least once. It returns false without an error after the timeout.
+// poll calls check until it reports done or returns an error. It always calls check at least once. After the timeout,
+// it returns false and no error.
 func poll(ctx context.Context, interval, timeout time.Duration, check func() (done bool, err error)) (bool, error) {
 	for deadline := time.Now().Add(timeout); ; {
 		if done, err := check(); done || err != nil || time.Now().After(deadline) {

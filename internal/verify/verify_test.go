@@ -33,12 +33,12 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// setup describes how an installation differs from a correctly configured one.
+// setup describes how a test installation differs from a correctly configured one.
 type setup struct {
 	provider string
 	sim      pspsim.Options
-	// settings override the provider's settings. The value "other" stands for another account's value, and
-	// "shop" for the shop's address.
+	// settings override the provider's settings. In a value, "other" is replaced by the same setting of another
+	// account, and "shop" by the shop's URL.
 	settings           map[string]string
 	fault              *pspsim.Fault
 	skew               time.Duration
@@ -49,7 +49,7 @@ type setup struct {
 	listLag      time.Duration
 }
 
-// unclaimedKey is the key of a Stripe sandbox that nobody has claimed.
+// unclaimedKey is the API key of a Stripe sandbox that is not yet attached to a Stripe account.
 const unclaimedKey = "rkcs_test_1"
 
 type installation struct {
@@ -146,7 +146,7 @@ func (host toHost) RoundTrip(r *http.Request) (*http.Response, error) {
 	return http.DefaultTransport.RoundTrip(r)
 }
 
-// run also requires that the report names no address or account.
+// run runs the verification, and requires that the report's JSON reveals no address, account or key.
 func (in *installation) run(t *testing.T) verify.Report {
 	t.Helper()
 	report, err := verify.Run(t.Context(), in.options)
@@ -166,7 +166,7 @@ func list(report verify.Report, status verify.Status) (names []string) {
 	return names
 }
 
-// countKept is the number of test payments that have not been refunded.
+// countKept returns the number of test payments that have not been refunded.
 func (in *installation) countKept() (kept int) {
 	for _, entry := range in.simulator.Ledger() {
 		if entry.OutTradeNo != "old-order" {
@@ -307,7 +307,7 @@ func TestNextRunRefundsWhatWasTaken(t *testing.T) {
 
 func TestRejectedRefundIsRetriedByTheNextRun(t *testing.T) {
 	t.Parallel()
-	// The account check triggers the fault before the refund step does.
+	// The fault fires twice: first for the account check's refund call, and then for the refund step.
 	in := install(t, setup{provider: "wechat", fault: &pspsim.Fault{Provider: "wechat", Op: "refund", Fault: "low_balance", Times: 2}})
 	require.Regexp(t, `Name:refund Status:failed.*Code:NOT_ENOUGH RequestID:[0-9A-F]+ .*REFUND_FROM`, fmt.Sprintf("%+v", in.run(t)))
 	require.Equal(t, 1, in.countKept())
@@ -367,7 +367,8 @@ func TestMethodWithoutACodeOrLinkIsRefusedFirst(t *testing.T) {
 	require.Zero(t, orders)
 }
 
-// The simulator sends Alipay's webhook even without a notify URL.
+// The account check warns that the notify URL is missing. The webhook step still passes, because the simulator sends
+// Alipay's webhook even without that URL.
 func TestPassedStepShowsTheDoctorsWarning(t *testing.T) {
 	t.Parallel()
 	report := install(t, setup{provider: "alipay", settings: map[string]string{"notify_url": ""}}).run(t)
@@ -375,7 +376,8 @@ func TestPassedStepShowsTheDoctorsWarning(t *testing.T) {
 	require.Regexp(t, `Warnings: payment webhook\.$`, report.Summarize())
 }
 
-// The second run treats the first run's payment as a leftover, and both runs must still pass.
+// A second run starts in the middle of the first, and refunds the first run's payment as if that run had been
+// interrupted. Neither run may fail.
 func TestOverlappingRunsBothPass(t *testing.T) {
 	t.Parallel()
 	for _, name := range providers.Names() {

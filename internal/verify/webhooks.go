@@ -11,9 +11,11 @@ import (
 )
 
 const (
-	// probeTimeout limits the request to a webhook URL, whose packets a firewall may drop.
+	// probeTimeout limits the test request to a webhook URL. That request would hang if a firewall dropped its
+	// packets.
 	probeTimeout = 10 * time.Second
-	// firstDeliveryTimeout is how long a server with an endpoint may take to start sending an event.
+	// firstDeliveryTimeout is how long to wait for the server's first try at sending a merchant webhook. If there is
+	// no try by then, the merchant is assumed to have no webhook endpoint.
 	firstDeliveryTimeout = 3 * time.Second
 )
 
@@ -63,8 +65,9 @@ func (r *run) awaitWebhook(ctx context.Context, timeout time.Duration, events ..
 	return passed("the server received and verified it")
 }
 
-// explainMissingWebhook finds out whether the server rejected the webhook or never received it. The URLs are
-// probed only now, because a machine often cannot reach its own public address although the provider can.
+// explainMissingWebhook finds out whether the server rejected the webhook or never received it. The webhook URLs are
+// probed only after a webhook is missing. An earlier probe could raise a false alarm, because a machine often cannot
+// reach its own public address although the provider can.
 func (r *run) explainMissingWebhook(ctx context.Context) Step {
 	const seeLog = `The server's log has the reason under "webhook refused"`
 	if r.server.countRejectedWebhooks(ctx, r.Provider) > r.rejectedBefore {
@@ -102,8 +105,8 @@ func (r *run) webhookPath() string {
 	return "/webhooks/" + r.Provider
 }
 
-// awaitMerchantWebhooks waits until the shop accepts the order's webhooks. This detects a shop that rejects
-// events about an unknown order, which the server would retry forever.
+// awaitMerchantWebhooks waits until the shop accepts the test order's webhooks. The shop does not know this order, and
+// may reject its events for that reason. The server would then retry them forever.
 func (r *run) awaitMerchantWebhooks(ctx context.Context) Step {
 	var waiting []delivery
 	var attempted bool

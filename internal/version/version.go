@@ -26,17 +26,17 @@ func Next() string { return strings.TrimSpace(next) }
 type Info struct {
 	// Version is the release. Between releases it is Go's pseudo-version, or the next release followed by "-dev".
 	Version string `json:"version"`
-	// Revision is the commit, Time when it was made (RFC 3339), Modified whether
-	// files differed from it. Empty in a build outside a git checkout.
+	// Revision is the commit's hash, and Time is its time in RFC 3339. Modified means that the build included
+	// uncommitted changes. All three are empty if the program was built outside a git checkout.
 	Revision string `json:"revision,omitempty"`
 	Time     string `json:"time,omitempty"`
 	Modified bool   `json:"modified,omitempty"`
-	// Go is the toolchain, Platform GOOS/GOARCH.
+	// Go is the version of the Go toolchain, and Platform is GOOS/GOARCH.
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
 }
 
-// Get reads what the linker and the go command wrote into the program.
+// Get returns the version information that was embedded in the program when it was built.
 func Get() Info {
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
@@ -47,8 +47,8 @@ func Get() Info {
 
 func of(build *debug.BuildInfo, stamp string) Info {
 	module := build.Main.Version
-	// Without a tag, Go makes up a version that starts with v0.0.0. That version is used only if the build has no other
-	// record of the commit.
+	// If the repository has no tag, Go generates a version that starts with v0.0.0 and contains the commit's hash.
+	// Keep that version only if the build does not record the commit in vcs.revision.
 	hasRevision := slices.ContainsFunc(build.Settings, func(s debug.BuildSetting) bool { return s.Key == "vcs.revision" })
 	if module == "(devel)" || hasRevision && strings.HasPrefix(module, "v0.0.0-") {
 		module = ""
@@ -70,7 +70,7 @@ func of(build *debug.BuildInfo, stamp string) Info {
 	return info
 }
 
-// String is one line: v1.2.3 (commit 0123456789ab of 2026-12-01T10:00:00Z, go1.26.8, linux/amd64).
+// String returns one line, such as "v1.2.3 (commit 0123456789ab of 2026-12-01T10:00:00Z, go1.26.8, linux/amd64)".
 func (i Info) String() string {
 	var details []string
 	if i.Revision != "" {

@@ -1,6 +1,7 @@
--- Runs after each install. A function of the server with p_node, or whose first parameter is the
--- merchant, is delegated: the whole call runs on that worker. The argument must never be null,
--- which crashes Citus, so the operators' functions with an optional merchant are left out.
+-- Runs after each install of the functions, and tells Citus which of them to delegate. A delegated call runs entirely
+-- on the worker that one of its arguments selects. That argument is p_node, or else the merchant if it is the first
+-- parameter. Citus crashes if the argument is null, so operator functions whose merchant is optional are not
+-- delegated.
 DO $do$
 DECLARE
     v_function record;
@@ -13,7 +14,8 @@ BEGIN
     IF payments.get_node_role() = 'single' THEN
         RETURN;
     END IF;
-    -- Citus does not copy a trigger to the shards if it also fires on TRUNCATE.
+    -- The trigger journal_is_append_only also fires on TRUNCATE, and Citus does not copy such a trigger to the shards.
+    -- This second trigger protects the shards.
     IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = 'payments.journal'::regclass AND tgname = 'shards_are_append_only') THEN
         CREATE TRIGGER shards_are_append_only BEFORE UPDATE OR DELETE ON payments.journal
             FOR EACH STATEMENT EXECUTE FUNCTION payments.refuse_journal_change();

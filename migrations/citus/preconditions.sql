@@ -1,8 +1,9 @@
--- One row for each thing that keeps this database from being distributed. $1: the listed merchants.
+-- Returns one message for each problem that prevents distributing this database. $1 is the array of merchants in the
+-- merchants file.
 SELECT format('Citus %s is not supported: use 12.1.0 to 12.1.10', v)
   FROM current_setting('citus.version') AS v
  WHERE string_to_array(substring(v FROM '^\d+\.\d+'), '.')::int[] < '{12,1}'
-    -- These leak memory in each delegated call.
+    -- These versions leak memory whenever Citus sends a function call to a worker.
     OR v IN ('12.1.11', '12.1.12', '13.2.1', '13.2.2', '14.0.0', '14.0.1')
 UNION ALL
 SELECT 'the workers cannot reach the coordinator: run SELECT citus_set_coordinator_host(HOST, PORT)'

@@ -1,4 +1,4 @@
--- Distributes the tables with their rows. Citus blocks writes to them until the commit.
+-- Distributes the tables, and moves their rows to the workers. Citus blocks writes to the tables until the commit.
 DO $do$
 DECLARE
     c_keys   CONSTANT text := 'guard.idempotency_keys';
@@ -11,14 +11,16 @@ BEGIN
     IF payments.get_node_role() <> 'single' THEN
         RETURN;
     END IF;
-    -- The install that follows creates them again.
+    -- These triggers are created again when Distribute reinstalls the functions afterwards.
     DROP TRIGGER journal_is_append_only ON payments.journal;
     DROP TRIGGER charged_orders_stay ON payments.orders;
     DROP TRIGGER late_data_is_erased ON payments.orders;
     DROP TRIGGER late_data_is_erased ON payments.movements;
     DROP TRIGGER only_for_reading ON payments.charges;
     DROP TRIGGER only_for_reading ON payments.refunds;
-    -- A unique index must include the merchant. These keep unlisted merchants apart, so all must be listed.
+    -- Citus requires every unique index to include the merchant. The two indexes dropped here have no merchant: they
+    -- keep IDs unique among the merchants that share a provider account. That is why a distributed database needs
+    -- every merchant to be in the merchants file.
     DROP INDEX payments.orders_shared_id, payments.movements_shared_id;
     FOREACH v_name IN ARRAY '{payments.movements_number, payments.movements_back}'::text[] LOOP
         EXECUTE format('DROP INDEX %s; %s', v_name, replace(pg_get_indexdef(v_name::regclass), 'account)', 'account, merchant)'));
@@ -36,7 +38,8 @@ BEGIN
     END LOOP;
     ALTER TABLE payments.order_items
         ADD CONSTRAINT order_exists FOREIGN KEY (order_id, merchant) REFERENCES payments.orders (order_id, merchant) NOT VALID;
-    -- Not reference tables: a key must be usable and revocable while a worker is down.
+    -- These tables stay on the coordinator. A reference table cannot be written while a worker is down, and an API key
+    -- must remain usable and revocable at such a time.
     PERFORM citus_add_local_table_to_metadata('payments.api_keys');
     PERFORM citus_add_local_table_to_metadata('public.payonce_schema_version');
 END;

@@ -1,5 +1,6 @@
--- Runs before each install. Citus copies a type to the workers when a function first needs it. Unless
--- the owner is a superuser, that fails once the transaction has replaced other functions.
+-- Runs before each install of the functions, and copies any new composite types to the workers. Citus copies a type
+-- when a function first needs it. If the transaction has already replaced other functions by then, the copy fails,
+-- except for a superuser. This script therefore creates and drops a dummy function that needs all the new types.
 DO $do$
 DECLARE
     v_types text;

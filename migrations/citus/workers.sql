@@ -1,6 +1,6 @@
--- Gives each worker its own recovery tables, which Citus does not manage: they must share the fate
--- of that worker's commits. Their definitions follow the coordinator's. reference_lookups stays empty,
--- and no server checks in.
+-- Creates the recovery tables on each worker, with the same columns and indexes as on the coordinator. They are plain
+-- local tables that Citus does not manage, because they must be lost or restored together with that worker's commits.
+-- On a worker, the tables reference_lookups and servers stay empty.
 DO $do$
 DECLARE
     v_table  regclass;
@@ -13,7 +13,8 @@ BEGIN
             (SELECT format('CREATE %s TABLE IF NOT EXISTS %s (); REVOKE ALL ON %2$s FROM PUBLIC, payonce_app;',
                            CASE WHEN c.relpersistence = 'u' THEN 'UNLOGGED' END, v_table)
                FROM pg_class AS c WHERE c.oid = v_table),
-            -- IF NOT EXISTS would lock the table even if there is nothing to do.
+            -- Look for the column in the catalog first. ADD COLUMN IF NOT EXISTS would lock the table even if the
+            -- column exists.
             (SELECT string_agg(format(
                         'IF NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = %1$L::regclass AND attname = %2$L) THEN '
                         'ALTER TABLE %1$s ADD %2$I %s %s %s %s; END IF;', v_table, a.attname, format_type(a.atttypid, a.atttypmod),
@@ -24,7 +25,8 @@ BEGIN
             (SELECT string_agg(format('IF to_regclass(%L) IS NULL THEN %s; END IF;', i.indexrelid::regclass, pg_get_indexdef(i.indexrelid)), '')
                FROM pg_index AS i WHERE i.indrelid = v_table));
     END LOOP;
-    -- Only a new worker gets a continuity row: on any other, that would hide a loss.
+    -- mark_loss writes the continuity row, and is called only on a new worker. On an existing worker, rewriting that
+    -- row could hide a loss of commits.
     v_script := format($script$
         BEGIN
             SET LOCAL citus.enable_ddl_propagation = off;

@@ -1,5 +1,5 @@
--- Callers first check for typical, valid arguments in one cheap expression, and call this function
--- only if that check fails.
+-- Raises an error for an invalid argument of a claim. To save the call, most callers first test their arguments in one
+-- cheap expression, and call this function only if that test fails.
 CREATE OR REPLACE FUNCTION guard.check_claim(
     p_scope        text,
     p_key          text,

@@ -3,7 +3,7 @@
 --   - is missing: a crash, promotion or physical restore has emptied the unlogged table;
 --   - has an xmin that differs from its stamp: a dump was restored;
 --   - has another lineage: this is a promoted standby or another cluster;
---   - predates a restart, on storage that keeps the row through a crash or the restore of a snapshot.
+--   - was written before the last restart, on storage where the row would survive a crash or a snapshot restore.
 --
 -- Locks: the continuity row, only after a restart or a loss. Concurrent callers all get the same time of detection.
 CREATE OR REPLACE FUNCTION guard.detect_loss()

@@ -1,5 +1,6 @@
--- Aurora and Neon replace PostgreSQL's storage with their own, which makes a commit durable whatever fsync says.
--- Aurora is detected in two ways, because some of its versions hide its functions from the catalog.
+-- Detects Aurora and Neon. Both replace PostgreSQL's storage with their own, so their commits are durable even if
+-- fsync is off. Aurora is detected in two ways, because some of its versions hide the function aurora_version from the
+-- catalog.
 CREATE OR REPLACE FUNCTION guard.detect_platform()
 RETURNS text
 LANGUAGE plpgsql

@@ -1,5 +1,6 @@
--- This check is not part of claim, because only some callers want it, and because
--- on Citus the continuity row that it reads is on the coordinator.
+-- Reports whether commits may have been lost within the last p_ttl. claim does not make this check itself, for two
+-- reasons. Only some callers need it. And on Citus it reads guard.continuity on the coordinator, whereas claim runs on
+-- a worker.
 CREATE OR REPLACE FUNCTION guard.is_recovering(p_ttl interval DEFAULT '24 hours')
 RETURNS boolean
 LANGUAGE plpgsql

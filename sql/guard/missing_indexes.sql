@@ -3,9 +3,11 @@
 -- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
 -- builds them only if the table is small. Otherwise `payonce migrate` or an operator builds them.
 --
--- The planner must not choose these indexes over the primary key to look up one key. Two of them have a condition on
--- response_status, so such lookups test completed_at instead. The third uses the collation POSIX, which sorts like "C"
--- but which such lookups never use. The indexes have no expressions, which PostgreSQL would plan again for each row.
+-- A lookup of one key must use the primary key, so these indexes are deliberately unusable for it. The two partial
+-- indexes have a condition on response_status, whereas key lookups test completed_at. The other index has the scope in
+-- the collation POSIX, which sorts like "C" but does not match the lookups' collation.
+--
+-- None of the indexes contains an expression, because PostgreSQL would plan the expression again for each row.
 CREATE OR REPLACE FUNCTION guard.missing_indexes()
 RETURNS SETOF text
 LANGUAGE plpgsql

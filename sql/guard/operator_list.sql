@@ -1,4 +1,5 @@
--- This relies on the indexes of missing_indexes. The header of stats explains why enable_bitmapscan is off.
+-- This function needs the indexes that guard.missing_indexes defines. The header of guard.stats explains why
+-- enable_bitmapscan is off.
 CREATE OR REPLACE FUNCTION guard.operator_list(
     p_scope      text DEFAULT NULL,
     p_prefix     text DEFAULT NULL,
@@ -28,7 +29,8 @@ AS $function$
 -- The query is dynamic, so that each combination of filters gets its own plan.
 -- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
 DECLARE
-    -- Up to this many matching keys are sorted. If more match, a scan of the newest keys finds them quickly.
+    -- If fewer keys than this match the scope and prefix, they are all read and sorted. Otherwise matches are common
+    -- enough that a scan from the newest key backwards finds them quickly.
     c_few   CONSTANT int := 10000;
     v_now   timestamptz := clock_timestamp();
     v_where text := 'true';
@@ -47,7 +49,7 @@ BEGIN
     IF p_older_than IS NOT NULL THEN
         v_where := v_where || format(' AND k.created_at <= %L', v_now - p_older_than);
     END IF;
-    -- The conditions of guard.state, in a form that can use an index.
+    -- These conditions repeat those of guard.state, in a form that can use an index.
     v_where := v_where || CASE p_state
         WHEN 'held' THEN format(' AND k.response_status IS NULL AND k.lease_until > %L', v_now)
         WHEN 'in_doubt' THEN format(' AND k.response_status IS NULL AND k.lease_until <= %L', v_now)
@@ -55,14 +57,16 @@ BEGIN
         WHEN 'expired' THEN format(' AND k.response_status IS NOT NULL AND k.expires_at <= %L', v_now)
         ELSE '' END;
     IF p_prefix <> '' THEN
-        -- The concatenation stops the planner from scanning the whole primary key for the prefix.
+        -- Appending '' to the key stops the planner from scanning the whole primary key index for the prefix.
         v_where := v_where || format($$ AND starts_with(k.key || '', %L)$$, p_prefix);
     END IF;
     IF guard.is_distributed() THEN
-        -- Citus has no recursive queries across shards. The plain comparison selects the scope's shard.
+        -- Citus cannot run the recursive query below across shards. Compare the scope once more, without COLLATE, so
+        -- that Citus reads only that scope's shard.
         v_where := v_where || coalesce(' AND k.scope = ' || quote_literal(p_scope), '');
     ELSIF p_scope IS NOT NULL OR p_prefix <> '' THEN
-        -- Keys with one prefix are adjacent within each scope, so look them up scope by scope.
+        -- The primary key is (scope, key), so keys with the same prefix are adjacent only within a scope. Search the
+        -- scopes one by one.
         v_few := format($query$
             WITH RECURSIVE scopes (scope) AS (
                 SELECT coalesce(%1$L, (SELECT min(k.scope) FROM guard.idempotency_keys AS k))

@@ -12,7 +12,8 @@ DECLARE
     v_row guard.idempotency_keys;
 BEGIN
     PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
-    -- No fencing token is negative, so this only waits for a transaction that is inserting the key.
+    -- Wait for any transaction that is still inserting this key, so that the SELECT below sees its row. holder_row is
+    -- called only for that wait: no row has the fencing token -1.
     PERFORM guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => -1);
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k
@@ -21,7 +22,8 @@ BEGIN
     IF (v_row.claim_token = p_token OR v_row.expires_at = v_row.locked_at + p_ttl) IS NOT TRUE THEN
         RETURN false;
     END IF;
-    -- After a takeover, the earlier attempt's work is still in doubt.
+    -- If this claim was a takeover, or the key has recorded effects, work may already have been done. Leave the key in
+    -- doubt instead of deleting it.
     IF v_row.created_at < v_row.locked_at OR v_row.has_effects THEN
         RETURN guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence);
     END IF;

@@ -1,4 +1,4 @@
-// Package tlstest issues certificates that live for a test.
+// Package tlstest issues short-lived TLS certificates for tests.
 package tlstest
 
 import (
@@ -24,7 +24,7 @@ type Authority struct {
 	serial atomic.Int64
 }
 
-// NewAuthority makes an authority that nobody else trusts.
+// NewAuthority creates a certificate authority with a new, self-signed root certificate.
 func NewAuthority(t testing.TB) *Authority {
 	t.Helper()
 	a := &Authority{t: t, key: a256(t)}
@@ -62,8 +62,8 @@ func (a *Authority) sign(key *ecdsa.PrivateKey, template *x509.Certificate) *x50
 	return signed
 }
 
-// Issue makes a certificate of a server and its key, both PEM. The first name
-// is the subject's; each may be a host or an IP address.
+// Issue returns a server certificate and its private key, both PEM-encoded. Each name may be a host name or an IP
+// address. The first name is also the certificate's subject.
 func (a *Authority) Issue(names ...string) (cert, key []byte) {
 	a.t.Helper()
 	made := a256(a.t)
@@ -82,15 +82,15 @@ func (a *Authority) Issue(names ...string) (cert, key []byte) {
 	return encode("CERTIFICATE", a.sign(made, template).Raw), encode("PRIVATE KEY", private)
 }
 
-// Root is the authority's own certificate, PEM.
+// Root returns the authority's root certificate, PEM-encoded.
 func (a *Authority) Root() []byte { return encode("CERTIFICATE", a.root.Raw) }
 
 func encode(kind string, der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
 }
 
-// Client is the configuration of one who trusts the authority and asks for a
-// server by name, in any version of TLS.
+// Client returns a TLS client configuration that trusts this authority and expects the given server name. It allows
+// TLS 1.0 and later, so that a test can check which versions the server refuses.
 func (a *Authority) Client(name string) *tls.Config {
 	roots := x509.NewCertPool()
 	roots.AddCert(a.root)

@@ -35,14 +35,16 @@ DECLARE
     v_path  text;
     v_claim guard.result;
 BEGIN
-    -- Shortcuts for a new key and for a replay, with ordinary arguments. They do what claim_request would do. PL/pgSQL
-    -- prepares each expression again in every transaction, so the shortcuts use as few expressions as they can.
+    -- Fast paths for a new key and for a replay, if the arguments are ordinary. They give the same result as
+    -- claim_request. PL/pgSQL prepares each expression again in every transaction, so they use as few expressions as
+    -- possible.
     IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
         AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
     THEN
-        -- An insert would wait for a transaction that is changing an existing key, so look first.
-        -- Under SERIALIZABLE that lookup would make unrelated keys collide; see claim.
+        -- Look the key up before inserting it, because the insert would wait for any transaction that is changing an
+        -- existing key. Skip the lookup under SERIALIZABLE, where it could make requests with unrelated keys fail each
+        -- other; see claim.
         IF current_setting('transaction_isolation') <> 'serializable' THEN
             SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
         END IF;
@@ -63,8 +65,8 @@ BEGIN
                 check_first := false;
                 RETURN;
             END IF;
-        -- This is the presence lock of lock_key. If it is free, no session is running this request through
-        -- enter_request.
+        -- Try to take the key's presence lock (see lock_key). If that succeeds, no other session is running this
+        -- request through enter_request.
         ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
             v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (

@@ -52,8 +52,8 @@ BEGIN
         SELECT m.scope, m.key, m.target, m.hash, v_fence,
                v_now, v_now + make_interval(secs => m.lease), v_now, v_now + make_interval(secs => m.ttl), m.token
           FROM valid AS m
-         -- The insert alone would wait for a transaction that is changing an existing key. OFFSET 0 makes the planner
-         -- do one index lookup per key instead of a join.
+         -- Filter out existing keys first, because ON CONFLICT would wait for any transaction that is changing one of
+         -- them. OFFSET 0 makes the planner do one index lookup per key instead of a join.
          WHERE NOT EXISTS (SELECT 1 FROM guard.idempotency_keys AS o WHERE o.scope = m.scope AND o.key = m.key OFFSET 0)
          ORDER BY m.scope COLLATE "C", m.key COLLATE "C", m.position
         ON CONFLICT (scope, key) DO NOTHING

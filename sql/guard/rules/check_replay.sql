@@ -1,5 +1,6 @@
--- Refuses to replay a response that was stored under another application schema. This protects applications
--- with one schema per tenant whose scope does not name the tenant. Locks: none.
+-- Refuses to replay a response that was stored under another application schema. An application may have one schema
+-- per tenant, and forget to put the tenant in the scope. Without this check, one tenant could get another's response.
+-- Locks: none.
 CREATE OR REPLACE FUNCTION guard.check_replay(
     p_scope  text,
     p_key    text,

@@ -1,5 +1,5 @@
--- Decides whether a request may run. The functions that begin a request have shortcuts for a new key and for a replay,
--- and call this function in all other cases.
+-- Decides whether a request may run. open_request and enter_request have their own fast paths for a new key and for a
+-- replay, and rely on this function for the other cases.
 -- Locks: the same as claim.
 CREATE OR REPLACE FUNCTION guard.claim_request(
     p_scope         text,
@@ -39,14 +39,15 @@ BEGIN
     END IF;
 
     IF v_claim.recovered THEN
-        -- The takeover has locked the row, so this sees every record_commit of the earlier holder.
+        -- The takeover has locked the row, so this read sees has_effects if the earlier attempt has committed any work
+        -- (see record_commit).
         SELECT * INTO v_row
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key;
         IF v_row.app_schema <> p_schema OR (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
-            -- This request will not run, so restore the previous fencing token. An earlier holder that has only stalled
-            -- can then still finish. If the key's TTL had expired, the token is not restored, because the takeover may
-            -- have rewritten the row for a different request.
+            -- The key was taken over, but this request may not run. End the new lease and restore the previous fencing
+            -- token, so that an earlier attempt that has only stalled can still finish. If the key's TTL had expired,
+            -- keep the new token, because the takeover may have rewritten the row for a different request.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
@@ -56,8 +57,9 @@ BEGIN
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
-        -- After a takeover of an expired key, the row looks like a first claim. Do not store a claim token in that
-        -- case. With the token, cancel_request would delete the row, although the earlier attempt is still in doubt.
+        -- If the key's TTL had expired, the takeover has reset created_at, so the row looks like a first claim. Store
+        -- no claim token in that case. With a token, cancel_request could delete the row, although the earlier attempt
+        -- is still in doubt.
         IF v_row.created_at = v_row.locked_at THEN
             RETURN v_claim;
         END IF;

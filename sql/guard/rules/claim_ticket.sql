@@ -1,5 +1,7 @@
--- Writes the key's row for an attempt that began with enter_request and so has no row yet. The row stores the ticket's
--- claim token, by which later calls of the same attempt find it. Locks: the key's row.
+-- Writes the key's row for an attempt that began with enter_request, which itself writes no row. The ticket is the
+-- string that enter_request returned (see read_ticket). The row stores the claim token from that ticket, so that later
+-- calls of the same attempt recognize the row as theirs.
+-- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.claim_ticket(
     p_scope         text,
     p_key           text,
@@ -29,8 +31,9 @@ DECLARE
 BEGIN
     PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
                               p_request_hash => p_request_hash, p_lease => v_lease, p_ttl => v_ttl);
-    -- Try the insert first. Unlike a lookup, it waits for a commit in progress, and under SERIALIZABLE it does not make
-    -- transactions on unrelated keys fail each other; see holder_row.
+    -- Try the insert before any lookup, for two reasons. An insert waits for another attempt that is still committing
+    -- this key, whereas a lookup would miss it. And under SERIALIZABLE, a lookup could make transactions on unrelated
+    -- keys fail each other; see holder_row.
     INSERT INTO guard.idempotency_keys AS k (
         scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
     VALUES (
@@ -51,8 +54,8 @@ BEGIN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- Make the real claim only if the preview succeeded. A real claim with the outcome in_doubt would erase the claim
-    -- token of the row's current holder.
+    -- Claim the key only if the dry run above succeeded. claim_request takes the row over before it decides, so even
+    -- the outcome in_doubt would erase the claim token of the attempt that wrote the row.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,

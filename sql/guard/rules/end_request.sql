@@ -1,5 +1,6 @@
--- Decides whether a handler's result stores the response, releases the key or leaves it in doubt. The functions that
--- end a request have a shortcut for a lease holder that reports a success, and call this function in all other cases.
+-- Decides what happens to a key after its handler has run: the response is stored, the key is released, or the key is
+-- left in doubt. close_request and store_request have their own fast paths for a success, and rely on this function
+-- for the other cases.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.end_request(
     p_scope        text,
@@ -42,8 +43,8 @@ BEGIN
         RETURN v_result;
     END IF;
 
-    -- A successful response must commit together with the rows that it reports. It is therefore not stored if the
-    -- handler's transaction has already rolled back.
+    -- Store the response of a success or a final failure. The exception is a success whose transaction has rolled
+    -- back, because its response would report rows that do not exist.
     IF v_final AND NOT (v_meaning = 'success' AND p_transaction = 'ended') THEN
         IF p_body IS NULL THEN
             p_status := 409;

@@ -1,5 +1,7 @@
--- If a retry takes over a key that was stored with p_previous_hash, it must send the provider the same
--- downstream key as the earlier attempt did. Locks: none.
+-- Returns the downstream key, which is the idempotency key that the handler sends to its provider. A retry must send
+-- the same one as the earlier attempt. If that attempt stored the key under p_previous_hash, the downstream key is
+-- therefore derived from that hash.
+-- Locks: none.
 CREATE OR REPLACE FUNCTION guard.find_downstream_key(
     p_scope         text,
     p_key           text,

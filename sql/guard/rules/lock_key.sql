@@ -1,5 +1,6 @@
--- Manages the advisory locks that keep duplicates out while a request runs without a row for its key. If two attempts
--- run despite these locks, the primary key lets only one of them commit. The holder of a key has four kinds of lock:
+-- Manages the advisory locks that keep duplicates out while a request runs through enter_request, which writes no row
+-- for the key. If two attempts run despite these locks, the primary key lets only one of them commit. The session that
+-- holds a key (the holder) has four kinds of lock:
 --
 --   periods   Time is divided into periods as long as the lease. The holder locks the period that contains p_at and the
 --             next one. Among concurrent duplicates with the same lease length, exactly one gets both locks.
@@ -75,8 +76,9 @@ BEGIN
     -- Usually no other session holds the presence lock. Getting the lock exclusively proves that, and saves reading
     -- pg_locks. A single expression takes and releases the lock, so a cancelled query cannot leave it held.
     ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
-        -- A session that holds the presence lock but no deadline lock is writing the key's row. Such a session makes
-        -- the action 'take' fail, because the new claim could not see the uncommitted row.
+        -- Fail if another session has the presence lock and its lease has not expired. A session that has the presence
+        -- lock but no deadline lock is writing the key's row. That fails only the action 'take', whose caller would
+        -- not see the uncommitted row.
         v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
         v_locked := NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database

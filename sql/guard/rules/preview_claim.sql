@@ -1,5 +1,6 @@
--- Calls claim_request and rolls back its writes, which releases the row lock. If that lock lasted as long as the
--- handler, a frozen holder would block the key for ever. Locks: the same as claim, but only during the call.
+-- Makes a dry run of a claim: it calls claim_request and rolls back the writes, which also releases the row lock. If
+-- the row stayed locked while the handler runs, a frozen handler would block the key forever.
+-- Locks: the same as claim, but only during the call.
 CREATE OR REPLACE FUNCTION guard.preview_claim(
     p_scope         text,
     p_key           text,

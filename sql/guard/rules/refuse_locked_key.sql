@@ -1,6 +1,7 @@
--- Decides the outcome for a key that another transaction has locked. If the key has an unexpired row, the outcome
--- follows from that row, because the other transaction may only be replaying the stored response. Locks: the same as
--- lock_key.
+-- Decides the outcome for a key whose advisory locks another session holds (see lock_key). That session may only be
+-- replaying a stored response. So if the key has an unexpired row, the row decides the outcome, which can be a replay
+-- too.
+-- Locks: the same as lock_key.
 CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
     p_scope         text,
     p_key           text,
@@ -21,8 +22,8 @@ DECLARE
     v_same   boolean;
     v_result guard.result;
 BEGIN
-    -- Compare the marker lock (see lock_key) before reading the row. If the holder commits between the two steps, the
-    -- lookup then sees its row.
+    -- Ask lock_key whether the other session is running the same request, and only then read the row. If that session
+    -- commits and releases its locks in between, the read sees its row.
     v_same := guard.lock_key(p_scope, p_key, p_target, p_request_hash, 1, v_now, 'compare');
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k

@@ -9,8 +9,8 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
     IF char_length(p_target) > 2048 THEN
-        -- This uses decode because convert_to is not immutable. chr(92) is the
-        -- backslash, which decode needs doubled.
+        -- Convert the text to bytes with decode, because convert_to is not immutable. decode treats a backslash,
+        -- chr(92), as an escape character, so each one is doubled first.
         RETURN 'sha256:' || encode(sha256(decode(replace(p_target, chr(92), repeat(chr(92), 2)), 'escape')), 'hex');
     END IF;
     RETURN p_target;

@@ -42,7 +42,8 @@ BEGIN
     END IF;
     v_locked := guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'take');
 
-    -- Shortcuts for a new key and for a replay. They do what preview_claim would do, and need no transaction ID.
+    -- Fast paths for a new key and for a replay. They give the same result as preview_claim, but write nothing, so
+    -- PostgreSQL assigns no transaction ID.
     IF v_locked AND octet_length(p_target) <= 2048 AND current_setting('transaction_isolation') = 'read committed'
         AND current_setting('transaction_read_only') = 'off'
     THEN

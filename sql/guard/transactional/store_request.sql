@@ -70,7 +70,8 @@ BEGIN
     ELSE
         v_claim := guard.claim_ticket(p_scope, p_key, p_ticket, p_target, p_request_hash, p_previous_hash, p_lease_seconds, p_ttl_seconds);
     END IF;
-    -- No row has the fencing token 0, so an attempt without a row ends like one whose key was taken over.
+    -- If this attempt has no row, pass the fencing token 0, which no row has. close_request then treats the attempt as
+    -- if its key had been taken over.
     SELECT c.outcome, c.status, c.headers, c.body INTO outcome, status, headers, body
       FROM guard.close_request(
                p_scope => p_scope, p_key => p_key, p_fence => coalesce(v_claim.fence, 0)::text, p_recovered => v_claim.recovered IS TRUE,

@@ -1,6 +1,6 @@
--- Builds the outbox reference of a case's event from the case's kind, order and event key. The case ID is not used,
--- because another case may get the same ID after a restore. The merchant would then drop that case's event as a
--- duplicate.
+-- Builds the value that identifies a case's merchant webhook in the outbox, from the case's kind, order and event key.
+-- It does not use the case ID, because a different case may get the same ID after a database restore. The merchant
+-- would then drop that case's webhook as a duplicate.
 CREATE OR REPLACE FUNCTION payments.case_message(p_kind text, p_order_id text, p_event_key text)
 RETURNS text
 LANGUAGE plpgsql

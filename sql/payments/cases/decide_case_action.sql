@@ -25,7 +25,8 @@ BEGIN
             WHEN v_is_returned THEN CASE WHEN v_is_underway THEN 'await_refund' ELSE 'close' END
             WHEN v_disputed > 0 THEN 'repay_outside'
             WHEN (p_state ->> 'later')::bigint > 0 THEN 'compare_refunds'
-            -- An operator reversed a recorded repayment. If the record was a mistake, the buyer is owed nothing.
+            -- An operator recorded a repayment made outside the provider, and later reversed that record. If the
+            -- record was simply a mistake, the buyer is owed nothing.
             WHEN (p_state ->> 'manual')::boolean THEN 'check_repayment'
             ELSE 'refund_again' END;
     ELSIF v_extra IS NOT NULL OR p_kind = ANY (payments.list_case_kinds(p_trait => 'second')) THEN

@@ -1,5 +1,6 @@
--- Returns the event key for a case about an attempt's failure. An attempt can fail, succeed after all, and fail again. open_case
--- would drop the second failure as a duplicate of the resolved case, so each further failure gets its own key.
+-- Returns the event key, by which open_case recognizes duplicates, for a case about an attempt's failure. An attempt
+-- can fail, succeed after all, and fail again. Each new failure gets its own key, or open_case would drop it as a
+-- duplicate of the resolved case.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.derive_case_key(p_attempt payments.movements, p_kind text)

@@ -35,18 +35,20 @@ BEGIN
     SELECT * INTO v_paid FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_case.charge_id;
     IF v_case.kind = 'refund_failed' THEN
-        -- A case that a statement opened has the refund's ID in charge_id. Other cases have it in their detail.
+        -- Find the failed refund. If reconciliation opened the case, the refund's ID is in the case's charge_id.
+        -- Otherwise it is in the case's detail.
         v_refund_id := CASE WHEN v_charge.kind = 'refund' THEN coalesce(v_charge.retry_of, v_charge.movement_id) ELSE v_case.detail ->> 'refund_id' END;
         SELECT * INTO v_failed
           FROM payments.movements AS m
          WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND coalesce(m.retry_of, m.movement_id) = v_refund_id
          ORDER BY m.attempt
          LIMIT 1;
-        -- Only a refund that was sent after the failed one can have replaced it. If the failed refund came from the
-        -- provider's dashboard, it may be older than its row, so every other refund counts as later.
+        -- Another refund may have replaced the failed one, but only if it was sent later, that is after v_since. A
+        -- refund from the provider's dashboard may be older than its row. If such a refund failed, every other refund
+        -- counts as later.
         v_since := CASE WHEN v_failed.origin <> 'external' THEN v_failed.created_at ELSE '-infinity' END;
-        -- A retry can reopen an older refund's row, so the journal is also searched for refunds that were started since
-        -- then.
+        -- A retry reuses the row of an older refund and keeps its created_at, so also search the journal for refunds
+        -- that were started after v_since.
         SELECT array_agg(j.detail ->> 'refund_id') INTO v_resent
           FROM payments.journal AS j
          WHERE j.merchant = p_merchant AND j.order_id = v_case.order_id AND j.event = 'refund_started' AND j.at >= v_since;
@@ -57,15 +59,16 @@ BEGIN
     END IF;
     v_own := payments.sum_repayments(p_charge => v_paid);
     v_sums := payments.sum_repayments(p_charge => v_charge);
-    -- Every other refund also counts as a replacement if too little of the payment is left to repeat the failed refund,
-    -- for example after an older refund succeeded late.
+    -- If too little of the payment is left to repeat the failed refund, count every other refund as a possible
+    -- replacement, however old it is. This happens, for example, when an older refund succeeds late.
     IF v_failed.status = 'failed' AND v_sums.refunded + v_failed.amount > v_charge.amount THEN
         v_since := '-infinity';
     END IF;
     v_id := payments.derive_automatic_refund_id(p_charge => v_charge);
     SELECT bool_or(m.kind = 'refund' AND m.status IN ('processing', 'pending', 'in_doubt')),
-           -- payonce must not refund the payment if some of it has gone back already. It also must not if the reference
-           -- of the automatic refund cannot be sent again, because that refund has no other reference.
+           -- v_barred means that payonce must not refund the payment, for either of two reasons. Some of the money has
+           -- gone back, or is on its way back. Or the automatic refund has failed and its reference cannot be used
+           -- again; a payment has only one such reference.
            bool_or(m.status <> 'failed' OR m.movement_id = v_id AND (m.spent OR m.failure_kind = 'returned' OR m.origin <> 'automatic')),
            bool_or(r.id = v_refund_id AND m.status IN ('processing', 'in_doubt')), bool_and(m.origin = 'manual') FILTER (WHERE r.id = v_refund_id),
            coalesce(sum(m.amount) FILTER (WHERE r.is_later), 0)::bigint, array_agg(r.id ORDER BY m.created_at) FILTER (WHERE r.is_later),
@@ -74,8 +77,9 @@ BEGIN
       FROM payments.movements AS m,
            LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.kind = 'refund' AND m.status <> 'failed'
                            AND (m.created_at >= v_since OR coalesce(m.retry_of, m.movement_id) = ANY (v_resent)
-                                -- If the failed refund is a reversed manual repayment, a refund that was in progress
-                                -- when the repayment was recorded may have paid the same debt.
+                                -- The failed refund may be an operator's record of a repayment that was later
+                                -- reversed. A refund that was still in progress when that record was made then counts
+                                -- as later too.
                                 OR v_failed.origin = 'manual' AND (m.status <> 'succeeded' OR m.updated_at >= v_since))
                            AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_refund_id) AS r (id, is_later)
      WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND m.of_id = v_charge.movement_id;
@@ -85,8 +89,10 @@ BEGIN
     THEN
         v_extra := CASE
             WHEN v_underway THEN 'underway'
-            -- These are the conditions under which handle_excess_payment refuses to refund. A legacy charge may have an automatic
-            -- refund under another reference, which a new refund would repeat.
+            -- Under these conditions payonce cannot refund safely, so the operator must refund at the provider.
+            -- handle_excess_payment also refuses a charge that has no reference or is not provably ours. A legacy
+            -- charge, which an early version stored, may already have an automatic refund under another reference, and
+            -- a new refund would repeat it.
             WHEN v_barred OR v_sums.refundable < v_charge.amount OR v_charge.number IS NULL OR v_charge.unmarked OR v_charge.origin = 'legacy'
                 OR starts_with(v_charge.account, '(copy of ') THEN 'at_provider'
             ELSE 'refundable' END;
@@ -94,7 +100,8 @@ BEGIN
     v_state := jsonb_build_object(
         'order_amount', v_order.amount, 'returned', least(v_own.refunded + v_own.disputed, v_order.amount), 'extra', v_extra,
         'retrying', v_retrying IS TRUE, 'underway', v_underway IS TRUE, 'submitted', v_charge.submitted IS TRUE, 'manual', v_manual IS TRUE,
-        -- A refund that only a statement shows as failed still has the status succeeded, so its amount is subtracted here.
+        -- If only a statement shows that the refund failed, its row still has the status succeeded. Subtract its
+        -- amount, because the buyer did not get that money.
         'refunded', v_sums.refunded - CASE WHEN v_failed.status = 'succeeded' THEN v_failed.amount::bigint ELSE 0 END,
         'disputed', v_sums.disputed, 'lost', v_sums.lost, 'later', v_later + v_sums.unrecorded, 'later_refunds', v_later_ids, 'failure_code', v_code);
     RETURN v_state || jsonb_build_object('action', payments.decide_case_action(p_kind => v_case.kind, p_state => v_state));

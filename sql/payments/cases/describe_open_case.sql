@@ -1,7 +1,7 @@
--- Returns the facts of describe_case_state, and adds whether lost commits may hide what an operator has already done
--- about the case. No provider can report that an operator made a bank transfer or resolved a case. Without this fact,
--- the advice would ask for the same money to be paid again. A case that is newer than the loss can be affected too,
--- because recovery may have opened it a second time.
+-- Returns the facts of describe_case_state, and adds after_loss: whether lost commits may hide what an operator has
+-- already done about the case. For example, the operator may have repaid the buyer by bank transfer. Recovery cannot
+-- learn that from a provider, so without after_loss the advice would ask for the same money to be paid again. A case
+-- that was opened after the loss can be affected too, because recovery may have recreated a lost case.
 CREATE OR REPLACE FUNCTION payments.describe_open_case(p_merchant text, p_case_id bigint)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -17,9 +17,9 @@ DECLARE
     v_charge   payments.movements;
     v_window   payments.recovery;
 BEGIN
-    -- Call get_recovery, because an operator may read a case before any server has noticed the loss. The recovery
-    -- window may also be provisional, because servers are still checking for their commits after a crash.
-    -- list_recoveries omits such a window.
+    -- list_recoveries alone could miss a loss, so also call get_recovery. It detects a loss that no server has noticed
+    -- yet. It also returns a provisional recovery window, which list_recoveries omits. A window is provisional while
+    -- the servers are still checking whether their commits survived a crash.
     IF current_setting('transaction_read_only') = 'off' THEN -- The console may read from a replica.
         v_window := payments.get_recovery();
     END IF;

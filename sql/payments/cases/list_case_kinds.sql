@@ -1,6 +1,6 @@
--- Lists each kind of case with its traits. Other functions ask for a trait instead of listing kinds.
+-- Returns the kinds of case that have a given trait, so that other functions need no lists of kinds of their own.
 -- internal/casetext has the text of each kind, and docs/contributing.md says how to add a kind. The traits are:
---   extra             The case may be about an excess payment, which is one that its order did not take.
+--   extra             The case may be about an excess payment, which succeeded but did not pay its order.
 --   refundable_extra  payonce may refund that excess payment, because it is provably ours.
 --   second            The case is always about a second payment.
 --   offers_refund     The advice is to deliver the order or to refund it.
@@ -30,7 +30,8 @@ BEGIN
             ('unknown_order', '{awaits_charge}'),
             -- A payment names a known order, but none of its charges.
             ('unknown_charge', '{awaits_charge}'),
-            -- A payment is older than its charge, so it is probably another system's and was not applied.
+            -- The provider's payment time is earlier than the charge's creation. The payment probably belongs to
+            -- another system, so it was not applied.
             ('earlier_payment', '{holds_charge, unproven}'),
             -- An order was paid after its stock had been released and sold to another buyer.
             ('oversold', '{offers_refund, ends_with_refund}'),

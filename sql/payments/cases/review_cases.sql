@@ -31,15 +31,15 @@ BEGIN
         v_sums := payments.sum_repayments(p_charge => v_charge);
         v_is_gone := v_sums.final >= v_charge.amount;
         IF v_case.kind = 'refund_failed' THEN
-            -- Skip the case unless its refund is stored as failed. If it is not, the sum above may still count that
-            -- refund as money returned.
+            -- Skip the case unless its refund is stored as failed. A refund that is still stored as succeeded is
+            -- included in the sum above, although the buyer never got that money.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND NOT m.superseded AND m.status = 'failed'
                 AND coalesce(m.retry_of, m.movement_id) = v_case.detail ->> 'refund_id';
             CONTINUE WHEN NOT FOUND;
         ELSIF v_case.kind = 'bank_inquiry' THEN
-            -- The bank cannot see a repayment made outside the provider and still expects a response, so such
-            -- repayments do not count here.
+            -- Do not count repayments that an operator made outside the provider. The bank cannot see them, so it
+            -- still expects a response to its inquiry.
             SELECT sum(m.amount) >= v_charge.amount INTO v_is_gone
               FROM payments.movements AS m
              WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
@@ -48,13 +48,15 @@ BEGIN
             PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id = p_charge_id;
             CONTINUE WHEN FOUND;
         ELSIF v_case.kind = 'refunded_at_provider' AND v_sums.refunded = 0 THEN
-            -- If the refund that the provider reported is stored and has failed, it has its own case, and this one is resolved.
+            -- The provider reported the payment as refunded, but no refund counts any more. If the reported refund is
+            -- stored, it must have failed. That failure has its own case, so this case is resolved.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
                 AND (m.kind = 'refund' AND m.origin = 'external') IS TRUE;
             v_is_gone := FOUND;
         ELSIF v_case.kind = 'refunded_at_provider' THEN
-            -- Keep the case open if the shop was told to deliver the order, or if lost commits may hide such an event.
+            -- Keep the case open if the shop was told to deliver the order. Also keep it open if commits may have been
+            -- lost, because the shop may then have been told without any record of it.
             PERFORM 1 FROM payments.outbox AS e WHERE e.merchant = p_merchant AND e.order_id = v_charge.order_id AND e.kind = 'order_confirmation';
             CONTINUE WHEN FOUND;
             PERFORM 1 FROM payments.recoveries AS r
@@ -63,8 +65,9 @@ BEGIN
         END IF;
 
         IF v_case.resolved_at IS NULL AND v_is_gone THEN
-            -- Set repaid_by on a case that must reopen here if the repayment is reversed. The other cases that can
-            -- apply again do not need it, because settle_refund opens a new case when their refund fails.
+            -- Only a case with repaid_by is reopened by this function if the money turns out not to have gone back.
+            -- Cases with the trait ends_for_good never reopen. For the remaining cases without repaid_by,
+            -- settle_refund opens a new case if their refund fails.
             v_repaid := jsonb_strip_nulls(jsonb_build_object('repaid_by', CASE
                 WHEN v_case.kind = ANY (payments.list_case_kinds(p_trait => 'ends_for_good')) THEN NULL
                 WHEN v_sums.lost > 0 THEN 'dispute' WHEN v_case.kind = 'refund_failed' THEN 'refunds' END));

@@ -37,7 +37,7 @@ BEGIN
      WHERE c.merchant = p_charge.merchant AND c.order_id = p_charge.order_id AND c.charge_id = p_charge.movement_id
        AND c.kind = 'refunded_twice' AND c.detail ? 'excess';
     IF v_excess > 0 AND v_is_known IS NOT TRUE THEN
-        -- The detail names the sum "excess", because a shop might book an "amount" as one more refund.
+        -- The field is called "excess" and not "amount", because a shop might book an "amount" as one more refund.
         PERFORM payments.open_case(
             p_merchant => p_charge.merchant, p_kind => 'refunded_twice', p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
             p_event_key => format('%s#%s', p_charge.movement_id, v_earlier + 1),

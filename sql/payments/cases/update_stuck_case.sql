@@ -22,8 +22,8 @@ BEGIN
     ELSIF p_attempt.stalled_since >= v_now - interval '1 day' OR p_attempt.status NOT IN ('pending', 'in_doubt') THEN
         RETURN;
     ELSIF p_attempt.kind = 'charge' THEN
-        -- If screen_evidence has opened a case that holds this charge, the charge is waiting for an operator and not
-        -- for its provider. It then gets no charge_stuck case.
+        -- Open no charge_stuck case if the charge already has an open case such as amount_mismatch (see
+        -- screen_evidence). The charge is then waiting for an operator, and not for its provider.
         PERFORM 1 FROM payments.cases AS c
           WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id AND c.charge_id = p_attempt.movement_id
             AND c.kind = ANY (c_holding) AND c.resolved_at IS NULL;

@@ -31,8 +31,8 @@ BEGIN
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id
-       -- IS TRUE hides these conditions from the planner. While the table is small, it would otherwise pick an index
-       -- that grows to hold every charge.
+       -- IS TRUE keeps the planner from using an index for these conditions. A plan that was cached while the table
+       -- was small could otherwise scan an index that later holds every charge.
        AND (m.kind = 'charge' AND m.failure_kind = 'unsent' AND m.number IS NOT NULL AND m.created_at > v_now - interval '12 hours') IS TRUE
        AND NOT m.spent AND m.updated_at > v_now - interval '1 hour'
        AND (m.provider, m.account, m.method, m.parameter_hash) = (p_request.provider, p_request.account, p_request.method, p_request.parameter_hash)

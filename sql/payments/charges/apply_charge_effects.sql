@@ -38,13 +38,15 @@ BEGIN
             p_evidence.paid_at, CASE WHEN p_before.direct AND payments.blocks_order(p_charge => p_before) THEN p_before.created_at END);
         PERFORM payments.credit_payment(p_charge => p_after, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
     END IF;
-    -- Only a full refund is recorded from the provider's refunded total. A partial total may include refunds that are
-    -- pending or whose rows were lost, and those are recorded when the provider reports them individually.
+    -- The report may include the total that has been refunded. Use that total only if it covers the whole payment. A
+    -- partial total may include refunds that are pending or whose rows were lost, and those are recorded when the
+    -- provider reports them individually.
     IF p_evidence.source <> 'webhook' AND p_evidence.refunded_total >= p_after.amount THEN
         PERFORM 1 FROM payments.orders AS o
           WHERE o.merchant = p_after.merchant AND o.order_id = p_after.order_id AND o.paid_charge_id = p_after.movement_id AND o.refunded = 0;
-        -- A late cancel may have returned the payment after the shop was told to deliver. After a loss of commits, the
-        -- shop may have been told to deliver even though the database sees this payment for the first time.
+        -- Open a case if a late cancel may have returned the payment after the shop was told to deliver. That is
+        -- possible for a direct debit that had already succeeded. After a loss of commits it is possible even if the
+        -- payment looks new, because the record of telling the shop may be lost.
         v_reversed := FOUND AND (p_after.direct AND NOT v_moved
                                  OR payments.may_meet_lost_cancel(p_charge => p_after, p_lost_before => p_after.updated_at));
         IF payments.record_refunded_total(p_charge => p_after, p_total => p_evidence.refunded_total) THEN

@@ -1,11 +1,12 @@
--- Decides what a request that has claimed its key may do with an existing order. These rules prevent a second charge.
--- start_charge has already handled a key that is in use or has a response. If commits may be lost, it has also had the
--- order looked up at the providers. The first rule that applies decides:
+-- Decides what a charge request may do with an existing order. These rules prevent a second charge. The request has
+-- already claimed its key in start_charge. If commits may be lost, start_charge has also made sure that the order was
+-- looked up at the providers. The first rule that applies decides:
 --   1. The order belongs to another merchant. The outcome is order_taken.
 --   2. The key already has an attempt for this amount, and resume_request continues it. If the attempt is unresolved,
 --      the server queries the provider first. It resends the same reference only after "not found", and only if
---      may_send allows it. If a direct debit may be in flight, the provider must also have blocked that request, or
---      have the policy ResendCharge (see mayResend in internal/payments/attempt.go).
+--      may_send allows it. If an earlier request for a direct debit may still be in flight, resending needs more: the
+--      provider must confirm that the earlier request can no longer move money, or must have the policy ResendCharge
+--      (see mayResend in internal/payments/attempt.go).
 --   3. Otherwise the rules in the header of decide_charge apply. If they allow a charge, add_charge starts it.
 -- If two charges are paid despite these rules, credit_payment handles the second payment.
 --
@@ -43,8 +44,9 @@ BEGIN
     v_now := clock_timestamp();
     v_is_over := v_order.cancelled_at IS NOT NULL OR (v_order.expires_at <= v_now) IS TRUE;
 
-    -- First look for an attempt that this key started, which the request continues instead of starting another. That is
-    -- either an attempt without a stored response, or the charge that paid the order, whose response has expired.
+    -- If this key has already started an attempt, continue that attempt instead of starting another. The key can get
+    -- here in two ways: the attempt has no stored response yet, or it paid the order and its stored response has
+    -- expired.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id AND m.kind = 'charge'
@@ -61,9 +63,9 @@ BEGIN
         RETURN payments.resume_request(p_order => v_order, p_attempt => v_row, p_fence => p_request.fence, p_lease => p_lease);
     END IF;
 
-    -- Choose the charge to decide on. In order of preference, that is the charge that paid the order, a charge that
-    -- blocks the order, or the charge that the buyer is asked to pay. For a cancelled or expired order, any unfinished
-    -- charge qualifies, even one that the buyer has abandoned.
+    -- Choose the existing charge that decide_charge must consider. In order of preference, that is the charge that
+    -- paid the order, a charge that may be moving money (blocks_order), or the charge that the buyer is asked to pay.
+    -- For a cancelled or expired order, any unfinished charge qualifies, even one that the buyer has abandoned.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id
@@ -85,12 +87,13 @@ BEGIN
                                          p_off_session => p_off_session);
     v_row := v_decision.charge;
     IF v_decision.outcome = 'order_closed' THEN
-        -- Lost commits may hide a payment at any provider, not only at the one that this request names.
+        -- order_closed tells the client that nothing was paid. After a loss of commits, the order may have been paid
+        -- at any provider, so all of them must be checked first, not only the one that this request names.
         IF payments.needs_lookup(p_merchant => v_order.merchant, p_order_id => v_order.order_id, p_provider => '*') THEN
             v_decision.outcome := 'look_first';
         END IF;
     ELSIF v_decision.outcome = 'claimed' THEN
-        -- The reconciler closes the pending charge that the new one replaces.
+        -- The new charge replaces the pending one. Make the pending charge due, so that the reconciler closes it.
         IF v_row.status = 'pending' THEN
             PERFORM payments.request_status_query(p_attempt => v_row);
         END IF;

@@ -1,6 +1,6 @@
--- Returns the time from which a charge should be closed at its provider. If the order is cancelled, or the charge is no
--- longer the order's open charge, the charge should be closed immediately. Otherwise the time is the earlier of the
--- order's expiry and the charge's own expiry.
+-- Returns when a charge should be closed at its provider. That is immediately if the order is cancelled, or if the
+-- buyer is no longer asked to pay this charge. Otherwise it is the earlier of the order's expiry and the charge's own
+-- expiry.
 --
 -- Unless a debit is in progress, a grace period (psp.CloseGrace) is added to the charge's own expiry. It allows for a
 -- buyer who is in the middle of paying, and for clock skew. The order's expiry gets no grace period.

@@ -1,5 +1,5 @@
--- Credits a charge that has just succeeded to its order, or treats it as an excess payment, which does not pay the
--- order. The first rule that applies decides:
+-- Decides whether a charge that has just succeeded pays its order, and updates the order if so. A payment that does
+-- not pay its order is called an excess. The first rule that applies decides:
 --   1. The order is already paid. The payment is an excess, unless both charges are the same payment at the provider.
 --   2. The order is cancelled, and the payment was made after the cancel or at an unknown time. The payment is an
 --      excess. If its time is unknown, it is never refunded automatically. A time counts as unknown if it is missing,
@@ -10,10 +10,8 @@
 --   4. Otherwise the payment pays the order, even a cancelled one. If the order had closed, a paid_after_close case
 --      opens. Stock that the cancel has released is taken again, and a shortage opens an oversold case.
 --
--- For an excess, handle_excess_payment emits payment_not_taken. It stores an automatic refund if p_auto_refund is true
--- and the refund is safe. p_auto_refund comes from --second-payment refund, which is not the default. Without a refund,
--- a case opens. Its kind is unverified_payment if a payment is not provably ours. Otherwise it is second_payment for a
--- paid order, and paid_after_close for an unpaid one.
+-- handle_excess_payment decides whether an excess is refunded automatically or opens a case. It refunds only if
+-- p_auto_refund is true, which comes from `--second-payment refund` and is not the default.
 --
 -- Locks: the order's stock rows. The caller has locked the order and the charge.
 CREATE OR REPLACE FUNCTION payments.credit_payment(
@@ -31,13 +29,15 @@ DECLARE
     v_now     timestamptz := clock_timestamp();
     v_order   payments.orders;
     v_paid    payments.movements;
-    -- A payment time long before the charge existed, as from a wrong time zone, counts as unknown.
+    -- A payment time more than ten minutes before the charge was created cannot be right, and counts as unknown. A
+    -- wrong time zone can cause such a time.
     v_paid_at timestamptz := CASE WHEN p_evidence.paid_at >= p_charge.created_at - interval '10 minutes' THEN p_evidence.paid_at END;
     -- Nothing is refunded automatically if some of the money has gone back already.
     v_refund  boolean := p_auto_refund AND p_evidence.refunded IS NOT TRUE AND p_evidence.dispute_amount IS NULL;
 BEGIN
     SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
-    -- Providers report whole seconds, so a payment in the second of the cancel may have come before or after it.
+    -- Providers report times in whole seconds. A payment in the same second as the cancel may have come before or
+    -- after it, so its time counts as unknown.
     v_paid_at := nullif(v_paid_at, date_trunc('second', v_order.cancelled_at));
     IF v_order.paid_charge_id IS NOT NULL THEN
         SELECT * INTO STRICT v_paid FROM payments.movements AS m WHERE m.merchant = p_charge.merchant AND m.movement_id = v_order.paid_charge_id;
@@ -61,7 +61,8 @@ BEGIN
     UPDATE payments.orders AS o
        SET status = 'paid', paid_charge_id = p_charge.movement_id, open_charge_id = NULL, fast_path = false, due_at = NULL, updated_at = v_now
      WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
-    -- A payment that may have been refunded in full does not confirm the order for delivery.
+    -- Tell the shop to deliver, unless the provider reports that the payment was refunded in full or by an unknown
+    -- amount.
     IF p_evidence.refunded IS NOT TRUE OR p_evidence.refunded_total < p_charge.amount THEN
         PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'order_confirmation');
     ELSIF p_evidence.refunded_total IS NULL THEN

@@ -1,26 +1,27 @@
 -- Decides whether an existing order takes a new charge. charge_known_order reads the inputs and carries out the result.
 -- This function reads and writes no table, so its test is a list of inputs and expected results.
 --
--- The open charge is the one that the buyer is asked to pay. The first rule that applies decides:
---   1. The order cannot take this request. The outcome reports first any money that has moved or may still move,
---      because the client might otherwise create a new order and charge the buyer again.
+-- The open charge is the one that the buyer is asked to pay. A charge is checked if the caller has just queried it or
+-- tried to close it at the provider; p_checked lists those charges. The first rule that applies decides:
+--   1. The order cannot take this request. If money has moved or may still move, the outcome must say so. Otherwise
+--      the client might create a new order and charge the buyer again.
 --      - A paid order gives order_paid.
 --      - A cancelled or expired order gives charge_in_progress until all of its charges have ended, and then
 --        order_closed.
 --      - An order with another amount or currency gives charge_in_progress while money is on its way, and otherwise
 --        order_mismatch.
---   2. The request matches the pending open charge, or a debit is in progress. The outcome is query_first, unless the
---      caller has just checked a charge (p_checked) or this charge was queried in the last three seconds. If no query
---      is needed, a matching request gets charge_open. A request does not match a charge that it asks to replace, or a
---      charge whose link is about to expire (leaves_time_to_pay).
+--   2. The request has the same parameters as the pending open charge, or a debit is in progress. The outcome is
+--      query_first, unless a charge is already checked or this one was queried in the last three seconds. If no query
+--      is needed, a request with the same parameters gets charge_open. The parameters do not count as the same if the
+--      request asks to replace that charge, or if the charge's link is about to expire (leaves_time_to_pay).
 --   3. The outcome is charge_in_progress in each of these situations:
 --      - Another charge may be moving money (blocks_order).
 --      - The open charge's first request is still running. This delays a request for another provider by at most five
 --        seconds.
---      - The caller has checked a charge, but the open charge is still pending. This applies only if the open charge is
---        a direct debit or is not among the checked charges.
---      - The request is off-session, and a buyer has submitted the pending charge or opened it within the last hour. A
---        background job must not end the buyer's own payment.
+--      - The open charge is a direct debit, and is still pending after a check.
+--      - The caller has checked other charges, but not the pending open charge.
+--      - The request is off-session, and a buyer may be paying the pending charge: it is submitted, or it is less than
+--        an hour old and still payable. A background job must not end the buyer's own payment.
 --   4. The open charge is pending, and the caller has not checked any charge. The outcome is close_first.
 --   5. The request is a direct debit, and the order has a pending charge at a provider whose payment pages can start a
 --      bank debit. The outcome is close_first, or charge_in_progress if the caller has already failed to close that
@@ -80,8 +81,8 @@ BEGIN
         -- switch to another provider.
         OR p_current.status = 'processing' AND p_current.earlier_sent_at IS NULL
            AND (p_current.provider = p_request.provider OR p_current.sent_at > p_now - c_patience)
-        -- A card that was awaiting authentication may have been debited, unless the provider has confirmed that the
-        -- charge is closed.
+        -- The charge is still pending after a check. A card that was awaiting authentication may have been debited, or
+        -- may still be. Only a close that the provider has confirmed rules that out.
         OR p_current.status = 'pending' AND p_checked IS NOT NULL AND (p_current.direct OR p_current.movement_id <> ALL (p_checked))
         OR p_off_session AND p_current.status = 'pending'
            AND (p_current.submitted OR least(p_current.created_at + c_visit, p_current.payable_until) > p_now)

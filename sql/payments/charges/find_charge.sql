@@ -30,8 +30,9 @@ BEGIN
         RETURN v_charge;
     END IF;
 
-    -- Two kinds of charge store no reference. One is a second payment on one payment page. The other is a charge from
-    -- schema version 3, whose reference was the order ID, or ORDER/ATTEMPT at Stripe.
+    -- The charge may be one that stores no reference, so search by its order. There are two such kinds. One is a
+    -- second payment on the same payment page. The other is a charge from schema version 3, whose reference was the
+    -- order ID, or ORDER/ATTEMPT at Stripe.
     v_order_id := coalesce(v_charge.order_id, CASE WHEN p_evidence.provider = 'stripe'
                                                    THEN substring(p_evidence.number FROM '^(.*)/[0-9]+$') ELSE p_evidence.number END);
     SELECT m.* INTO v_charge

@@ -29,7 +29,8 @@ BEGIN
     IF p_charge.unmarked OR p_paid_by.unmarked OR payments.may_both_predate_loss(p_charge => p_charge, p_paid_by => p_paid_by, p_paid_at => p_paid_at) THEN
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'unverified_payment', p_paid_by => p_paid_by.movement_id);
     ELSIF NOT p_auto_refund OR p_charge.number IS NULL THEN
-        -- A charge without its own reference shares one with another payment, and a refund could return that payment instead.
+        -- A charge whose number is null shares its reference with another payment. It is not refunded automatically,
+        -- because the refund could return that other payment.
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => v_reason, p_paid_by => p_paid_by.movement_id);
     ELSE
         v_refund := payments.add_automatic_refund(p_charge => p_charge, p_now => v_now);

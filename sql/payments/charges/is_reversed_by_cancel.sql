@@ -1,5 +1,5 @@
--- Reports whether cancelling a charge at its provider can return money. When such a cancel arrives, it refunds whatever
--- has been paid under the reference, even by a later charge that reused the reference.
+-- Reports whether the charge's provider refunds a payment when the charge is cancelled. At such a provider, a delayed
+-- cancel refunds whatever has been paid under the reference, even if a later charge has reused the reference.
 CREATE OR REPLACE FUNCTION payments.is_reversed_by_cancel(p_charge payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -76,7 +76,8 @@ BEGIN
     -- This query normally finds a row. If it finds none, commits may have been lost.
     PERFORM 1 FROM guard.continuity AS c WHERE c.only_row AND c.xmin = c.stamp AND c.loss_detected_at IS NULL
                                            AND c.started_at = pg_postmaster_start_time();
-    -- If this transaction has no ID, Citus wrote the key on another node. needs_lookup then raises an error.
+    -- A transaction that has no ID has written nothing on this node, so Citus must have written the key on another
+    -- node. That is unsafe, and needs_lookup raises an error for it (see require_local).
     IF NOT FOUND OR pg_current_xact_id_if_assigned() IS NULL THEN
         IF payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => CASE WHEN p_direct THEN p_provider END) THEN
             PERFORM guard.release(p_scope => p_merchant, p_key => p_key, p_fence => v_fence);
@@ -90,7 +91,7 @@ BEGIN
         p_order_id, p_merchant, p_account <> '', p_amount, p_currency, 'processing', p_charge_id, true, p_metadata, v_now + p_checkout, v_now, v_now)
     ON CONFLICT DO NOTHING;
     IF FOUND AND p_number IS NOT NULL THEN
-        -- due_at uses the same first wait as schedule_query, which saves a call to that function.
+        -- The five seconds in due_at repeat the first wait of schedule_query, to save calling that function.
         INSERT INTO payments.movements (
             movement_id, order_id, merchant, idempotency_key, fence, provider, account, method, parameter_hash, number, direct, amount, currency,
             metadata, subject, status, payable_until, due_at, request_state, sent_at, created_at, updated_at)

@@ -7,11 +7,11 @@
 --   1. The charge has a final state. Nothing is sent.
 --   2. The query shows a payment, and no earlier reversal can still arrive. Nothing is sent, and the payment can be
 --      credited.
---   3. Lost commits may hide that the shop was told of a payment. Nothing is sent yet. If the query shows a payment,
---      this rule applies when the earlier reversal began before the loss. If it shows none, the rule applies when the
---      query's result may date from before the loss.
---   4. Otherwise the reversal is sent, even if the query shows a payment. Only a confirmed reversal resolves the charge
---      without a wait.
+--   3. Commits may be lost, and with them the record that the shop was told of a payment. Nothing is sent yet. There
+--      are two such situations: the query shows a payment and the earlier reversal began before the loss, or the query
+--      shows no payment but its result may be older than the loss.
+--   4. Otherwise the reversal is sent, even if the query shows a payment. Without a confirmed reversal, the charge
+--      would stay unresolved until no earlier reversal can arrive any more.
 --
 -- Locks: the order, then the attempt.
 CREATE OR REPLACE FUNCTION payments.start_reversal(
@@ -44,8 +44,9 @@ BEGIN
     SELECT w.lost_at INTO v_lost_at FROM payments.weigh_loss(p_charge => v_row, p_refund => NULL) AS w WHERE w.lost_at >= v_row.created_at;
     v_now := clock_timestamp();
 
-    -- Decide whether an earlier reversal can still arrive. Lost commits may hide that it was sent again, as late as the
-    -- time of the loss. If its in-flight window ended before the status query began, the reversal was never applied.
+    -- Set earlier_sent_at if an earlier reversal can still arrive. If its in-flight window ended before the status
+    -- query, it was never applied, because the query shows the charge as not reversed. After a loss of commits, count
+    -- the window from the time of the loss, because the reversal may have been resent without a surviving record.
     IF v_row.reversal_sent_at IS NOT NULL AND greatest(v_row.reversal_sent_at, v_lost_at) + p_in_flight_window >= v_now - p_query_age THEN
         earlier_sent_at := greatest(v_row.reversal_sent_at, v_lost_at);
     END IF;
@@ -56,7 +57,8 @@ BEGIN
         RETURN;
     END IF;
 
-    -- The time also identifies this reversal to withdraw_reversal, so it must differ from that of an earlier one.
+    -- withdraw_reversal identifies a reversal by its sent_at, so this time must differ from that of the earlier
+    -- reversal.
     v_now := greatest(v_now, earlier_sent_at + interval '1 microsecond');
     sent_at := v_now;
     UPDATE payments.movements AS m SET reversal_sent_at = v_now WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;

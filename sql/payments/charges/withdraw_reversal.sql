@@ -1,5 +1,6 @@
--- Removes the record of a reversal that the provider has refused, so that a payment which the buyer was just making can
--- still be credited. It changes nothing if another reversal has started since.
+-- Removes the record of a reversal after the provider has refused it. While that record exists, payonce credits no
+-- payment to the charge, and the buyer may have been paying at that very moment. The call changes nothing if another
+-- reversal has started since.
 --
 -- Locks: the order, then the attempt.
 CREATE OR REPLACE FUNCTION payments.withdraw_reversal(

@@ -1,5 +1,5 @@
--- Builds a FROM item that reads one worker's shards directly. Polling uses it because a distributed
--- query costs far more, and fails when any worker is down.
+-- Builds a FROM item that reads one worker's shards of a table directly. Background jobs poll through it, because a
+-- distributed query costs far more, and fails when any worker is down.
 CREATE OR REPLACE FUNCTION payments.build_node_source(p_table regclass, p_node text)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,6 +1,6 @@
--- Lists one routing value for each worker. Citus routes a call by the hash of an argument, so any text that hashes to
--- one of a worker's shards sends the call to that worker. If a worker has only shards that are isolated for single
--- merchants, the name of one of those merchants is used.
+-- Returns one text for each Citus worker. Passing that text as p_node runs a call on that worker, because Citus routes
+-- a call by the hash of its argument. The text is normally a generated name whose hash falls into one of the worker's
+-- shards. If each of the worker's shards holds only one isolated merchant, the text is one of those merchants' names.
 CREATE OR REPLACE FUNCTION payments.list_nodes()
 RETURNS text[]
 LANGUAGE plpgsql

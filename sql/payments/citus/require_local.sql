@@ -1,7 +1,7 @@
--- Raises a retryable error unless this node stores the merchant. Citus may run a call on another node in three cases:
--- inside a transaction block, while a shard moves, and while a worker's metadata is out of date. That node knows
--- neither whether the merchant's worker has lost commits nor what its standby has received, so it could approve a
--- second charge.
+-- Raises a retryable error unless this node stores the merchant. Citus may run a call on the wrong node in three
+-- cases: inside a transaction block, while a shard moves, and while a worker's metadata is out of date. The wrong node
+-- cannot tell whether the merchant's worker has lost commits, or whether that worker's standby has received them. It
+-- could therefore approve a second charge.
 CREATE OR REPLACE FUNCTION payments.require_local(p_merchant text)
 RETURNS void
 LANGUAGE plpgsql

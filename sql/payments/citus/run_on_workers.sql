@@ -1,5 +1,6 @@
--- Runs a query on the Citus workers, to reach the tables of which each worker has its own local copy. Each worker
--- commits separately, so an error does not undo the query on the others.
+-- Runs a query on each Citus worker. This reaches the tables that Citus does not manage, such as the recovery tables,
+-- of which each worker has its own copy. Each worker commits separately, so an error on one does not undo the query on
+-- the others.
 CREATE OR REPLACE FUNCTION payments.run_on_workers(p_query text, p_all boolean DEFAULT false)
 RETURNS SETOF text
 LANGUAGE plpgsql

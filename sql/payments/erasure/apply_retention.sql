@@ -16,8 +16,9 @@ DECLARE
 BEGIN
     PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
     SELECT max(d.stored_at) INTO v_stored_at FROM payments.deferred_erasures AS d WHERE d.merchant = p_merchant AND d.order_id = p_order_id;
-    -- A refund that was reopened under another key before deferred_erasures existed has no row in that queue, so the
-    -- time of its last change is used instead.
+    -- A key_hash that does not match idempotency_key means that a request with another key has reopened the refund. If
+    -- that happened before the table deferred_erasures existed, the order has no row there. The refund's updated_at is
+    -- then used as the time of reopening.
     SELECT greatest(max(m.created_at), coalesce(v_stored_at, max(m.updated_at) FILTER (WHERE m.key_hash <> md5(m.idempotency_key))))
       INTO v_stored_at
       FROM payments.movements AS m

@@ -27,10 +27,11 @@ BEGIN
             AFTER UPDATE OF metadata ON payments.orders
             FOR EACH ROW WHEN (new.metadata IS NOT NULL) EXECUTE FUNCTION payments.defer_erasure();
     END IF;
-    -- A write in the first five minutes of a client's attempt, such as storing the payment link, is not queued.
-    -- erase_old_orders covers it by waiting five minutes longer than the retention period. A new token means that a
-    -- request has reopened the attempt. That restarts the retention period even if the request stored the same data
-    -- again.
+    -- For an attempt that a client started, the trigger ignores writes in the first five minutes, such as storing the
+    -- payment link. erase_old_orders covers those by waiting five minutes longer than the retention period.
+    --
+    -- The trigger also compares the column token, which changes when a request reopens the attempt. Reopening restarts
+    -- the retention period even if the request stored the same data again.
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t
                     WHERE t.tgrelid = 'payments.movements'::pg_catalog.regclass AND t.tgname = 'late_data_is_erased') THEN
         CREATE TRIGGER late_data_is_erased

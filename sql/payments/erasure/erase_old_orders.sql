@@ -14,8 +14,8 @@ SET enable_seqscan = off
 SET lock_timeout = '250ms'
 AS $function$
 DECLARE
-    -- list_started finds a charge by the time in its ID. That time comes from the payonce server's clock, whereas
-    -- created_at comes from the database's clock.
+    -- This margin allows for clock skew. list_started finds a charge by the time in its ID, which comes from the
+    -- payonce server's clock. The retention period counts from created_at, which comes from the database's clock.
     c_skew   CONSTANT interval := interval '5 minutes';
     v_cutoff timestamptz := clock_timestamp() - p_age;
     v_from   timestamptz;

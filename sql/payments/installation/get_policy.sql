@@ -1,4 +1,5 @@
--- Reads the payment policy, for commands that run without the servers' flags.
+-- Reads the payment policy that a server last recorded from its flags. Commands that are run without those flags get
+-- the policy from here.
 CREATE OR REPLACE FUNCTION payments.get_policy(OUT policy jsonb, OUT has_orders boolean)
 LANGUAGE plpgsql
 STABLE

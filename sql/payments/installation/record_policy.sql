@@ -1,4 +1,5 @@
--- Records a starting server's payment policy. An unchanged policy writes nothing, so a restart does not wait for a standby.
+-- Records the payment policy of a server that is starting. If the policy is unchanged, nothing is written, so a
+-- restart does not have to wait for a synchronous standby.
 --
 -- Locks: the installation's row.
 CREATE OR REPLACE FUNCTION payments.record_policy(p_policy jsonb)

@@ -1,6 +1,6 @@
--- Finds the orders that hold units of a SKU. An order holds units only while one of its charges is unresolved, or until
--- its reserved_until. Either way, the charge or the order is in one of the reconciler's two queues. This query starts
--- from those queues, so the items need no index by SKU.
+-- Finds the orders that have reserved units of a SKU. A reservation lasts only while one of the order's charges is
+-- unresolved, or until the order's reserved_until. In both cases the reconciler has work scheduled, so the charge or
+-- the order has a due_at. The query starts from those rows, and so order_items needs no index by SKU.
 --
 -- p_owner is not the first parameter, because Citus would then run the call on one worker. The orders that use the
 -- shared stock are spread over all workers.

@@ -51,14 +51,15 @@ BEGIN
     END IF;
 
     IF v_decision.reschedule THEN
-        -- Keep the due_at of an attempt that had already succeeded, because its key may still lack a response, which
-        -- the reconciler then stores. If the key already has a response, the reconciler only clears due_at.
+        -- If no further query is needed, an attempt that had already succeeded still keeps its due_at. Its key may
+        -- lack a response, which the reconciler must then store. If the key has a response, the reconciler only clears
+        -- due_at.
         v_row.due_at := coalesce(payments.schedule_query(p_attempt => v_row, p_in_flight_window => v_evidence.in_flight_window),
                                  CASE WHEN v_old.status = 'succeeded' AND p_fence IS NULL THEN v_old.due_at END);
     END IF;
     IF v_row.due_at IS NOT NULL THEN
-        -- While status queries are failing, wait no longer than they have been failing so far, even if the regular wait
-        -- has grown to a day. This limit is never shorter than a minute.
+        -- While status queries are failing, retry sooner than the regular schedule, whose wait can grow to a day. Wait
+        -- at most as long as the queries have been failing so far, or one minute if that is longer.
         IF v_row.stalled_since IS NOT NULL AND v_evidence.source = 'query' AND v_row.status <> 'in_doubt' THEN
             v_row.due_at := least(v_row.due_at, v_now + greatest(v_now - v_row.stalled_since, interval '1 minute'));
         END IF;

@@ -1,5 +1,6 @@
--- Builds the result for a request that could not claim its key. The caller may be repeating a call that did claim the
--- key, but whose result was lost. In that situation, the outcome is claimed.
+-- Builds the result for a request that could not claim its key. There is one special case: the caller's previous call
+-- did claim the key, but its result was lost, so the caller now conflicts with its own claim. p_token identifies such
+-- a caller, which gets the outcome claimed.
 CREATE OR REPLACE FUNCTION payments.claim_failure_result(
     p_claim    guard.result,
     p_merchant text,

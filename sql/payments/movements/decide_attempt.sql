@@ -30,7 +30,8 @@ DECLARE
 BEGIN
     attempt := p_attempt;
     IF v_is_holder AND p_evidence.in_flight IS NOT TRUE THEN
-        -- This holder left nothing in flight, so the attempt is in flight only if an earlier holder's request is.
+        -- The holder's own request is not in flight. The attempt therefore stays in flight only if the request of an
+        -- earlier holder may still arrive (earlier_sent_at).
         attempt.sent_at := p_attempt.earlier_sent_at;
         attempt.request_state := CASE WHEN attempt.sent_at IS NULL THEN 'settled'::payments.request_state ELSE 'in_flight' END;
     END IF;
@@ -39,11 +40,12 @@ BEGIN
     END IF;
     evidence := payments.weigh_evidence(p_attempt => attempt, p_evidence => p_evidence, p_now => p_now);
     ignored := CASE
-        -- Only the holder knows whether it is about to send the request, so a "not found" that another caller got
-        -- proves nothing.
+        -- Ignore a "not found" or an unknown result from any caller but the holder. It proves nothing, because the
+        -- holder may be just about to send the request.
         WHEN v_unresolved AND NOT v_is_holder AND evidence.result IN ('unknown', 'not_applied') THEN true
-        -- The holder may have cancelled the debit because its result was unknown. The webhook about that cancel must
-        -- not count as a decline. The holder's own report, or a later status query, decides the result.
+        -- Ignore a "closed" webhook for a direct debit that has been taken over. The holder may have cancelled the
+        -- debit itself because the result was unknown, and that must not count as a decline. The holder's own report,
+        -- or a later status query, decides the result.
         WHEN evidence.source = 'webhook' AND evidence.result = 'closed' AND p_attempt.status = 'processing' AND p_attempt.direct
             AND p_attempt.earlier_sent_at IS NOT NULL THEN true
         ELSE false END;
@@ -77,8 +79,8 @@ BEGIN
         attempt.trade_no := CASE WHEN v_moved THEN coalesce(v_trade_no, attempt.trade_no) ELSE coalesce(attempt.trade_no, v_trade_no) END;
         attempt.saved_method := coalesce(attempt.saved_method, evidence.saved_method);
         attempt.next_action := coalesce(nullif(attempt.next_action, '{}'), evidence.next_action, '{}');
-        -- payable_until starts as the order's expiry and only moves earlier. payonce closes the charge when the order
-        -- expires, even if the provider would accept a later payment.
+        -- payable_until starts as the order's expiry, and the provider's expiry can only move it earlier. payonce
+        -- closes the charge when the order expires, even if the provider would accept a later payment.
         attempt.payable_until := least(evidence.payable_until, attempt.payable_until);
         attempt.debiting := attempt.status = 'pending' AND evidence.debiting IS TRUE;
         attempt.unmarked := attempt.unmarked AND evidence.mark IS NULL AND evidence.source <> 'operator';
@@ -87,15 +89,16 @@ BEGIN
         attempt.submitted := evidence.submitted IS TRUE;
     END IF;
     IF attempt.submitted THEN
-        -- The buyer has submitted the payment. The page's expiry no longer limits when the money can arrive,
-        -- so the charge is neither overdue nor replaced by a new link.
+        -- The buyer has submitted the payment, for example a bank transfer, and the money may arrive after the payment
+        -- page expires. Clear the expiry, so that the charge neither counts as overdue nor is replaced by a new link.
         attempt.payable_until := NULL;
         journal_event := CASE WHEN NOT p_attempt.submitted THEN 'charge_submitted' END;
     END IF;
     attempt.spent := attempt.spent OR evidence.spent IS TRUE;
 
-    -- A webhook may decide an attempt while the client's request is still unresolved. Such an attempt is not
-    -- rescheduled, so it stays due until its key has a stored response.
+    -- A webhook may report the result while the client's request has no stored response yet. Do not reschedule the
+    -- attempt in that case. It must keep its due_at, so that the reconciler stores the response if the holder does
+    -- not.
     reschedule := v_moved AND (v_is_holder OR NOT v_unresolved OR p_attempt.origin IN ('automatic', 'external'))
                   OR attempt.debiting AND NOT p_attempt.debiting;
 

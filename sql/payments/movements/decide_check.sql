@@ -26,8 +26,8 @@ BEGIN
     END IF;
     IF v_row.stalled_since < p_now - c_give_up THEN
         v_row.rechecks := 0;
-    -- If the attempt is already due again, another query was requested while this one ran. Leave the count of rechecks
-    -- unchanged, so that one remains for that query.
+    -- A scheduled query uses up one recheck, unless the attempt is already due again. That happens if another query
+    -- was requested while this one ran, and the recheck is then kept for that query.
     ELSIF v_row.stalled_since IS NULL AND p_scheduled AND v_row.due_at > p_now THEN
         v_row.rechecks := greatest(v_row.rechecks - 1, 0);
     END IF;

@@ -1,5 +1,6 @@
 -- Looks up an attempt's next state in list_transitions. This function reads and writes no table. The only other code
--- that decides a movement's status is the fast path of finish_attempt, and a test checks that the two agree.
+-- that decides how a movement's status changes is the fast path of finish_attempt, and a test checks that the two
+-- agree.
 CREATE OR REPLACE FUNCTION payments.decide_transition(p_attempt payments.movements, p_evidence payments.evidence, p_now timestamptz)
 RETURNS payments.movements
 LANGUAGE plpgsql
@@ -15,8 +16,8 @@ BEGIN
     IF v_state = 'returned' AND p_attempt.origin = 'legacy' AND p_attempt.kind = 'refund' AND p_evidence.source = 'query'
         AND p_evidence.result IN ('pending', 'succeeded')
     THEN
-        -- A version before schema 9 may have applied an earlier try's failure to this row. Treat the row as refused,
-        -- which a status query can overturn.
+        -- Before schema version 9, the failure of an earlier try could be stored on this refund by mistake. The state
+        -- 'returned' is final, so treat the refund as 'refused', which a status query can still correct.
         v_state := 'refused';
     END IF;
     SELECT t.next_state INTO v_next
