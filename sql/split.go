@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// token matches a semicolon, an opening dollar quote, or a literal, identifier or comment that may
-// contain either.
+// token matches the next piece of SQL that matters to Split: a semicolon or an opening dollar quote. It also matches
+// whole literals, identifiers and comments, so that a semicolon or dollar sign inside them is skipped.
 var token = regexp.MustCompile(`(?s)[eE]'(?:[^'\\]|\\.|'')*'|\w[\w$]*|'[^']*'|"[^"]*"|--[^\n]*|/\*.*?\*/|\$(?:[A-Za-z_]\w*)?\$|;`)
 
 // Split cuts one of our own scripts into statements. Citus needs them one by one, because it sends

@@ -1,9 +1,11 @@
-// Package sql holds every function that payonce has in PostgreSQL, one a file.
-// They are installed from here, after the migrations, each time.
+// Package sql holds the source of every function that payonce has in PostgreSQL, one function per file. Every
+// migration run installs them again, after it has applied the migrations.
 //
-// The guard's functions for HTTP requests have four folders. guard/durable claims a key as a committed
-// row, and guard/transactional as a lock inside a transaction that cannot commit first. guard/earlier has the wrappers that
-// released packages call, and guard/rules has the internal decisions that all three share.
+// The guard's functions for HTTP requests are in four folders:
+//   - guard/durable claims a key by committing a row.
+//   - guard/transactional claims a key with a lock, for callers whose open transaction cannot commit a row first.
+//   - guard/earlier has the wrappers that released packages call.
+//   - guard/rules has the internal decisions that the other three share.
 package sql
 
 import (
@@ -15,11 +17,11 @@ import (
 	"strings"
 )
 
-// GuardVersion is what guard.version() returns. Raise it with the first change to the guard's
-// SQL after a release. Up to 13 it was the schema version; it now counts on its own.
+// GuardVersion is what guard.version() returns. Raise it with the first change to the guard's SQL after a release.
+// Values up to 13 equal the schema version. Later values are independent of it.
 const GuardVersion = 15
 
-// Files are the functions, in a folder for each schema.
+// Files holds the SQL source of the functions, in one folder per schema.
 //
 //go:embed before.sql install.sql guard payments
 var Files embed.FS
@@ -34,8 +36,8 @@ func Before(guardVersion int, schemas ...string) string {
 	return strings.NewReplacer("{{schemas}}", "'"+strings.Join(schemas, "', '")+"'", "{{guard_version}}", strconv.Itoa(guardVersion)).Replace(string(body))
 }
 
-// Install returns the SQL that installs all functions of the given schemas, to run in one transaction. A function that
-// this version retires is dropped by the next version.
+// Install returns the SQL that installs all functions of the given schemas, to run in one transaction. The SQL also
+// retires the installed functions that this version no longer has (see install.sql).
 func Install(files fs.FS, version int32, guardVersion int, schemas ...string) (string, error) {
 	// Skip the check of function bodies, so that the functions can be created in any order.
 	parts := []string{"SET LOCAL check_function_bodies = off;"}

@@ -83,7 +83,7 @@ BEGIN
             RETURN ROW('completed', NULL, false, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL)::payments.movement_result;
         END IF;
     ELSIF p_status = 'pending' AND coalesce(p_evidence ->> 'mark', p_movement_id) = p_movement_id AND NOT p_evidence ?| '{debiting,submitted,other_ids}' THEN
-        -- due_at stays as start_charge set it, so that no index changes.
+        -- Leave due_at as start_charge set it. The column is indexed, so changing it would make this update slower.
         v_until := (p_evidence ->> 'payable_until')::timestamptz;
         UPDATE payments.movements AS m
            SET status = 'pending', trade_no = v_trade_no, next_action = coalesce(p_evidence -> 'next_action', '{}'),
@@ -99,8 +99,8 @@ BEGIN
                                          p_evidence => p_evidence, p_fence => p_fence, p_auto_refund => p_auto_refund);
     v_row := v_result.movement;
     IF v_row.status = p_status AND v_row.failure_kind IS DISTINCT FROM 'unsent' THEN
-        -- Once a refund's response is stored, the fencing token 0 detaches the refund from its key. A request that
-        -- reuses the key after its TTL then asks for a new refund.
+        -- A refund's response is stored at this point, so set the refund's fencing token to 0, which detaches it from
+        -- its key. If a request reuses the key after its TTL, that request then counts as a new refund.
         IF v_row.fence = p_fence THEN
             v_row.due_at := payments.schedule_query(p_attempt => v_row);
             UPDATE payments.movements AS m
@@ -124,8 +124,8 @@ BEGIN
         PERFORM guard.abandon(p_scope => p_merchant, p_key => p_key, p_fence => p_fence);
         v_result.outcome := 'left_in_doubt';
     ELSE
-        -- The caller must now call again with another response. Make the attempt due, so that the reconciler completes
-        -- the key if the caller dies first.
+        -- The attempt has a result, but the caller did not pass the response for that result, and has to call again.
+        -- Make the attempt due, so that the reconciler completes the key if the caller dies before then.
         UPDATE payments.movements AS m
            SET due_at = v_now + interval '5 seconds'
          WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND m.fence = p_fence AND m.due_at IS NULL;

@@ -1,5 +1,6 @@
--- Returns the transition table. Evidence that it does not list changes nothing, so evidence may arrive late,
--- twice and in any order. A state is the status, or the failure_kind of a failed attempt.
+-- Returns the state machine of a movement: which evidence leads from which state to which next state. Any combination
+-- that is not listed changes nothing, so evidence may arrive late, twice and in any order. The state of a failed
+-- movement is its failure_kind. The state of any other movement is its status.
 CREATE OR REPLACE FUNCTION payments.list_transitions()
 RETURNS TABLE (kinds text[], states text[], evidence text, next_state text)
 LANGUAGE plpgsql
@@ -14,7 +15,8 @@ BEGIN
         ('{charge,refund}', '{processing,in_doubt}',                          'not_applied', 'unsent'),
         ('{charge,refund}', '{unsent}',                                       'resent',      'processing'),
         ('{refund}',        '{refused}',                                      'resent',      'processing'),
-        -- A refund waits for the provider's interval between two refunds of one payment.
+        -- Some providers require an interval between two refunds of one payment. Until it has passed, a refund is
+        -- queued with the status pending.
         ('{refund}',        '{processing}',                                   'queued',      'pending'),
         ('{refund}',        '{pending}',                                      'dequeued',    'processing'),
         ('{charge,refund}', '{processing,in_doubt,unsent}',                   'pending',     'pending'),
@@ -27,7 +29,8 @@ BEGIN
         ('{charge,refund}', '{processing,in_doubt,pending,unsent,refused}',   'returned',    'returned'),
         ('{charge}',        '{closed}',                                       'returned',    'returned'),
         ('{refund}',        '{succeeded}',                                    'returned',    'returned'),
-        -- A dispute succeeds when the merchant loses it. A decision can be reversed.
+        -- A dispute has the state succeeded if the merchant lost it, and refused if the merchant won. The bank can
+        -- change either decision later.
         ('{dispute}',       '{processing}',                                   'pending',     'pending'),
         ('{dispute}',       '{processing,pending,refused}',                   'succeeded',   'succeeded'),
         ('{dispute}',       '{processing,pending,succeeded}',                 'declined',    'refused');

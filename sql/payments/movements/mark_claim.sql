@@ -1,6 +1,6 @@
--- Records in the key's row which request holds the key, so that withdraw_claim can recognize that request's claim. This
--- is needed only if the request continues an attempt that an earlier request started. If a request stores or reopens an
--- attempt, the attempt's own row has the request's token.
+-- Stores a request's random token in the row of its key, so that withdraw_claim can tell which request holds the key.
+-- This is needed only when the request continues an attempt that an earlier request started. A request that creates or
+-- reopens an attempt stores its token in the attempt's row.
 --
 -- The caller holds the key.
 CREATE OR REPLACE FUNCTION payments.mark_claim(p_request payments.movements)

@@ -25,8 +25,9 @@ BEGIN
 
     v_match.outcome := CASE
         WHEN v_charge.movement_id IS NULL THEN 'unknown'
-        -- The mark is the charge ID that the provider passes back, and its last eight digits identify the charge's
-        -- owner. A second payment on one payment page has no mark of its own, so it is exempt from this check.
+        -- The mark is the charge ID that the provider passes back. If its last eight digits differ from those of our
+        -- charge, the payment is another system's. An external charge (a second payment on one payment page) skips
+        -- this check, because its ID was never sent to the provider.
         WHEN right(p_evidence.mark, 8) <> right(v_charge.movement_id, 8) AND v_charge.origin <> 'external'
             AND (v_charge.number IS NOT NULL OR starts_with(p_evidence.mark, 'ch_')) THEN 'foreign'
         WHEN p_evidence.mark IS NULL AND v_charge.failure_code = 'number_in_use' AND right(v_charge.number, char_length(v_charge.order_id)) = v_charge.order_id THEN 'foreign'
@@ -46,13 +47,15 @@ BEGIN
         END IF;
         v_match.outcome := CASE
             WHEN v_refund.movement_id IS NULL THEN 'unknown_refund'
-            -- A report with our reference but a different provider ID is about a different refund. An unfinished legacy
-            -- row is exempt, because it may still hold the ID of an earlier try.
+            -- A report with our reference but a different provider ID is about a different refund. A legacy row
+            -- (stored before schema version 9) that has not succeeded skips this check, because it may still hold the
+            -- provider ID of an earlier try.
             WHEN v_refund.trade_no <> p_evidence.refund_trade_no AND v_refund.number = p_evidence.refund_number
                 AND v_refund.trade_no IS DISTINCT FROM v_charge.trade_no
                 AND (v_refund.origin <> 'legacy' OR v_refund.status = 'succeeded') THEN 'other_refund'
-            -- A refund that was recorded from the provider's refunded total may combine several refunds, so a statement
-            -- line with a smaller amount is not an amount mismatch.
+            -- If the provider reported only a refunded total, one row may combine several refunds (see
+            -- record_refunded_total). A statement line with a smaller amount may be one of them, so it is not an
+            -- amount mismatch.
             WHEN p_evidence.source = 'statement' AND v_refund.origin = 'external' AND v_refund.trade_no IS NULL
                 AND v_refund.amount > p_evidence.refund_amount THEN 'unknown_refund'
             WHEN v_refund.amount <> p_evidence.refund_amount THEN 'amount_mismatch'

@@ -15,13 +15,14 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
     RETURN CASE
-        -- Only the end of the in-flight window proved this failure, so the request may still succeed late.
+        -- The attempt failed only because its in-flight window ended, so the provider may still apply the request
+        -- late.
         WHEN p_after.status = 'failed' AND p_after.request_state = 'in_flight' AND p_evidence.in_flight_window > interval '0' THEN true
         -- The provider says that the reference is in use, perhaps by an attempt that a failover lost. The buyer
         -- may still pay on that attempt's page.
         WHEN p_after.status = 'failed' AND p_evidence.in_use THEN true
-        -- A direct debit that succeeds more than a minute after its start may have a cancel in flight, which would
-        -- reverse the payment.
+        -- This direct debit succeeded more than a minute after it started. payonce may have sent a cancel by then, and
+        -- that cancel would reverse the payment when it arrives.
         WHEN p_after.status = 'succeeded' AND p_after.kind = 'charge' AND p_before.direct
             AND (p_before.status = 'failed' OR payments.blocks_order(p_charge => p_before))
             AND p_before.created_at < p_now - interval '1 minute' THEN true

@@ -1,6 +1,6 @@
--- Hands an attempt to a new lease holder, which may send the same reference again. The attempt is recorded as in flight
--- before anything is sent, in case that holder crashes. If the holder leaves no request in flight, decide_attempt
--- restores the earlier sent_at.
+-- Hands an attempt to a new lease holder: a client's retry, the reconciler or an operator. The holder may send the
+-- same reference again and then crash, so the attempt is recorded as in flight before anything is sent. If the holder
+-- finishes with no request of its own in flight, decide_attempt restores the earlier sent_at.
 --
 -- The caller holds the key, if there is one, and has locked the order.
 CREATE OR REPLACE FUNCTION payments.resume_movement(
@@ -25,8 +25,8 @@ BEGIN
     IF v_row.status = 'processing' THEN
         v_row.earlier_sent_at := CASE
             WHEN p_attempt.request_state = 'in_flight' THEN p_attempt.sent_at
-            -- An earlier version marked a legacy row as failed on any error code, without proof, so its request may
-            -- still be in flight.
+            -- A legacy row is from before schema version 9. Those versions recorded a failure on any error code,
+            -- without proof, so the request may still be in flight.
             WHEN p_attempt.origin = 'legacy' AND p_attempt.failure_kind IS DISTINCT FROM 'refused' THEN p_attempt.updated_at END;
         v_row.sent_at := v_now;
         v_row.request_state := 'in_flight';
@@ -43,7 +43,7 @@ BEGIN
            request_state = v_row.request_state, earlier_sent_at = v_row.earlier_sent_at, sent_at = v_row.sent_at, due_at = v_now + p_lease
      WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id
     RETURNING m.* INTO v_row;
-    -- The fast path of finish_attempt is valid only for an attempt's first holder, so turn it off.
+    -- The fast path of finish_attempt is valid only for the request that started the charge, so turn it off.
     UPDATE payments.orders AS o SET fast_path = false WHERE o.merchant = v_row.merchant AND o.order_id = v_row.order_id AND o.fast_path AND v_row.kind = 'charge';
     RETURN v_row;
 END;

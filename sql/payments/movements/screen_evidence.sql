@@ -34,13 +34,14 @@ BEGIN
                                        p_charge_id => p_attempt.movement_id, p_event_key => p_attempt.movement_id, p_detail => v_detail);
         END IF;
     ELSIF v_outcome IN ('amount_mismatch', 'earlier_payment') AND p_evidence.result IN ('succeeded', 'returned') THEN
-        -- The advice for amount_mismatch is about a payment, so a refund gets another kind of case.
+        -- An amount_mismatch case tells the operator what to do about a payment. That advice does not fit a refund, so
+        -- a refund gets a refunded_twice case.
         v_outcome := CASE WHEN p_attempt.kind = 'refund' THEN 'refunded_twice' ELSE v_outcome END;
         PERFORM payments.open_case(
             p_merchant => p_attempt.merchant, p_kind => v_outcome, p_order_id => p_attempt.order_id,
             p_charge_id => coalesce(p_attempt.of_id, p_attempt.movement_id), p_event_key => v_case_key, p_detail => v_detail);
-        -- The other payment or refund has used up the reference. The attempt fails once an operator has
-        -- resolved the case about it.
+        -- The provider has a different payment or refund under this attempt's reference, so the reference cannot be
+        -- used again. The attempt stays unresolved until an operator has closed the case, and then fails.
         IF EXISTS (SELECT 1 FROM payments.cases AS c
                     WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id AND c.kind = v_outcome
                       AND c.event_key = v_case_key AND c.resolved_at IS NOT NULL)

@@ -1,5 +1,6 @@
--- Claims a key and completes it in the same call, for a request that only returns an existing charge. No attempt
--- belongs to such a key, so the reconciler could not complete the key if the server died between two separate calls.
+-- Claims a key and completes it in one call. This serves a request that starts no attempt and only returns an existing
+-- charge. With two separate calls, the server could die in between and leave the key unfinished. The reconciler would
+-- not repair that, because it completes only keys that have an attempt.
 --
 -- Locks: the key.
 CREATE OR REPLACE FUNCTION payments.store_response(

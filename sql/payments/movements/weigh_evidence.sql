@@ -13,16 +13,16 @@ DECLARE
     v_evidence payments.evidence := p_evidence;
 BEGIN
     IF p_evidence.result = 'not_applied' AND p_evidence.source = 'query' AND p_attempt.rejection_holds_at <= p_now THEN
-        -- The provider rejected the request, so it is not in flight. Enough time has passed since then for a status
-        -- query to show any payment, so "not found" now means a decline.
+        -- The provider rejected the request earlier with an unknown error code. By now, a status query would show the
+        -- payment if there were one, so "not found" means that the rejection was a decline.
         v_evidence.result := 'declined';
     ELSIF p_evidence.result IN ('declined', 'not_applied') AND p_evidence.conclusive IS NOT TRUE
         AND p_attempt.request_state = 'in_flight' AND p_attempt.sent_at + p_evidence.in_flight_window > p_now
     THEN
         v_evidence.result := 'unknown';
     ELSIF p_evidence.result = 'not_applied' AND p_attempt.status = 'processing' AND (p_evidence.resending OR p_attempt.origin = 'automatic') THEN
-        -- No client is waiting to retry this refund. It stays open while the reconciler may resend it; after that it
-        -- fails, which opens a case.
+        -- The provider did not apply this refund, and no client is waiting to retry it. While the reconciler may still
+        -- resend the refund, it stays in doubt. Otherwise it fails, which opens a case.
         v_evidence.result := CASE WHEN p_evidence.resending THEN 'unknown' ELSE 'declined' END;
         v_evidence.conclusive := true;
     ELSIF p_evidence.result = 'returned' AND p_attempt.kind = 'charge' AND p_attempt.status = 'succeeded' THEN
@@ -33,8 +33,9 @@ BEGIN
     ELSIF p_evidence.result = 'succeeded' AND p_attempt.status <> 'succeeded' AND p_attempt.reversal_sent_at IS NOT NULL
         AND (p_evidence.source <> 'operator' OR p_attempt.reversal_sent_at > p_now - c_reversal_time)
     THEN
-        -- A reversal may have returned this payment, or may still return it. Keep the charge pending, and make it due
-        -- to be closed. start_reversal then decides whether to send another reversal or to accept the payment.
+        -- The provider reports a payment, but payonce has sent a reversal, which may have returned the money or may
+        -- still do so. Keep the charge pending, and make it due to be closed. start_reversal then decides whether to
+        -- send another reversal or to accept the payment.
         v_evidence.result := 'pending';
         v_evidence.debiting := true;
         v_evidence.payable_until := p_now;

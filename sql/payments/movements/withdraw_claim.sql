@@ -1,6 +1,6 @@
--- Withdraws a claim that was committed although its server never got the result, for example because the database
--- stalled before the commit. That server has sent nothing to the provider. Neither the key nor the order therefore has
--- to wait for the lease or for an in-flight window.
+-- Withdraws a claim that was committed although the payonce server never got the database's reply. This happens, for
+-- example, when the database stalls before the commit. The server has sent nothing to the provider, so the key and the
+-- order need not stay blocked for the lease or the in-flight window.
 --
 -- Locks: the key, the order, the attempt and the order's stock rows, in that order.
 CREATE OR REPLACE FUNCTION payments.withdraw_claim(p_merchant text, p_key text, p_order_id text, p_token text)
@@ -25,7 +25,8 @@ BEGIN
     ELSIF v_row.status IS DISTINCT FROM 'processing' THEN
         RETURN guard.abandon(p_scope => p_merchant, p_key => p_key, p_fence => v_key.fence);
     END IF;
-    -- The attempt fails as not applied, unless an earlier holder may have sent it. Then it stays in doubt.
+    -- If an earlier request may have sent this attempt to the provider, the attempt stays in doubt. Otherwise it fails
+    -- as not applied.
     PERFORM payments.finish_attempt(
         p_merchant => p_merchant, p_key => p_key, p_fence => v_key.fence, p_order_id => p_order_id, p_movement_id => v_row.movement_id,
         p_evidence => CASE WHEN v_row.token = '' OR v_row.earlier_sent_at IS NOT NULL THEN '{"result": "unknown"}'::jsonb

@@ -1,6 +1,7 @@
--- Finds the charges and refunds that the given idempotency keys started. Movements have no index on the key, because it
--- would slow every charge. Instead, the order ID is read from the key's stored response, for as long as the key exists.
--- The unresolved and the newest movements are scanned as well.
+-- Finds the charges and refunds that the given idempotency keys started. Movements have no index on the key, because
+-- such an index would slow every charge. So the function reads the order ID from the key's stored response, and
+-- searches that order. A key may have no response yet or may have been purged, so it also scans the unresolved
+-- movements and the newest ones.
 --
 -- Plans: enable_sort is off because the planner underestimates how many refunds there are. It would read and sort all
 -- of them to find the newest.

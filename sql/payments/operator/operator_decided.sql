@@ -1,5 +1,5 @@
--- Lists the keys that may have no stored response yet, although their charge or refund is decided or is
--- waiting for the buyer. The reconciler stores that response.
+-- Lists the keys whose charge or refund is pending or has a final status, but whose response may not be stored yet.
+-- The reconciler will store that response, so these keys are left out when an operator lists the keys in doubt.
 CREATE OR REPLACE FUNCTION payments.operator_decided()
 RETURNS TABLE (
     scope text,

@@ -1,5 +1,5 @@
--- Lists the charges or refunds of one merchant or of all, newest first. A charge's ID contains its time, so
--- the primary key provides the order.
+-- Lists the charges or refunds of one merchant or of all, newest first. A charge's ID starts with its creation time,
+-- so the primary key already sorts charges by time.
 CREATE OR REPLACE FUNCTION payments.operator_movements(
     p_kind     text,
     p_merchant text DEFAULT NULL,
@@ -22,10 +22,11 @@ AS $function$
 -- The query is dynamic, so that each combination of filters gets its own plan.
 -- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
 DECLARE
-    -- A page scans at most this many rows. If too few match, the next page continues the scan. Refunds and failed
-    -- charges are read through the index movements_apart, in the order of created_at. Their limit, c_apart, is lower
-    -- because each of them is on a different table page. That index also contains failure_kind, so a filter for failed
-    -- rows skips the others without reading the table.
+    -- One call scans at most c_read rows. If too few match, the next page continues the scan.
+    --
+    -- Refunds and failed charges are read through the index movements_apart, in the order of created_at. Each of these
+    -- rows costs a read of a different table page, so they have the lower limit c_apart. The index also contains
+    -- failure_kind, so a search for failed rows skips the other rows without reading the table.
     c_read  CONSTANT int := 5000;
     c_apart CONSTANT int := 1000;
     v_apart boolean := p_kind = 'refund' OR coalesce(p_status = 'failed', false);

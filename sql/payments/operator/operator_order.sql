@@ -18,8 +18,9 @@ BEGIN
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
-    -- Read the refunded sum before the list of refunds, so that every refund in the sum is also in the list. Otherwise,
-    -- after a double click, the console would report the first click's refund as somebody else's.
+    -- Read the refunded sum before the list of refunds, so that every refund in the sum is also in the list. This
+    -- matters when an operator double-clicks the refund button. If the second request saw the first click's refund
+    -- only in the sum, the console would report that somebody else had refunded the order.
     SELECT * INTO v_paid FROM payments.movements AS m WHERE m.merchant = v_order.merchant AND m.movement_id = v_order.paid_charge_id;
     v_sums := payments.sum_repayments(p_charge => v_paid);
     SELECT coalesce(jsonb_object_agg(k.kind || 's', k.list), '{}') INTO v_movements

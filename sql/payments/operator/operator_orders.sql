@@ -1,8 +1,8 @@
 -- Lists the orders of one merchant or of all, newest first.
 --
--- No index covers all orders by time, because it would slow every payment. If no filter has an index, the list is built
--- from two sources. Most orders were created together with their only charge, and are found by the time in that
--- charge's ID. The rest are found through the partial index orders_exceptions.
+-- There is no index of all orders by time, because it would slow every payment. Unless a filter can use another index,
+-- the list is therefore built from two sources. Most orders were created together with their only charge, and are
+-- found by the time in that charge's ID. The rest are found through the partial index orders_exceptions.
 CREATE OR REPLACE FUNCTION payments.operator_orders(
     p_merchant text DEFAULT NULL,
     p_status   text DEFAULT NULL,

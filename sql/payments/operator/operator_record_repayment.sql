@@ -48,8 +48,8 @@ BEGIN
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
     SELECT * INTO v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_id;
     v_sums := payments.sum_repayments(p_charge => v_charge);
-    -- Find the refund that the repayment replaces, because that refund could otherwise repay the buyer a second time. A
-    -- queued refund is preferred. Otherwise it is the newest failed refund, which the shop may retry.
+    -- Find the refund that this repayment replaces, which could otherwise repay the buyer a second time. Take a queued
+    -- refund if there is one. Otherwise take the newest failed refund, because the shop may retry it.
     SELECT * INTO v_replaced
       FROM payments.movements AS m
      WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.of_id = v_charge.movement_id
@@ -66,12 +66,13 @@ BEGIN
         WHEN v_row.origin <> 'manual' OR v_row.amount <> p_amount OR v_row.status = 'failed' THEN 'reference_used'
         WHEN v_row.movement_id IS NOT NULL THEN 'exists'
         WHEN v_sums.running THEN 'refund_in_progress'
-        -- The money has already been paid out, so neither a dispute nor a pending refund prevents recording it. The
-        -- repayment changes the advice in the dispute's case. If the pending refund succeeds and the buyer then has too
-        -- much, a case opens.
+        -- The operator has already paid the buyer, so the repayment is recorded even if the payment has a dispute or a
+        -- pending refund. A dispute's case then gives different advice. If a pending refund succeeds later and the
+        -- buyer has received too much, a case opens.
         WHEN p_amount <= v_charge.amount - v_sums.refunded + v_pending THEN 'recorded'
-        -- After a loss of commits, the operator may be entering a repayment whose first record was lost. Refunds may
-        -- have used up the payment since. Record the repayment anyway; the excess opens a case.
+        -- After a loss of commits, the operator may be entering a repayment again because its record was lost.
+        -- Meanwhile, other refunds may have returned the rest of the payment. Record the repayment anyway. A case then
+        -- opens, because the buyer has received too much.
         WHEN p_amount <= v_charge.amount AND (payments.weigh_loss(p_charge => v_charge, p_refund => NULL)).in_flight_until IS NOT NULL THEN 'recorded'
         ELSE 'exceeds_payment' END;
     IF v_outcome <> 'recorded' THEN

@@ -1,4 +1,4 @@
--- Journals who started a manual refund and why, once per refund.
+-- Journals which operator started a refund and why, once per refund.
 --
 -- Locks: the order.
 CREATE OR REPLACE FUNCTION payments.operator_refund(p_order_id text, p_refund_id text, p_actor text, p_reason text, p_merchant text DEFAULT NULL)

@@ -37,8 +37,9 @@ BEGIN
         WHEN v_case.resolved_at IS NOT NULL THEN 'resolved'
         WHEN v_state ->> 'extra' <> 'refundable' THEN v_state ->> 'extra'
         WHEN (v_state ->> 'returned')::bigint IS DISTINCT FROM p_returned THEN 'changed'
-        -- After a loss of commits, either of the order's two payments may have a refund that the database no longer
-        -- knows. The request is therefore refused until the recovery has checked the order.
+        -- Lost commits may have included a refund of either of the order's two payments. Refuse the request while the
+        -- recovery window is open. A narrowed window (see track_recovery) refuses it only if the order still needs a
+        -- look-up.
         WHEN v_charge.created_at < (payments.get_recovery()).detected_at
              AND ((payments.get_recovery()).narrowed_at IS NULL
                   OR payments.needs_lookup(p_merchant => p_merchant, p_order_id => v_case.order_id, p_provider => '*')) THEN 'recovering'

@@ -1,6 +1,6 @@
--- Marks a repayment that an operator recorded as failed, because the transfer came back or the record was a mistake. As
--- with any failed refund, its amount becomes refundable again, the merchant gets the event refund_failed, and a
--- refund_failed case opens.
+-- Reverses a repayment that an operator recorded, because the bank transfer came back or the record was a mistake. The
+-- repayment becomes a failed refund, with the usual effects: its amount is refundable again, the merchant gets the
+-- event refund_failed, and a refund_failed case opens.
 --
 -- Locks: the order, then its movements.
 CREATE OR REPLACE FUNCTION payments.operator_reverse_repayment(p_merchant text, p_order_id text, p_reference text, p_actor text, p_reason text)

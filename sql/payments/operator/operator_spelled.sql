@@ -1,5 +1,6 @@
--- Finds order, charge and refund IDs regardless of letter case. The indexes are case-sensitive, so it extends
--- a prefix one letter at a time and keeps only the spellings that some ID starts with.
+-- Finds order, charge and refund IDs regardless of letter case, although their indexes are case-sensitive. It takes
+-- p_text one letter at a time and tries each letter in both cases. For "ab" it tries "a" and "A", drops a spelling if
+-- no ID starts with it, and then adds "b" and "B" to the spellings that are left.
 CREATE OR REPLACE FUNCTION payments.operator_spelled(p_text text)
 RETURNS text[]
 LANGUAGE plpgsql

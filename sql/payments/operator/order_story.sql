@@ -1,4 +1,5 @@
--- Returns an order's timeline. Replays, conflicts and mismatches write nothing, so they do not appear.
+-- Returns an order's timeline. A request that got a replay, or that the guard rejected as a conflict or a mismatch,
+-- wrote nothing and does not appear.
 CREATE OR REPLACE FUNCTION payments.order_story(p_order_id text, p_merchant text DEFAULT NULL)
 RETURNS TABLE (
     at      timestamptz,

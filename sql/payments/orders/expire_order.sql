@@ -18,8 +18,8 @@ BEGIN
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
-    -- Clear the due_at of an expired order, even if the order cannot close yet. An unresolved charge has its own
-    -- due_at, and the order closes when that charge ends.
+    -- If the order has expired, clear its due_at even if an unresolved charge still keeps the order open. That charge
+    -- has its own due_at, and the order closes when the charge has a result.
     UPDATE payments.orders AS o SET due_at = CASE WHEN o.expires_at > v_now THEN o.expires_at END
      WHERE o.merchant = p_merchant AND o.order_id = p_order_id;
     RETURN payments.settle_order(p_merchant => p_merchant, p_order_id => p_order_id);

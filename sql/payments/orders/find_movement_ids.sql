@@ -1,6 +1,6 @@
 -- Finds a merchant's charges, refunds or disputes by an ID that the provider shows: our reference, or an ID that the
--- provider assigned. If the ID belongs to an earlier attempt of a refund, the result is the attempt that represents
--- that refund now.
+-- provider assigned. A refund can have several attempts. If the ID belongs to a superseded attempt, the result is the
+-- refund's current attempt.
 CREATE OR REPLACE FUNCTION payments.find_movement_ids(p_merchant text, p_kind text, p_number text, p_trade_no text)
 RETURNS text[]
 LANGUAGE plpgsql

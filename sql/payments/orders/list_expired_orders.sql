@@ -1,5 +1,5 @@
--- Lists the orders whose expiry or stock reservation is due, for expire_order. An order with an open charge is not
--- listed, because it is updated when that charge ends. This function takes no lock.
+-- Lists the orders that have expired or whose stock reservation has run out, for expire_order. An order with an open
+-- charge is not listed, because it is updated when that charge has a result. This function takes no lock.
 CREATE OR REPLACE FUNCTION payments.list_expired_orders(p_batch int DEFAULT 100, p_node text DEFAULT '')
 RETURNS TABLE (merchant text, order_id text)
 LANGUAGE plpgsql

@@ -1,9 +1,8 @@
 -- Retries a merchant's failed events early, because the merchant's endpoint has just accepted another event. Each call
 -- reads one page of the backlog. It makes the events of an order due together, so that they stay in sequence.
 --
--- These early retries have their own backoff, which doubles until it is longer than the regular backoff. If the
--- endpoint always rejects one event, that event therefore gets at most nine early retries, however many other events
--- succeed.
+-- The early retries have their own backoff, which doubles until it is longer than the regular backoff. So an event
+-- that the endpoint always rejects gets at most nine early retries, however many other events succeed.
 --
 -- Locks: the events that it makes due. It skips events that are already locked.
 CREATE OR REPLACE FUNCTION payments.advance_backlog(p_merchant text, p_after timestamptz, p_limit int)
@@ -18,8 +17,8 @@ AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
     v_now      timestamptz := clock_timestamp();
-    -- Skip events that will be due within one lease. Every first delivery in progress is such an event, so the query
-    -- below reads nothing for a healthy endpoint.
+    -- Skip events that will be due within one lease anyway. That includes every event whose first delivery is in
+    -- progress, so the query below reads no rows while the endpoint is healthy.
     v_after    timestamptz := greatest(p_after, v_now + c_lease);
     v_orders   text[];
     v_last     timestamptz;

@@ -13,9 +13,9 @@ SET jit = off
 AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
-    -- A failing event holds back the later events of its order for this long. Even with the polling interval added, the
-    -- delay stays under a minute. After that time, the failing event still goes first whenever it is due or in flight,
-    -- which keeps a backlog in sequence.
+    -- When an event cannot be delivered, the later events of its order wait for it this long. Even with the polling
+    -- interval added, they are delayed by less than a minute. After that, they wait only while the failing event is
+    -- due or being delivered, so that a backlog is still sent in sequence.
     c_hold  CONSTANT interval := interval '55 seconds';
     v_now    timestamptz := clock_timestamp();
     v_due_at timestamptz;

@@ -1,5 +1,5 @@
--- Returns an outbox row with the facts that are read at delivery: the order's metadata, the refund's attempt, and a case's
--- resolution or present state.
+-- Returns an outbox row as JSON, and adds the facts that are looked up at delivery time: the order's metadata, the
+-- attempt number of a refund, and the resolution or current state of a case.
 CREATE OR REPLACE FUNCTION payments.describe_event(p_event payments.outbox)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -28,9 +28,9 @@ BEGIN
                 'state', payments.describe_open_case(p_merchant => p_event.merchant, p_case_id => (v_payload ->> 'case_id')::bigint));
         END IF;
         IF v_payload ->> 'kind' = 'refunded_at_provider' AND v_status = 'paid' THEN
-            -- The status "paid" does not reflect the refund, because the refund is not recorded in this database. The
-            -- shop may already have received that refund's event before commits were lost. Give this event the lowest
-            -- possible sequence number, so that it cannot overwrite the shop's newer status.
+            -- This case reports a refund that the database had not recorded, so the event's order status still says
+            -- "paid". The shop may know better: it may have received the refund's own event before commits were lost.
+            -- Give this event the lowest possible sequence number (as_of), so that the shop keeps its newer status.
             SELECT least(v_as_of, greatest(max(e.created_at) + interval '1 microsecond', (
                        SELECT m.created_at FROM payments.movements AS m WHERE m.merchant = p_event.merchant AND m.movement_id = v_order.paid_charge_id)))
               INTO v_as_of

@@ -34,15 +34,16 @@ BEGIN
 
     IF p_kind IN ('refund_notice', 'refund_failed') THEN
         SELECT * INTO STRICT v_refund FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_reference;
-        -- If another attempt of this refund has not failed, the failure event is stored as withdrawn, because sending
-        -- it could make the shop refund again. If all attempts have failed, the event is sent even for an older
-        -- attempt, whose late success the shop may have recorded.
+        -- The failed attempt may be an older one of its refund (superseded). If another attempt has not failed, store
+        -- the event as withdrawn, because it could make the shop refund again. If all attempts have failed, send the
+        -- event, because the shop may have recorded a late success of this attempt.
         IF p_kind = 'refund_failed' AND v_refund.superseded THEN
             SELECT bool_or(m.status <> 'failed') INTO v_outdated
               FROM payments.movements AS m
              WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND coalesce(m.retry_of, m.movement_id) = coalesce(v_refund.retry_of, p_reference);
         END IF;
-        -- Withdraw the events that this one supersedes. Another attempt's refund_notice is kept, because that money did move.
+        -- Withdraw the refund's earlier events that the new event makes obsolete. The success event (refund_notice) of
+        -- another attempt is kept, because that attempt's money did move.
         UPDATE payments.outbox AS e
            SET withdrawn_at = v_now
           FROM payments.movements AS m

@@ -32,8 +32,9 @@ BEGIN
         RAISE EXCEPTION 'p_limit must be 1 to 1000, and p_after at least 0' USING ERRCODE = 'IK101';
     END IF;
     PERFORM pg_advisory_xact_lock(962817355, hashtext(p_merchant));
-    -- A cursor that matches no event was issued before a restore. Reading starts a day earlier, so that no event is skipped even
-    -- if this server's clock is behind.
+    -- If the cursor matches no event, it may have been issued before the database was restored. The restored
+    -- database's clock may be behind, which gives new events lower positions than the cursor. Start reading a day
+    -- earlier, so that none of them is skipped.
     IF NOT EXISTS (
         SELECT 1 FROM payments.outbox AS e
          WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant AND e.feed_position = p_after) THEN
@@ -42,8 +43,8 @@ BEGIN
 
     SELECT greatest(v_clock, max(e.feed_position)) INTO v_position FROM payments.outbox AS e
      WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant;
-    -- The loop repeats only if it held back an event that is in doubt, because that leaves room in the page for another
-    -- event.
+    -- Each pass numbers the new events and then fills the page. An event that is held back (is_event_in_doubt) leaves
+    -- room in the page, so the loop then makes another pass.
     LOOP
         FOR v_event IN
             SELECT n.* FROM payments.outbox AS n

@@ -54,8 +54,8 @@ BEGIN
         v_task.task := 'skip';
         v_row.due_at := least(v_key.lease_until, v_now + interval '10 seconds');
     ELSIF v_row.status = 'pending' AND payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id) THEN
-        -- After a loss of commits, wait until the order has been looked up at the providers. The look-up reads all of
-        -- the order's payments before any of them is counted as paying the order.
+        -- After a loss of commits, the order may have payments that the database does not know. Wait for the order's
+        -- look-up at the providers, which reads all of them before one is chosen to pay the order.
         v_task.task := 'skip';
         v_row.due_at := v_now + interval '10 seconds';
     ELSIF v_turn > v_now THEN
@@ -69,7 +69,7 @@ BEGIN
         IF NOT FOUND THEN
             RETURN NULL;
         END IF;
-        -- The key keeps its own TTL: the client was promised replays for that long.
+        -- Restart the key's TTL with its original length, because the client was promised replays for that long.
         UPDATE guard.idempotency_keys AS k
            SET fence = k.fence + 1, locked_at = v_now, lease_until = v_now + p_lease,
                expires_at = v_now + greatest(v_key.expires_at - v_key.locked_at, p_lease)

@@ -7,23 +7,27 @@
 --   - immediately, for an automatic refund;
 --   - when its turn comes, for a queued refund (queue_refund).
 --
--- After that, schedule_query sets due_at. The wait depends on the attempt's status and on how often the reconciler has
--- claimed it. A change of status does not reset that count.
---   processing, in_doubt  The wait doubles from 2 seconds up to 1 hour. One query falls just after the in-flight window ends.
+-- After that, schedule_query sets due_at. The wait depends on the attempt's status, and grows each time the reconciler
+-- claims the attempt. A change of status does not reset the number of claims.
+--   processing, in_doubt  The wait doubles from 2 seconds up to 1 hour. One query comes just after the in-flight
+--                         window ends.
 --   pending refund        The wait doubles from 1 minute up to 1 day.
---   pending charge        The wait grows by half from 5 seconds up to 1 day. It is cut short when the charge should close,
---                         and the close is then repeated until it succeeds. The wait is 4 seconds for a debit in progress that
---                         expires within 2 minutes, and for a direct debit in the 2 minutes after it has expired.
---   succeeded, failed     There is no query, unless needs_rechecks asks for three: after waits of 10 minutes, 2 hours and 1 day.
+--   pending charge        The wait grows by 50% each time, from 5 seconds up to 1 day. It ends early when the charge
+--                         is due to be closed, and closing is retried until it succeeds.
+--   debit in progress     The wait is 4 seconds in the last 2 minutes before the debit expires. For a direct debit,
+--                         it stays at 4 seconds for 2 more minutes. At other times it is as for a pending charge.
+--   succeeded, failed     There is no query, unless needs_rechecks asks for rechecks. There are then three, after
+--                         waits of 10 minutes, 2 hours and 1 day.
 --
--- A recheck is a query of an attempt that already has a final status. A query that fails does not count as a recheck.
--- Unless the attempt is in doubt, a failed query may be repeated sooner than the table says: the wait is then as long
--- as queries have been failing, and at least 1 minute. Rechecks are dropped after 30 days of failed queries
--- (decide_check).
+-- A recheck is a query of an attempt that already has a final status. A query that fails does not use up a recheck,
+-- but the remaining rechecks are dropped after 30 days of failed queries (decide_check).
 --
--- A provider's Retry-After postpones the next planned query (apply_evidence). The following functions ignore it, and
--- make an attempt due immediately:
---   - request_status_query, even for a final attempt, but not for an attempt that is processing or for an external charge;
+-- For an attempt that is not in doubt, a failed query may be repeated sooner than the table says. The wait then equals
+-- the time for which queries have been failing, and is at least 1 minute.
+--
+-- A provider's Retry-After postpones the next planned query (apply_evidence). The following functions make an attempt
+-- due immediately, even during a Retry-After:
+--   - request_status_query, for any attempt except an external charge, a manual repayment or one that is processing;
 --   - cancel_order and credit_payment, for an order's pending charges;
 --   - operator_ask, for an attempt that has a query planned.
 --

@@ -26,15 +26,16 @@ BEGIN
     ELSIF p_attempt.debiting AND p_attempt.payable_until <= v_now + interval '2 minutes'
         AND p_attempt.payable_until >= v_now - (CASE WHEN p_attempt.direct THEN interval '2 minutes' ELSE interval '0' END)
     THEN
-        -- If a debit expires this soon, its buyer is waiting, as at a point of sale, so query it often. A direct debit
-        -- is also queried often just after it expires, while the buyer waits for it to be closed.
+        -- A debit that expires within two minutes has a buyer who is waiting, for example at a till, so query it
+        -- often. A direct debit is also queried often for two minutes after it expires, because the buyer is then
+        -- waiting for it to be closed.
         RETURN v_now + interval '4 seconds';
     END IF;
 
     v_wait := least(interval '5 seconds' * pow(1.5::float8, v_count), '1 day');
     SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_attempt.merchant AND o.order_id = p_attempt.order_id;
-    -- Query no later than when the charge should close. Once that time has passed, the wait is limited to how long the
-    -- close is overdue, or to 30 seconds if that is longer.
+    -- If the charge has a deadline ahead, the wait ends at that deadline, so that the charge is closed on time. If the
+    -- deadline has passed, the wait is at most the time since the deadline, but this limit is never below 30 seconds.
     FOREACH v_deadline IN ARRAY ARRAY[v_order.expires_at, v_order.cancelled_at, payments.closes_at(p_order => NULL, p_charge => p_attempt)] LOOP
         IF isfinite(v_deadline) THEN
             v_wait := least(v_wait, CASE WHEN v_deadline > v_now THEN v_deadline - v_now ELSE greatest(v_now - v_deadline, '30 seconds') END);

@@ -1,5 +1,6 @@
--- Counts the attempts that wait for a status query at providers other than p_providers. A server that has only
--- p_providers cannot resolve them. Attempts that only wait for a recheck are not counted.
+-- Counts the attempts that a server cannot resolve, because they need a status query at a provider that is not among
+-- its configured providers (p_providers). Attempts that already have a final status and only wait for a recheck are
+-- not counted.
 CREATE OR REPLACE FUNCTION payments.unasked(p_providers text[])
 RETURNS jsonb
 LANGUAGE plpgsql

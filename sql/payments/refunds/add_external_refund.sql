@@ -21,9 +21,12 @@ DECLARE
     v_failed payments.movements;
     v_row    payments.movements;
 BEGIN
-    -- Use the refund's reference at the provider as its refund ID, unless another refund has that ID. start_refund then
-    -- recognizes that this refund exists. A full refund without a reference gets an ID made from its charge's ID.
-    -- get_movement finds the refund by that ID even after adopt_refund has renamed it.
+    -- Try three refund IDs in turn, and use the first that is free:
+    --   1. The refund's reference at the provider, without our prefix. If a client then requests a refund with that
+    --      ID, start_refund sees that it exists.
+    --   2. For a full refund, an ID made from the charge's ID. get_movement finds the refund by that ID even after
+    --      adopt_refund has renamed it.
+    --   3. A random ID.
     FOREACH v_ref IN ARRAY ARRAY[p_number, CASE WHEN p_amount = p_charge.amount THEN 'rf_' || substr(p_charge.movement_id, 4) END,
                                  'rf_' || replace(gen_random_uuid()::text, '-', '')] LOOP
         CONTINUE WHEN (char_length(v_ref) <= 64) IS NOT TRUE;

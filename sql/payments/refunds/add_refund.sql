@@ -1,7 +1,7 @@
--- Stores a refund attempt. An attempt that failed as unsent or refused is reopened under the same reference, because a
--- new reference could refund twice. There are two exceptions: the provider accepts no further try under that reference
--- (spent), or the refund's money came back (returned). A new attempt with a new reference then supersedes the failed
--- one.
+-- Stores a refund attempt. If the refund's previous attempt failed as unsent or refused, that attempt is reopened
+-- under the same reference, because a new reference could refund twice. A new attempt with a new reference supersedes
+-- the failed one in two situations: the provider accepts no further try under the old reference (spent), or the refund
+-- was accepted and its money came back (returned).
 --
 -- The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.add_refund(

@@ -15,8 +15,9 @@ BEGIN
         IF p_before.status = 'failed' AND p_after.status <> 'failed' AND p_before.origin IN ('client', 'automatic')
             AND p_before.request_state = 'settled'
         THEN
-            -- The refund had failed with no request in flight. If commits were lost after that failure, the new result
-            -- comes from a client's retry whose record was lost. It is then not treated as a late success.
+            -- The refund had failed with no request in flight, and yet the provider reports it as pending or
+            -- succeeded. If commits were lost after the failure, the cause is a retry whose record was lost. Then
+            -- treat the report as the ordinary result of that retry, and not as a late success.
             v_before := CASE WHEN (payments.weigh_loss(p_charge => NULL, p_refund => p_before)).lost_at > p_before.updated_at
                              THEN 'processing' ELSE 'failed' END;
         END IF;

@@ -1,9 +1,10 @@
 -- Decides whether a new refund must wait because another refund of the same payment has no result yet. It usually must
 -- wait, because the new request may be the same refund under another key.
 --
--- The exception is a refund in doubt whose reference cannot be sent again, for example after Stripe has stored a 500
--- for it. No request can resolve such a refund, and it may stay in doubt for a day. It therefore delays only refunds of
--- the same amount. Its own amount stays reserved (sum_repayments).
+-- The exception is an earlier refund that is in doubt and whose reference cannot be sent again (spent). For example,
+-- Stripe may have stored a 500 for the reference, which it would replay. No retry can resolve such a refund, and it
+-- may stay in doubt for a day. It therefore delays only new refunds of the same amount. Its own amount stays reserved
+-- (sum_repayments).
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.awaits_other_refund(p_charge payments.movements, p_amount bigint)

@@ -1,5 +1,5 @@
--- Returns the client's refund ID, or derives one from the request. The derived ID includes the number of the key's
--- earlier refunds on this order, so a key that is used again after its TTL gets a new ID.
+-- Returns the client's refund ID, or derives one from the request. One input of the derived ID is how many refunds the
+-- key has already made on this order. A key that is used again after its TTL therefore gets a new ID.
 CREATE OR REPLACE FUNCTION payments.derive_refund_id(p_order_id text, p_request payments.movements)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,11 +1,12 @@
 -- Reports whether the buyer has received the money of a failed refund in another way, so that retrying the refund would
 -- repay the buyer twice.
 --
--- An operator can record a manual repayment, which is one made outside the provider. If a refund of the same amount has
--- already failed, the repayment is stored as an attempt of that refund. This function covers the two other situations:
---   - Since the refund was first requested, separate manual repayments were recorded that add up to its amount.
---   - The failed refund is itself a manual repayment that was reversed, and another refund of the same amount has not
---     failed.
+-- An operator can repay the buyer outside the provider, and record that as a manual repayment. If a refund of the same
+-- amount has already failed, the repayment is stored as an attempt of that refund, so no check is needed here. This
+-- function returns true in two other situations:
+--   - Manual repayments that add up to the refund's amount were recorded after the refund was first requested.
+--   - The failed refund is itself a manual repayment that was reversed, and the payment has another refund of the same
+--     amount that has not failed.
 CREATE OR REPLACE FUNCTION payments.is_refund_replaced(p_merchant text, p_order_id text, p_refund_id text)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,6 +1,7 @@
--- Reports whether a refund and a manual repayment may have paid the same debt. A manual repayment is one that an
--- operator made outside the provider and then recorded. No provider knows of it, so only a case can reveal the
--- duplicate. p_refund has just succeeded, and may be either of the two.
+-- Reports whether the buyer may have been paid twice for the same thing: once by a refund, and once by a manual
+-- repayment. A manual repayment is one that an operator made outside the provider and then recorded. The provider does
+-- not know of it and cannot prevent the duplicate, so payonce must open a case. p_refund has just succeeded, and may
+-- be either the refund or the repayment.
 --
 -- If p_refund is a refund through the provider, it may duplicate:
 --   - a repayment of the same amount;

@@ -11,8 +11,8 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    -- Skip a refund whose response is stored, which has the fencing token 0. Also skip a refund that was in flight or
-    -- was queried, because settle_refund has opened its case.
+    -- If the refund's fencing token is 0, its response is stored and the client can see the failure. If the refund was
+    -- in flight or the reconciler has queried it, settle_refund has already opened the case. Skip both.
     IF (p_refund.kind = 'refund' AND p_refund.status = 'failed' AND p_refund.failure_kind <> 'unsent' AND p_refund.fence <> 0
         AND NOT p_refund.superseded AND p_refund.request_state <> 'in_flight' AND p_refund.inquiries = 0) IS NOT TRUE
     THEN

@@ -55,7 +55,8 @@ BEGIN
      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND coalesce(m.retry_of, m.movement_id) = v_id
        AND m.superseded = (m.movement_id = v_current.movement_id);
 
-    -- Cases that call for a refund record the refunded total, so that an operator sees how much has already gone back.
+    -- Some open cases advise the operator to refund the payment. Store the refunded total in them, so that the
+    -- operator sees how much has already gone back.
     UPDATE payments.cases AS c
        SET detail = c.detail || jsonb_build_object('refunded', v_total)
      WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id AND c.resolved_at IS NULL
@@ -68,8 +69,8 @@ BEGIN
            SET resolved_at = v_now
          WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.resolved_at IS NULL AND c.detail ->> 'refund_id' = v_id
            AND (c.kind = 'refund_failed' OR c.kind = 'refund_undelivered' AND p_refund.status = 'succeeded');
-        -- After lost commits, the event about the earlier failure may have been held back, because this retry might
-        -- exist (is_event_in_doubt). The retry is now known, so withdraw that event.
+        -- After a loss of commits, the refund_failed event of an earlier failure is held back in case the refund has a
+        -- lost retry (is_event_in_doubt). A retry is now known to exist, so withdraw that event.
         IF p_refund.status = 'pending' AND (payments.weigh_loss(p_charge => NULL, p_refund => NULL)).lost_at IS NOT NULL THEN
             UPDATE payments.outbox AS e
                SET withdrawn_at = v_now
@@ -77,8 +78,8 @@ BEGIN
              WHERE e.merchant = p_refund.merchant AND e.order_id = p_refund.order_id AND e.kind = 'refund_failed' AND e.withdrawn_at IS NULL
                AND m.merchant = e.merchant AND m.movement_id = e.reference AND coalesce(m.retry_of, m.movement_id) = v_id;
         END IF;
-        -- The refund of an excess payment gets no event. It does not change the order, and payment_not_taken has
-        -- already reported that payment.
+        -- The shop gets no event for the refund of an excess payment. Such a refund does not change the order, and the
+        -- event payment_not_taken has already told the shop about that payment.
         IF p_refund.status = 'succeeded' AND p_refund.of_id = v_order.paid_charge_id THEN
             PERFORM payments.emit_event(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id, p_kind => 'refund_notice',
                                         p_reference => p_refund.movement_id);
@@ -100,11 +101,12 @@ BEGIN
                                                p_event_key => payments.derive_case_key(p_attempt => p_refund, p_kind => v_kind));
         END IF;
     ELSIF p_before <> 'failed' AND (p_refund.failure_kind <> 'unsent' OR v_unseen) THEN
-        -- A failed refund emits refund_failed. The exception is a refund that the provider never applied and whose
-        -- client is still waiting, because that client gets 502 or 503 and retries.
+        -- A failed refund emits refund_failed. The condition above leaves out a refund that the provider never applied
+        -- while its client is still waiting, because that client gets 502 or 503 and retries.
         IF v_unseen THEN
-            -- A retry may have reopened this attempt after an earlier failure. The client is waiting for the new
-            -- result, so withdraw the earlier failure's event and emit a new one.
+            -- This attempt may have failed before and been reopened by a retry. emit_event would then drop the new
+            -- refund_failed as a duplicate, although the client may learn of this failure in no other way. So withdraw
+            -- the earlier event first.
             UPDATE payments.outbox AS e
                SET withdrawn_at = v_now
              WHERE e.merchant = p_refund.merchant AND e.order_id = p_refund.order_id AND e.kind = 'refund_failed'

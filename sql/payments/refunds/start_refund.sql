@@ -35,8 +35,8 @@ SET lock_timeout = '250ms'
 AS $function$
 DECLARE
     c_patience  CONSTANT interval := interval '5 seconds';
-    -- A server of version 0.4.0 passes p_checked instead of p_listed and p_queried, and has already decided that its
-    -- list of the provider's refunds is complete.
+    -- A server of version 0.4.0 passes p_checked instead of p_listed and p_queried. Such a server has already decided
+    -- that it knows all of the provider's refunds, so it is not asked to list them again.
     c_listed    CONSTANT text := coalesce(p_listed, CASE WHEN p_checked IS NOT NULL THEN 'no_list' END);
     c_queried   CONSTANT text := coalesce(p_queried, p_checked);
     v_claim     guard.result;
@@ -67,8 +67,9 @@ BEGIN
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
     v_prefix := coalesce(p_accounts #>> ARRAY[v_charge.account, 'prefix'], '');
     IF v_charge.account = '' AND p_accounts ? p_merchant AND payments.get_node_role() <> 'single' THEN
-        -- On Citus, no unique index spans the merchants of the shared account, so two could choose the same
-        -- reference. A null prefix makes the refund use a derived reference, which is unique.
+        -- Several merchants use the shared provider account, and two of them may choose the same refund ID. On Citus,
+        -- no unique index spans merchants to catch that. With a null prefix, the refund gets a derived reference,
+        -- which is unique, instead of one made from the refund ID.
         v_prefix := NULL;
     END IF;
     IF payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => coalesce(v_charge.provider, '*')) THEN
@@ -77,8 +78,9 @@ BEGIN
         RETURN payments.reject_request(p_request => v_request, p_outcome => 'order_unknown', p_attempt => NULL);
     END IF;
 
-    -- Find the attempt that represents this refund. If the request has no refund_id, look for an attempt that this key
-    -- started and that never got a stored response. It counts even if the key has expired or been released since.
+    -- Find the current attempt of this refund, if there is one. If the request has no refund_id, look for an attempt
+    -- that this key started and that never got a stored response. Such an attempt counts even if the key has expired
+    -- or been released since.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.kind = 'refund' AND NOT m.superseded
@@ -115,16 +117,18 @@ BEGIN
     THEN
         v_outcome := 'refund_in_progress';
     ELSIF v_loss.ask_first AND (c_listed IS NULL OR c_listed = 'applied' AND v_in_flight > interval '0') THEN
-        -- Lost commits may hide refunds, so ask for the provider's list. Querying only the next reference is not
-        -- enough: a declined attempt may leave no trace at the provider, and a lost attempt after it would be missed.
+        -- The payment may have refunds whose records were lost, so have the caller read the provider's list of
+        -- refunds. A query for only the next attempt's reference would not do. That attempt may have been declined
+        -- without a trace at the provider, and the attempt after it may have succeeded.
         v_result := payments.reject_request(p_request => v_request, p_outcome => 'list_first', p_attempt => v_charge);
         v_result.retry_after_ms := ceil(extract(epoch FROM v_in_flight) * 1000)::int;
         RETURN v_result;
     ELSIF v_row.status = 'failed' AND (v_row.origin = 'legacy' OR v_row.request_state = 'in_flight')
         AND v_row.movement_id IS DISTINCT FROM c_queried
     THEN
-        -- Either a legacy row recorded this failure, or only the end of the in-flight window proved it. The provider
-        -- may have applied the refund after all, so the caller must query it before the refund is sent again.
+        -- This failure is uncertain: the row is from before schema version 9 (legacy), or the refund failed only
+        -- because its in-flight window ended. The provider may have applied the refund after all, so the caller must
+        -- query the provider before the refund is sent again.
         v_outcome := 'query_first';
     ELSIF v_sums.disputed > 0 THEN
         v_outcome := 'charge_disputed';

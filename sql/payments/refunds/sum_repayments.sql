@@ -1,6 +1,6 @@
--- Adds up how much of a payment has been repaid, and how much is left to refund. This is the only function that
--- computes those sums. It counts payonce's own refunds, refunds from the provider's dashboard, repayments that an
--- operator recorded, and disputes, even if they are not final yet.
+-- Adds up how much of a payment has been repaid, and how much is left to refund. It counts payonce's own refunds,
+-- refunds from the provider's dashboard, repayments that an operator recorded, and disputes, even if they are not
+-- final yet.
 CREATE OR REPLACE FUNCTION payments.sum_repayments(
     p_charge       payments.movements,
     OUT refunded   bigint,
@@ -29,9 +29,9 @@ BEGIN
       FROM payments.movements AS m
      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id;
 
-    -- Some repayments appear only on a statement, and are stored only as a case. They still count after an operator has
-    -- resolved that case. A repayment's statement line has a negative amount, and a line that reverses it has a
-    -- positive amount.
+    -- Some refunds and chargebacks appear only on a statement, so payonce has a case for them but no movement. They
+    -- count even after an operator has resolved the case. The case has the statement line's amount, which is negative
+    -- for money that went to the buyer, and positive for a line that reverses it.
     SELECT greatest(-sum(l.amount) FILTER (WHERE c.kind = 'unknown_refund'), 0)::bigint,
            greatest(-sum(l.amount) FILTER (WHERE c.kind = 'disputed' AND NOT v_has_dispute), 0)::bigint
       INTO unrecorded, v_charged
@@ -40,8 +40,8 @@ BEGIN
        AND (c.resolved_at IS NULL OR c.resolved_by IS NOT NULL)
        AND (c.detail ->> 'provider', c.detail ->> 'currency') = (p_charge.provider, p_charge.currency)
        AND (c.detail ->> 'trade_no' = p_charge.trade_no OR c.detail ->> 'number' = p_charge.number)
-       -- Skip a line whose refund has been recorded since. Its case stays open until the next review of the statements,
-       -- and would count the refund twice.
+       -- Skip a case if its refund has been stored as a movement since. The case stays open until statement_review
+       -- next runs, and until then the refund would be counted twice.
        AND NOT EXISTS (SELECT 1 FROM payments.movements AS m
                         WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
                           AND (c.kind = 'unknown_refund' AND m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual'

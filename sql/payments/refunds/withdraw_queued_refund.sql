@@ -1,6 +1,6 @@
 -- Takes a refund out of the queue, so that the reconciler never sends it. The reconciler still queries the refund once
--- at its planned time, because lost commits may hide that it was sent. The shop gets no refund_failed event, because
--- that event would make it retry the refund.
+-- at its planned time, in case it was sent and the record of that was lost. The shop gets no refund_failed event,
+-- because that event would make it retry the refund.
 --
 -- The caller has locked the order, and stores the attempt that replaces this one.
 CREATE OR REPLACE FUNCTION payments.withdraw_queued_refund(p_refund payments.movements)

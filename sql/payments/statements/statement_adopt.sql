@@ -1,6 +1,7 @@
--- Links the lines that schema version 7 stored to their import. That version also did not store all the IDs from which
--- a line's key is now derived. If a new line is about the same money as an old one, the old line therefore gets the new
--- line's key. Otherwise the money would count twice.
+-- Upgrades the statement lines that schema version 7 stored, for the days around a new import. It does two things:
+--   - Those lines have no import_id, so it links them to their import.
+--   - Those lines lack some of the IDs from which line_key is derived. If an old line and a new line are about the
+--     same transaction, it gives the old line the new line's key. Otherwise the transaction would count twice.
 CREATE OR REPLACE FUNCTION payments.statement_adopt(p_import payments.statement_imports)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,6 +1,6 @@
--- Stores the current figures on a sign-off that has none, so that later changes become visible. figures_at records
--- that the figures are newer than the sign-off. Each call handles one month, because it reads all the lines of that
--- month.
+-- Finds a month that was signed off without stored figures, and stores its current figures, so that later changes to
+-- the month become visible. figures_at shows that they were taken after the sign-off. Each call handles only one
+-- month, because it has to read all the lines of that month.
 CREATE OR REPLACE FUNCTION payments.statement_backfill_figures()
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,9 +1,9 @@
--- Returns the figures that a sign-off stores for one month of an account. The month's report and the totals of its
--- transaction log are computed from them:
---   sums    as statement_day returns them
---   status  the coverage and the balances of statement_status
---   funds   statement_funds_status, summed by day
---   log     statement_sum_log
+-- Returns the figures that are stored when one month of an account is signed off. The month's report and the totals of
+-- its transaction log are computed from them. The JSON object has four keys:
+--   sums    the daily sums, from statement_day
+--   status  the covered days and the balances, from statement_status
+--   funds   the rows of statement_funds_status, summed by day
+--   log     the totals of the transaction log, from statement_sum_log
 CREATE OR REPLACE FUNCTION payments.statement_capture_figures(p_provider text, p_account text, p_month date)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -1,6 +1,6 @@
--- Checks the funds report of each changed day. The report's running balance must have no gaps, and its lines must match
--- those of the payments report. Each call also checks the newest month that was never checked, so that the history from
--- before an upgrade is processed one month at a time.
+-- Checks the funds report of each changed day. A funds report lists every change to the account's balance. Its running
+-- balance must have no gaps, and its lines must match those of the payments report. Each call also checks the newest
+-- month that was never checked, so that the history from before an upgrade is processed one month at a time.
 CREATE OR REPLACE FUNCTION payments.statement_check_funds(p_provider text, p_account text, p_zone text, p_days date[])
 RETURNS date[]
 LANGUAGE plpgsql
@@ -36,7 +36,8 @@ BEGIN
     END IF;
 
     FOR v_day IN SELECT DISTINCT unnest(v_days) ORDER BY 1 LOOP
-        -- A line of schema version 7 has no settled amount.
+        -- The day's two reports cannot be compared if a line has no settled amount (as in schema version 7), or if a
+        -- line of the funds report has no balance.
         SELECT count(*) AS stored, array_agg(DISTINCT l.fee_in) FILTER (WHERE l.balance IS NOT NULL) AS currencies,
                bool_or(l.settled IS NULL OR l.balance IS NULL AND l.import_id = ANY (v_imports)) AS incomparable
           INTO v_lines
@@ -51,9 +52,9 @@ BEGIN
         THEN
             v_matched := false; -- The day's lines were deleted, so its balances cannot be computed again and must stay.
         ELSE
-            -- A day is matched only if it has a real funds report. An import from schema version 7 does not count,
-            -- because that version stored no funds lines for payments. A day that an operator declared empty counts
-            -- only if the account also has a funds report with lines.
+            -- The two reports are compared only if both are complete for the day. A funds import from schema version 7
+            -- does not count, because that version stored no funds lines for payments. An operator's declaration that
+            -- the day was empty counts only if the account also has a funds report with lines.
             v_matched := v_lines.incomparable IS NOT TRUE
                 AND EXISTS (SELECT 1 FROM payments.statements AS t
                              WHERE t.provider = p_provider AND t.account = p_account AND t.day = v_day AND NOT t.funds)
@@ -76,7 +77,8 @@ BEGIN
          WHERE t.provider = p_provider AND t.account = p_account AND t.day = v_day AND t.funds;
     END LOOP;
 
-    -- Each opening balance must be the previous closing balance, unless an unmatched day lies between them.
+    -- A day's opening balance must equal the previous closing balance. This is checked only within a run of
+    -- consecutive days whose reports were compared (matched).
     DELETE FROM payments.statement_leftovers AS o WHERE o.provider = p_provider AND o.account = p_account AND o.state = 'opening_gap';
     INSERT INTO payments.statement_leftovers (day, provider, account, line_id, state, item, funds, kind, at, currency, amount)
     SELECT g.day, p_provider, p_account, md5('opening ' || g.currency)::uuid, 'opening_gap', 'opening ' || to_char(g.day, 'YYYY-MM-DD'),

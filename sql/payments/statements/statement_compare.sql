@@ -11,16 +11,18 @@ DECLARE
     v_sign int := CASE WHEN p_attempt.kind = 'charge' THEN 1 ELSE -1 END;
 BEGIN
     IF p_line.amount * v_sign < 0 THEN
-        -- This line reverses a refund. If the refund was recorded only from the provider's refunded total, it has
-        -- failed unless later lines refund at least the reversed amount again.
+        -- This line reverses an earlier payment or refund. A refund row that was made from the provider's refunded
+        -- total (no trade_no) can have several lines. Such a refund has failed if the later lines refund less than
+        -- this line reversed.
         IF p_attempt.kind = 'refund' AND p_attempt.status = 'succeeded' AND p_attempt.trade_no IS NULL AND p_line.amount > (
             SELECT -sum(l.amount) FROM payments.statement_lines AS l
              WHERE l.movement_id = p_attempt.movement_id AND l.account = p_attempt.account AND l.in_force AND l.amount < 0 AND l.at > p_line.at)
         THEN
             RETURN 'refund_failed';
         END IF;
-        -- A reversal agrees with a failed attempt. It also agrees with a pending charge or with a later payment,
-        -- because a payment page stays payable after a failed debit.
+        -- A reversal is no discrepancy if the attempt has failed. After a failed debit, the buyer can pay again on the
+        -- same payment page. So it is also no discrepancy if the charge is waiting for its buyer, or if a later line
+        -- moves the money again.
         IF p_attempt.status = 'failed' OR p_attempt.kind = 'charge' AND p_attempt.status = 'pending' AND NOT p_attempt.debiting
             OR payments.statement_lists(p_attempt => p_attempt, p_sign => v_sign, p_except => p_line.line_id, p_since => p_line.at)
         THEN
@@ -35,7 +37,8 @@ BEGIN
         RETURN NULL;
     END IF;
     IF p_attempt.status = 'pending' AND p_attempt.debiting
-        -- The attempt failed after the line's day, so its reversal belongs to a statement that is still to come.
+        -- The attempt failed after the line's day, so the line that reverses this one may be in a statement that has
+        -- not been imported yet.
         OR p_attempt.status = 'failed' AND (p_attempt.updated_at AT TIME ZONE p_zone)::date > p_line.day
            AND NOT EXISTS (SELECT 1 FROM payments.statements AS t
                             WHERE t.provider = p_line.provider AND t.account = p_line.account AND NOT t.funds

@@ -1,6 +1,6 @@
--- Records the days that active imports list completely. A settlement batch also contains a few
--- payments of other days, so batches count as covering a day only once they list at least half
--- as many payments as payonce has for that day.
+-- Records the days for which the active imports have a complete statement. A settlement batch may contain just a few
+-- payments of a day. Batches therefore cover a day only once they list at least half as many payments as payonce has
+-- for that day.
 CREATE OR REPLACE FUNCTION payments.statement_covers(p_provider text, p_account text, p_zone text, p_days date[])
 RETURNS void
 LANGUAGE plpgsql

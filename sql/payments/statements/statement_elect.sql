@@ -1,7 +1,7 @@
--- Several imports may contain the same line. This function chooses the version that counts, and marks it as in_force.
--- The newest active import decides the amounts. Among the versions with those amounts, the one from the most exact
--- report wins, and then the one with the earliest day. If imports agree with each other, their order therefore does not
--- matter.
+-- Several imports may each contain a version of the same line. This function chooses the version that counts, and sets
+-- its in_force. Only versions with the same amounts as the newest active import are candidates. Among them, the
+-- version from the most detailed report wins, and then the one with the earliest day. So if the imports agree on the
+-- amounts, it does not matter in which order they were imported.
 CREATE OR REPLACE FUNCTION payments.statement_elect(p_import payments.statement_imports)
 RETURNS date[]
 LANGUAGE plpgsql
@@ -39,8 +39,8 @@ BEGIN
     )
     SELECT array_agg(DISTINCT c.day), array_agg(c.movement_id) INTO v_days, v_movements FROM changed AS c;
 
-    -- Whether a line is a discrepancy depends on its reversal, and the other way round. If one of the two has changed,
-    -- match both again.
+    -- Whether a line is a discrepancy depends on the line that reverses it, and the other way round. If one of the two
+    -- has changed, set difference to unsettled, which makes statement_settle match both again.
     UPDATE payments.statement_lines AS l
        SET difference = 'unsettled'
      WHERE l.movement_id = ANY (v_movements) AND l.movement_id IS NOT NULL AND l.account = p_import.account

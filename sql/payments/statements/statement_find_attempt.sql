@@ -44,12 +44,13 @@ BEGIN
     v_charge := v_match.charge;
 
     IF v_match.outcome = 'other_payment' AND p_line.kind <> 'payment' THEN
-        -- A refund or chargeback may carry a transaction ID of its own.
+        -- A refund or chargeback may carry its own transaction ID and not the payment's. Match again without that ID.
         v_evidence.trade_no := NULL;
         v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => v_charge);
     END IF;
     IF v_match.outcome = 'amount_mismatch' AND p_line.currency <> v_charge.currency AND p_line.currency = p_line.fee_in THEN
-        -- The report has only the converted amount, which cannot be compared.
+        -- The line has only the amount after currency conversion, which cannot be compared with the charge's amount.
+        -- Match again without amounts.
         v_evidence.amount := NULL;
         v_evidence.currency := NULL;
         v_evidence.refund_amount := NULL;
@@ -64,8 +65,8 @@ BEGIN
              WHERE m.merchant = v_charge.merchant AND m.order_id = v_charge.order_id AND m.of_id = v_charge.movement_id
                AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual' AND m.amount >= abs(p_line.amount)
                AND (m.amount = -p_line.amount AND (m.idempotency_key = '' OR p_line.refund_no = '')
-                    -- A client's retry may have taken over a full refund that was recorded from the
-                    -- refunded total, so its origin is no longer external.
+                    -- A row without a trade_no was made from the refunded total. Its origin is external, unless it is
+                    -- a full refund that a client's retry has taken over (adopt_refund).
                     OR m.trade_no IS NULL AND (m.origin = 'external' OR m.origin <> 'legacy' AND m.amount = v_charge.amount))
              ORDER BY m.amount, m.created_at
         LOOP
@@ -75,8 +76,8 @@ BEGIN
             IF v_refund.amount + p_line.amount >= (
                 SELECT coalesce(-sum(l.amount), 0) FROM payments.statement_lines AS l
                  WHERE l.movement_id = v_refund.movement_id AND l.account = p_line.account AND l.in_force AND l.line_id <> p_line.line_id
-                   -- Earlier lines may already account for the refund's amount. A reversal line makes its amount
-                   -- available to another line again only if the refund was recorded from the refunded total.
+                   -- This sum is the part of the refund that other lines have already matched. Reversal lines reduce
+                   -- it only if the row was made from the refunded total (no trade_no).
                    AND (l.amount < 0 OR v_refund.trade_no IS NULL))
             THEN
                 v_evidence.refund_amount := NULL;

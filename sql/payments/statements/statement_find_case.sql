@@ -1,6 +1,6 @@
--- Finds the case of a statement difference. When p_kind is unknown_payment, a paid_twice case that a person has
--- resolved matches too. A payment therefore opens no second case when its difference changes from paid_twice to
--- unknown_payment.
+-- Finds the case of a statement difference. A payment's difference can change from paid_twice to unknown_payment. If a
+-- person has already resolved the paid_twice case, that case is returned, so that no second case opens for the same
+-- payment.
 CREATE OR REPLACE FUNCTION payments.statement_find_case(p_account text, p_kind text, p_order_id text, p_event_key text)
 RETURNS payments.cases
 LANGUAGE plpgsql

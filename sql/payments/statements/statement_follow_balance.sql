@@ -1,7 +1,8 @@
 -- Finds a day's opening and closing balance, whatever the order of the lines in the file. Each line leads from one
--- balance to the next, so the lines form a chain. In an unbroken chain, the opening balance is the only one that no
--- line leads to, and the closing balance is the only one that no line starts from. Any other unconnected balance marks
--- a gap. Times matter only because a balance can recur, as it does after a full payout.
+-- balance to the next, so the lines form a chain, such as 100 -> 130 -> 120. The opening balance is the one that no
+-- line leads to (100), and the closing balance is the one that no line starts from (120). Any further loose end means
+-- that the chain has a gap. Timestamps are needed only because the same balance can occur twice, such as 0 after each
+-- full payout.
 CREATE OR REPLACE FUNCTION payments.statement_follow_balance(p_provider text, p_account text, p_day date, p_currency text, p_complete boolean)
 RETURNS void
 LANGUAGE plpgsql
@@ -44,8 +45,8 @@ BEGIN
         INSERT INTO payments.statement_balances (provider, account, day, currency, opening, closing)
         SELECT p_provider, p_account, p_day, p_currency, b.opening, b.closing FROM bounds AS b
     ), sides AS (
-        -- Each gap lies between the end of one chain of balances and the start of the next, so the nth start is paired
-        -- with the nth end.
+        -- Gaps break the chain into pieces. Number the loose starts and the loose ends in time order, leaving out the
+        -- opening and the closing balance. Gap n then lies between end n and start n.
         SELECT e.balance, e.ids, e.first_at, n.surplus > 0 AS is_start,
                row_number() OVER (PARTITION BY n.surplus > 0 ORDER BY CASE WHEN n.surplus > 0 THEN e.first_at ELSE e.last_at END, e.balance) AS gap
           FROM loose AS e, bounds AS b,
@@ -65,9 +66,10 @@ BEGIN
     IF NOT EXISTS (SELECT 1 FROM payments.statement_balances AS b
                     WHERE b.day = p_day AND b.provider = p_provider AND b.account = p_account AND b.currency = p_currency)
     THEN
-        -- No opening balance was found, because the day's lines led back to the first balance within c_disorder. Start
-        -- from the previous closing balance, or else from the earliest line. A payment precedes its fee, refund and
-        -- payout.
+        -- The chain has no loose end, because the day's lines led back to the first balance within c_disorder. The
+        -- opening and the closing balance are then equal. Use the previous closing balance if a line starts from it.
+        -- Otherwise use the balance before the earliest line. Among lines with the same time, a payment comes before
+        -- its fee, refund and payout.
         INSERT INTO payments.statement_balances (provider, account, day, currency, opening, closing)
         SELECT p_provider, p_account, p_day, p_currency, l.balance - l.settled, l.balance - l.settled
           FROM payments.statement_lines AS l

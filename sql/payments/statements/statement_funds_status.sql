@@ -1,9 +1,10 @@
--- Returns what a report needs to prove the balance, one fact a row:
---   matched     a day whose two reports were matched; amount is payments.statements.rounding
---   previous    the last closing balance before the period
---   in_transit  a transaction of the period whose money is booked outside it, or not yet
---   arrived     money that is booked in the period for a transaction outside it
---   opening_gap, differs  the sum of a day's differences, before its opening balance and after it
+-- Returns the facts that a report needs to explain a period's balances. Each row is one of these facts:
+--   matched      The day's payments report and funds report were compared. amount is the effect of rounding the fees.
+--   previous     This is the last closing balance before the period.
+--   in_transit   A transaction is in the period, but its money was booked outside the period or is not booked yet.
+--   arrived      Money was booked in the period for a transaction outside the period.
+--   opening_gap  The day's opening balance differs from the previous closing balance by this amount.
+--   differs      This is the sum of the day's discrepancies of one kind.
 CREATE OR REPLACE FUNCTION payments.statement_funds_status(p_first date, p_last date, p_account text)
 RETURNS TABLE (
     fact      text,

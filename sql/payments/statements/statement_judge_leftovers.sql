@@ -1,8 +1,10 @@
--- statement_match_funds matches one day at a time, and stores the lines that are left over. This function matches those
--- leftovers across days. It groups them into items in the same way: a payment with its fee, or a payment's refunds with
--- their returned fees. If an item's lines add up to zero, its money was only in transit between their days. Any other
--- item is a discrepancy, unless only a fee is left, or its missing part may be in a statement that has not been
--- imported yet.
+-- statement_match_funds compares the two reports one day at a time, and stores the lines that are left over. This
+-- function matches those leftovers across days. It groups them into the same items: a payment with its fee, or a
+-- payment's refunds with their returned fees. Each item then gets a state:
+--   - If its lines add up to zero, the money was only booked on another day (in_transit).
+--   - If only a fee is left, that fee is no discrepancy (fee).
+--   - If the missing part may be in a statement that has not been imported yet, the item is also in_transit.
+--   - Any other item is a discrepancy.
 CREATE OR REPLACE FUNCTION payments.statement_judge_leftovers(p_provider text, p_account text, p_zone text, p_days date[])
 RETURNS date[]
 LANGUAGE plpgsql
@@ -13,7 +15,8 @@ SET enable_seqscan = off
 SET jit = off
 AS $function$
 DECLARE
-    -- Near midnight, the two reports may put one transaction on different days in either direction.
+    -- Within this time of midnight, the funds report may put a transaction a day earlier or later than the payments
+    -- report does.
     c_skew     CONSTANT interval := interval '1 hour';
     -- Some accounts have a leftover fee for every payment, which would be too many to check on every call. A leftover
     -- fee is therefore checked again only if it lies between the first of p_days and this many days after the last.
@@ -51,7 +54,8 @@ BEGIN
         SELECT s.row_id, s.state, s.item, s.new_item, CASE
                    WHEN s.total = 0 THEN 'in_transit'
                    WHEN s.without_fees = 0 THEN CASE WHEN s.kind = 'fee' THEN 'fee' ELSE 'in_transit' END
-                   -- Money, or its fee, may be booked on the day after its trade.
+                   -- The funds report may book a transaction or its fee on a neighboring day. If that day's reports
+                   -- have not been compared yet (an open day), wait for them.
                    WHEN s.near_open_day OR s.next_day_open AND (s.bookings < s.trades OR s.total = s.fees) THEN 'in_transit'
                    WHEN s.trades = 0 THEN 'unknown_funds'
                    WHEN s.bookings = 0 THEN 'missing_funds'

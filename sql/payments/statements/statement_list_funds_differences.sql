@@ -1,7 +1,10 @@
--- Returns each discrepancy among the leftover funds items as a statement line, for cases and reports. The column amount
--- is from the funds report, and known is from the payments report. As in a case about a whole day, the provider's name
--- replaces the order ID. The line's ID, which identifies its case, is derived from the amount too. A resolved case
--- therefore does not hide a later discrepancy of another amount.
+-- Returns each discrepancy between a funds report and its payments report, in the shape of a statement line, for cases
+-- and reports. Four columns have a special meaning:
+--   amount    The amount in the funds report.
+--   known     The amount in the payments report.
+--   order_id  The provider's name, as in a case about a whole day.
+--   line_id   Identifies the case. It depends on the size of the discrepancy, so that a resolved case does not hide a
+--             later discrepancy of another size.
 CREATE OR REPLACE FUNCTION payments.statement_list_funds_differences(p_provider text, p_account text, p_first date, p_last date)
 RETURNS SETOF payments.statement_lines
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Returns each signed-off month's log totals as they were signed and as they are now. The
--- difference between the two is the adjustments since the sign-off.
+-- Returns the transaction log's totals for each signed-off month, both as they were signed and as they are now. Any
+-- difference between the two is an adjustment made after the sign-off.
 CREATE OR REPLACE FUNCTION payments.statement_list_signed_logs(p_first date, p_last date, p_account text)
 RETURNS TABLE (provider text, account text, signed jsonb, present jsonb)
 LANGUAGE plpgsql

@@ -1,5 +1,6 @@
--- Matches a statement line with its attempt and decides whether it is a discrepancy. Only the discrepancy
--- paid_twice advises a refund, and it requires two payments that are clearly ours.
+-- Matches a statement line with its attempt, and decides whether it is a discrepancy. A paid_twice case advises the
+-- operator to refund, so a line gets that discrepancy only if both payments are clearly ours. No other discrepancy
+-- advises a refund.
 CREATE OR REPLACE FUNCTION payments.statement_match(p_line payments.statement_lines, p_zone text, p_now timestamptz)
 RETURNS payments.statement_lines
 LANGUAGE plpgsql
@@ -26,8 +27,9 @@ BEGIN
         v_prefix := coalesce((SELECT i.prefix FROM payments.statement_imports AS i WHERE i.import_id = p_line.import_id), '');
         IF p_line.mark <> '' THEN
             v_owned := payments.owns_charge_id(p_charge_id => p_line.mark, p_prefix => v_prefix, p_order_id => nullif(p_line.order_id, ''));
-            -- A charge ID in the older format does not show which installation created it. A line with such an ID
-            -- counts as ours, unless its reference lacks our prefix or match_attempt attributed it to another system.
+            -- v_owned is null for a charge ID in the older format, which does not show which installation created it.
+            -- Such a line counts as ours, unless its reference lacks our prefix or match_attempt has attributed it to
+            -- another system.
             v_foreign := NOT coalesce(v_owned, NOT v_foreign AND (p_line.ours OR v_prefix = '' OR p_line.number = p_line.mark));
             IF p_line.kind = 'payment' AND p_line.amount > 0 AND p_line.trade_no <> '' AND v_order.paid_charge_id IS NOT NULL
                 AND coalesce(v_owned, p_line.ours)
@@ -56,8 +58,8 @@ BEGIN
     ELSIF v_match.outcome = 'unknown_refund' AND p_line.difference IN ('unsettled', 'awaited')
         AND p_now < coalesce(p_line.queried_at, p_now) + c_query_time
     THEN
-        -- This may be the refund of an extra payment, whose case advises refunding it in the provider's portal.
-        -- Wait for a look-up, which usually records that refund.
+        -- The case about an extra payment advises the operator to refund it in the provider's portal, and this line
+        -- may be that refund. Wait for a look-up at the provider, which usually records the refund.
         PERFORM 1 FROM payments.orders AS o
           WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id <> v_charge.movement_id;
         IF FOUND THEN

@@ -1,8 +1,12 @@
--- Matches a day's funds lines with its payments report, and stores the lines that are left over. Lines are compared in
--- groups called items, because a funds report may list a fee separately, or may not name the refund. A payment and its
--- fee form one item. The payment's refunds and the fees that they return form a second item. A funds line that names
--- only the refund gets the payment's ID from the payments report. Window functions are used because a join on lines
--- without statistics can become quadratic.
+-- Matches a day's funds report with its payments report, and stores the lines that are left over.
+--
+-- Lines are compared in groups called items, because a funds report may list a fee as a separate line, or may not say
+-- which refund a line is about. A payment and its fee form one item. The payment's refunds and the fees that they
+-- return form a second item. If a funds line has only a refund's ID, the payment's ID is taken from the payments
+-- report.
+--
+-- The query uses window functions, because a join can take quadratic time while the planner has no statistics for
+-- newly imported lines.
 CREATE OR REPLACE FUNCTION payments.statement_match_funds(p_provider text, p_account text, p_day date)
 RETURNS bigint
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Has the reconciler ask the provider about the lines that differ. Only the provider's response can
--- change or restore a payment; a statement line never does.
+-- Queues a provider query for each statement line that differs from payonce's records and needs one. The reconciler
+-- makes the queries. Only the provider's response can change or restore a payment; a statement line never does.
 --
 -- Locks: the attempts.
 CREATE OR REPLACE FUNCTION payments.statement_request_queries(p_provider text, p_account text, p_now timestamptz)

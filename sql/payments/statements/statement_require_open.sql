@@ -1,4 +1,4 @@
--- Protects a month that is signed off. It raises an error, so that nothing of the caller's change can be committed.
+-- Raises an error if one of p_days is in a month that is signed off. The error rolls back the caller's whole change.
 CREATE OR REPLACE FUNCTION payments.statement_require_open(p_provider text, p_account text, p_days date[])
 RETURNS void
 LANGUAGE plpgsql

@@ -1,9 +1,9 @@
--- Returns what a report needs besides sums and differences, one fact a row:
---   since                     the first day of an account that is in use
---   complete, funds_complete  a day with a complete statement
---   opening, closing          a balance
---   payment, refund           movements that are in no statement yet
---   awaited                   lines whose attempt has no final result yet
+-- Returns what a report needs besides sums and differences. Each row is one of these facts:
+--   since                     the first imported day of an account that is still in use
+--   complete, funds_complete  a day whose payments report or funds report is complete
+--   opening, closing          a day's opening or closing balance
+--   payment, refund           the count and sum of the movements that are in no statement yet
+--   awaited                   the count and sum of the lines whose attempt has no final result yet
 CREATE OR REPLACE FUNCTION payments.statement_status(
     p_first     date,
     p_last      date,

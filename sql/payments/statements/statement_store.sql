@@ -1,6 +1,6 @@
--- Stores a batch of lines. Two kinds of line are decided here, without calling statement_match: a payment that equals a
--- successful charge, and a line that names nothing of ours. A test checks that statement_match would give the same
--- results.
+-- Stores a batch of lines. Two common kinds of line skip statement_match, because their result is decided here: a
+-- payment that agrees with a successful charge, and a line that has none of our IDs. A test checks that
+-- statement_match would give the same results.
 CREATE OR REPLACE FUNCTION payments.statement_store(
     p_import_id       bigint,
     p_provider        text,

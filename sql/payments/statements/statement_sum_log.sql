@@ -1,5 +1,5 @@
--- Sums the rows of statement_log for one month by day, kind and currency. If no statement has a movement, the amount
--- that payonce recorded is used.
+-- Sums the rows of statement_log for one month by day, kind and currency. A movement that appears in no statement
+-- counts with the amount that payonce recorded.
 CREATE OR REPLACE FUNCTION payments.statement_sum_log(p_provider text, p_account text, p_month date)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -1,5 +1,6 @@
--- Requests a look-up at the provider for each unmatched line that dates from a loss of commits. If a report does not
--- carry our charge IDs, the payment of a lost order looks like another system's, and would otherwise be ignored.
+-- Requests a look-up at the provider for each unmatched line from a period in which commits may have been lost. Some
+-- reports do not carry our charge IDs. In those, the payment of a lost order looks like another system's payment, and
+-- would be ignored without the look-up.
 CREATE OR REPLACE FUNCTION payments.statement_suspect_loss(p_provider text, p_account text, p_now timestamptz)
 RETURNS void
 LANGUAGE plpgsql

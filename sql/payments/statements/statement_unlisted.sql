@@ -1,4 +1,4 @@
--- Lists the successful movements that have no line, not even one that marks them as missing.
+-- Lists the successful movements that have no statement line, not even a placeholder line from statement_missing.
 CREATE OR REPLACE FUNCTION payments.statement_unlisted(p_provider text, p_account text, p_zone text, p_first date, p_last date)
 RETURNS TABLE (
     day         date,

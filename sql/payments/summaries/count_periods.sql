@@ -16,7 +16,8 @@ DECLARE
     v_last  text := payments.charge_id_at(p_at => p_until);
     v_rows  jsonb;
 BEGIN
-    -- These are charge_time and period_of, written out because a call for each row would cost more than reading it.
+    -- The period expressions below repeat the logic of charge_time and period_of, because calling those functions for
+    -- each row would cost more than reading the row.
     SELECT jsonb_agg(to_jsonb(s.*)) INTO v_rows
       FROM (SELECT m.merchant, to_timestamp(('x' || substr(m.movement_id, 4, 12))::bit(48)::bigint / 900000 * 900) AS period, m.kind, m.provider,
                    m.currency, m.status::text AS status, CASE WHEN m.status = 'failed' THEN left(m.failure_code, 100) END AS failure_code,

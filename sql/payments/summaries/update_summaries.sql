@@ -1,10 +1,11 @@
 -- Does one batch of the background work behind the console's figures and search.
 --
--- A new charge writes nothing for the summaries, so that it stays fast. Instead, each call recounts the recent periods
--- until they are c_settling (five minutes) old. Later changes arrive through the queue late_changes: write_journal
--- queues each change to an attempt that is more than two minutes old. The three minutes in which both apply allow for a
--- slow commit and for a server's clock that is behind. The fast path of finish_attempt queues nothing, so a period is
--- also recounted for as long as it has an attempt that is processing.
+-- A new charge writes nothing for the summaries, so that it stays fast. This function learns of changes in three ways:
+--   - Each call recounts the recent periods, until they are five minutes old (c_settling).
+--   - write_journal adds a row to late_changes when it changes an attempt that is more than two minutes old. The three
+--     minutes of overlap allow for a slow commit, and for a server's clock that is behind.
+--   - A period is recounted for as long as it has an attempt that is processing, because the fast path of
+--     finish_attempt adds nothing to late_changes.
 --
 -- Locks: it takes an advisory lock, and returns if that is not free. At the end it locks the installation's row.
 CREATE OR REPLACE FUNCTION payments.update_summaries(p_unless_within interval DEFAULT '0', p_batch int DEFAULT 1000)
@@ -19,7 +20,7 @@ AS $function$
 DECLARE
     c_settling CONSTANT interval := interval '5 minutes';
     c_period   CONSTANT interval := interval '15 minutes';
-    -- The newest rows are read twice, because some have not committed yet.
+    -- The rows of the last few seconds are read again by the next call, because some of them may not be committed yet.
     c_overlap  CONSTANT interval := interval '5 seconds';
     c_budget   CONSTANT interval := interval '1 second';
     v_now      timestamptz := clock_timestamp();

@@ -1,5 +1,6 @@
--- A server of schema version 3 must get a retryable error until it is replaced. Migration 005 renames that version's
--- get_charge, so install.sql cannot replace it with a stub, and the stub is defined here.
+-- A server of schema version 3 may still call get_charge after the upgrade, and must get a retryable error.
+-- install.sql normally replaces a retired function with a stub that raises this error. It cannot do so here, because
+-- migration 005 renames the old get_charge, so this file defines the stub.
 CREATE OR REPLACE FUNCTION payments.get_charge(p_merchant text, p_charge_id text)
 RETURNS SETOF payments.charges
 LANGUAGE plpgsql

@@ -1,8 +1,8 @@
--- A server of schema version 3 may have a call that was blocked during the upgrade. That call continues with the old
--- function body, which reads the views payments.charges and payments.refunds, and it must get a retryable error. The
--- views therefore call this function. It recognizes such a call by the search_path and enable_seqscan settings that
--- only payonce's functions use. Today's functions use the same settings, but they read payments.movements instead of
--- the views.
+-- Raises a retryable error when a function of schema version 3 reads the views payments.charges or payments.refunds,
+-- which both call this function. That can happen if a call was blocked during the upgrade, because it then continues
+-- with the old function body. Such a call is recognized by its search_path and enable_seqscan settings, which only
+-- payonce's functions use. The current functions use the same settings, but they read payments.movements and not the
+-- views.
 CREATE OR REPLACE FUNCTION payments.readable(p_search_path text, p_seqscan text)
 RETURNS boolean
 LANGUAGE plpgsql

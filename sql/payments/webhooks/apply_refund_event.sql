@@ -25,25 +25,27 @@ BEGIN
     v_evidence.undelivered := p_event = 'refund_undelivered';
     v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => p_charge);
     v_refund := v_match.refund;
-    -- A refund_pending event is usually ignored, because the stored state may be newer than the event. It is applied in
-    -- two cases. Either the refund is unknown, or it is stored as unsent or refused under a reference that could be
-    -- used again. In the second case, the event reveals a retry whose record was lost.
+    -- A refund_pending event is usually ignored, because the stored state may be newer than the event. It is applied
+    -- in two situations:
+    --   - payonce does not know the refund.
+    --   - The refund is stored as failed (unsent or refused), and its reference can be used again. The event then
+    --     reveals a retry whose record was lost.
     IF p_event = 'refund_pending' AND v_match.outcome <> 'unknown_refund'
         AND (v_refund.failure_kind IN ('unsent', 'refused') AND NOT v_refund.spent) IS NOT TRUE
     THEN
         RETURN true;
     END IF;
 
-    -- An unknown refund may be payonce's own automatic refund. Its row and its cause, such as a cancel of the order,
-    -- are then among lost commits. A pending refund counts too, because the shop must not deliver the order while the
-    -- money is being returned.
+    -- An unknown refund may be an automatic refund of payonce's own, whose row was lost together with its cause, such
+    -- as a cancel of the order. If the order still counts as paid by this charge, a case opens below. It opens even
+    -- while the refund is pending, because the shop must not deliver an order whose money is being returned.
     v_returned := v_match.outcome = 'unknown_refund' AND v_evidence.result IN ('pending', 'succeeded')
                   AND v_name = payments.derive_automatic_refund_id(p_charge => p_charge);
     IF p_event = 'refund_full' AND v_refund.movement_id IS NULL AND p_charge.rechecks > 0
         AND p_charge.provider = ANY (payments.list_providers(p_trait => 'reports_cancel_refunds'))
     THEN
-        -- The charge is being rechecked for a late cancel at the provider. A full refund is taken to be such a cancel,
-        -- unless a known refund explains it.
+        -- This charge has rechecks left, so a late cancel may still reverse it, and this provider reports a cancel as
+        -- a full refund. Treat the event as such a cancel, unless a known refund explains it.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
             AND m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual';
@@ -58,8 +60,8 @@ BEGIN
     END IF;
 
     IF v_match.outcome = 'unknown_refund' THEN
-        -- When a refund had come back and was retried, an earlier release overwrote the reference in its row. An event
-        -- under the old reference is about the try that came back, so ignore it.
+        -- When a refund came back and was retried, an earlier version of payonce reused its row and overwrote the
+        -- reference. An event under the old reference is about the try that came back, so ignore it.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.movement_id = v_name AND m.of_id = p_charge.movement_id AND m.key_hash IS NULL;
         IF FOUND THEN
@@ -76,12 +78,14 @@ BEGIN
                       AND r.kind = 'refund' AND r.status = 'succeeded' AND r.amount = p_evidence.refund_amount
                       AND (r.origin = 'external' AND r.trade_no IS NULL
                            OR r.origin = 'legacy' AND starts_with(coalesce(r.trade_no, r.number), 'webhook:')
-                           -- A client's retry may have taken over that row since, so its origin is no longer external.
+                           -- This is the same kind of row after a client's retry has taken it over (adopt_refund),
+                           -- which changes its origin.
                            OR r.trade_no IS NULL AND r.amount = p_charge.amount AND v_evidence.result = 'succeeded'))
         RETURNING m.* INTO v_refund;
         IF NOT FOUND AND v_evidence.result IN ('pending', 'succeeded') THEN
-            -- A row recorded from a refunded total may also combine this refund with others. Such a row includes every
-            -- earlier refund, and it includes all refunds if the whole payment is refunded.
+            -- This refund may also be part of a larger row that was made from a refunded total. That is so if the row
+            -- was stored after this refund was made, or if the whole payment is already recorded as refunded. The
+            -- refund is then already counted, so ignore the event.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
                 AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual'
@@ -114,8 +118,8 @@ BEGIN
     ELSIF v_evidence.result <> 'succeeded' AND EXISTS (
         SELECT 1 FROM payments.orders AS o WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id AND o.paid_charge_id = p_charge.movement_id)
     THEN
-        -- The refund's amount is unknown, so only a case can be recorded. An excess payment already has a case of its
-        -- own.
+        -- The event has no amount, so the refund cannot be stored, and only a case is opened. The condition above
+        -- skips an excess payment, because it already has a case.
         PERFORM payments.open_case(
             p_merchant => p_charge.merchant, p_kind => p_event, p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
             p_event_key => v_name, p_detail => jsonb_strip_nulls(jsonb_build_object('refund_id', v_name, 'failure_code', p_evidence.code)));

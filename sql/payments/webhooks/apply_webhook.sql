@@ -24,7 +24,8 @@ DECLARE
     v_evidence payments.evidence := jsonb_populate_record(NULL::payments.evidence, '{"account": ""}' || p_evidence);
     -- Providers' event IDs are unique per account only.
     v_key      text := p_event_key || coalesce('@' || left(md5(nullif(v_evidence.account, '')), 16), '');
-    -- On Citus, this key shares the merchant's scope. Clients' keys are ASCII, so a leading section sign keeps the two apart.
+    -- On Citus, a webhook's key is stored in the merchant's scope, next to the keys of the merchant's clients. Those
+    -- are ASCII, so starting this key with a section sign (chr(167)) prevents a collision.
     v_stored   text := CASE WHEN p_scope = 'webhook' THEN v_key ELSE chr(167) || v_key END;
     v_claim    guard.result;
     v_charge   payments.movements;
@@ -75,8 +76,9 @@ BEGIN
         v_effect := payments.apply_event(p_event_key => v_key, p_event => p_event, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
     END IF;
 
-    -- Release the key if the next delivery of this webhook must be applied too. That is so after a conflict. It is also
-    -- so if the webhook is about a charge of ours whose row was lost and has not been restored yet.
+    -- Release the key if a redelivery of this webhook must not be dropped as a duplicate. That is so if the webhook
+    -- could not be applied yet (conflict), or if it is about a charge of ours whose lost row has not been restored
+    -- yet.
     IF v_effect = 'conflict' OR v_is_early THEN
         PERFORM guard.release(p_scope => p_scope, p_key => v_stored, p_fence => v_claim.fence);
     ELSE

@@ -1,6 +1,7 @@
--- Restores the lost row of a charge, and of its order if that is lost too. This is called adopting the charge. The
--- provider's report must carry our charge ID (mark). It must also show that the charge is paid; the response to a
--- status query may instead show a debit in progress. The caller then applies the report by the usual rules.
+-- Restores the lost row of a charge from a provider's report, which is called adopting the charge. If the order was
+-- lost too, it is restored as well. The report must carry our charge ID (mark), and must show that the charge is paid.
+-- If the report comes from a status query, a debit in progress is enough. The caller then applies the report by the
+-- usual rules.
 --
 -- Locks: the order.
 CREATE OR REPLACE FUNCTION payments.adopt_charge(p_evidence payments.evidence)
@@ -47,8 +48,8 @@ BEGIN
         RETURN payments.find_charge(p_evidence => p_evidence);
     END IF;
     PERFORM payments.write_journal(p_attempt => v_charge, p_event => 'charge_adopted', p_detail => payments.describe_evidence(p_evidence => p_evidence));
-    -- If an operator declared that a failover after this charge began lost nothing, the lost row disproves that
-    -- verdict.
+    -- An operator may have declared that a failover lost nothing (the verdict harmless). If that failover came after
+    -- this charge began, the lost row proves the operator wrong, so change the verdict.
     UPDATE payments.recoveries AS r SET verdict = 'adopted' WHERE r.detected_at > v_created_at AND r.verdict = 'harmless';
     -- A restored order may have more lost attempts, so queue it for a look-up.
     PERFORM payments.needs_lookup(p_merchant => v_merchant, p_order_id => v_order.order_id) WHERE v_order.adopted AND v_order.updated_at = v_now;

@@ -1,6 +1,6 @@
--- Handles a client's retry of a refund whose row was lost. If the provider has reported that refund since, it is stored
--- as an external refund, as though it had been made outside payonce. The retry takes that row over instead of refunding
--- again. This works whichever attempt of the refund was lost.
+-- Handles a client's retry of a refund whose row was lost. If the provider has reported the refund since the loss,
+-- payonce did not recognize it and stored it as an external refund (one made outside payonce). The retry takes over
+-- that row, so the buyer is not refunded again. This works for any attempt of the refund, not only the first.
 --
 -- The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.adopt_refund(
@@ -40,16 +40,15 @@ BEGIN
            -- An external refund that already has the client's refund ID is taken over only if rows may have been lost.
            -- Otherwise the request gets refund_exists.
            AND (v_may_be_lost OR m.movement_id IS DISTINCT FROM p_request.movement_id)
-           -- If the provider reported only that the payment is fully refunded, the refund's row has a reference that
-           -- payonce made up. During a recovery, such a row matches too. A row for which the provider named a different
-           -- reference is another refund.
+           -- A row normally matches by its reference. But if the provider reported only that the payment is fully
+           -- refunded, payonce made up the row's reference (rf_...). During a recovery window, such a row matches too.
            AND (m.number = ANY (v_references) OR m.trade_no = ANY (v_references)
                 OR v_recovering AND m.trade_no IS NULL AND m.amount = p_charge.amount AND starts_with(m.number, 'rf_'))
          LIMIT 1;
         v_row.attempt := v_attempt;
         EXIT WHEN FOUND;
     END LOOP;
-    -- The refund ID may belong to another order by now.
+    -- Give up if no row matched, or if another payment's refund has taken the refund ID since the loss.
     IF v_row.movement_id IS NULL OR EXISTS (
         SELECT 1 FROM payments.movements AS m
          WHERE m.movement_id = v_id AND m.of_id IS DISTINCT FROM v_row.of_id AND (m.merchant = v_row.merchant OR v_row.account = '' AND m.account = ''))

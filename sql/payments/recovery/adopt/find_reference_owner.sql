@@ -1,5 +1,6 @@
--- Finds the merchant for whom a reference was derived. Only this installation can derive the reference, so a match
--- proves that a payment is ours even if the provider does not pass our charge ID back.
+-- Finds the merchant that a derived reference belongs to, by deriving each merchant's references for the order and
+-- comparing them. Only this installation can derive them, so a match proves that a payment is ours even if the
+-- provider does not pass our charge ID back.
 CREATE OR REPLACE FUNCTION payments.find_reference_owner(p_number text, p_prefix text, p_order_id text, p_attempts int)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,7 +1,7 @@
--- Links a failed refund to its lost retries. If a retry's row was lost and the provider has reported the retry since,
--- it is stored as an external refund. Such a retry is recognized by its reference, which only this installation can
--- derive. Without the link, the refund would still show as failed, and its merchant would refund again. The retry and
--- the failure may be reported in either order.
+-- Links a failed refund to its retries whose rows were lost. When the provider reports such a retry, payonce stores it
+-- as an external refund (one made outside payonce). This function recognizes the retry by its reference, which only
+-- this installation can derive. Without the link, the refund would still show as failed, and the merchant would refund
+-- again. The provider may report the retry before or after the failure.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.link_lost_retries(p_failed payments.movements, p_prefix text)
@@ -27,8 +27,8 @@ BEGIN
         UPDATE payments.movements AS m
            SET retry_of = coalesce(p_failed.retry_of, p_failed.movement_id), attempt = p_failed.attempt + v_later
          WHERE m.merchant = v_retry.merchant AND m.movement_id = v_retry.movement_id;
-        -- If an operator declared that a failover after this refund began lost nothing, the lost retry disproves that
-        -- verdict.
+        -- An operator may have declared that a failover lost nothing (the verdict harmless). If that failover came
+        -- after this refund began, the lost retry proves the operator wrong, so change the verdict.
         UPDATE payments.recoveries AS r SET verdict = 'adopted' WHERE r.detected_at > p_failed.created_at AND r.verdict = 'harmless';
     END LOOP;
 END;

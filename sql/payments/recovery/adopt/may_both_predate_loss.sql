@@ -1,7 +1,11 @@
--- Reports whether lost commits may include a refund of one of an order's two payments. That is possible if a recovery
--- window is open, both payments may have been made before the loss, and the order was recorded as paid after the loss.
--- The lost commits may then have counted the two payments the other way round, and refunded the one that now pays the
--- order.
+-- For an order with two payments, reports whether lost commits may include a refund of one of them. Suppose that the
+-- order is now paid by A (p_paid_by), and B (p_charge) looks like the excess payment. Before the loss, payonce may
+-- have counted B first and refunded A. Refunding B would then return both payments.
+--
+-- This is possible if all of the following are true:
+--   - A recovery window is open.
+--   - Both payments may have been made before the loss.
+--   - A was recorded as paid after the loss.
 CREATE OR REPLACE FUNCTION payments.may_both_predate_loss(p_charge payments.movements, p_paid_by payments.movements, p_paid_at timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,7 +1,7 @@
 -- Opens a recovery window, or makes a provisional window final (see decide_recovery), and sends merchants the event
--- recovery_started. If an earlier window is still open, it ends, and the new window covers its period too.
+-- recovery_started. If an earlier window is still open, the new window replaces it and covers its period too.
 --
--- The caller has locked the continuity row.
+-- The caller has locked the row of guard.continuity.
 CREATE OR REPLACE FUNCTION payments.add_recovery(p_detected_at timestamptz, p_since timestamptz)
 RETURNS payments.recovery
 LANGUAGE plpgsql
@@ -14,8 +14,8 @@ DECLARE
     v_merchant text;
     v_window   payments.recovery;
 BEGIN
-    -- The new window does not cover the period of an earlier window that was narrowed (see track_recovery), because
-    -- that window's unfinished work stays queued in recovery_lists and order_lookups.
+    -- An earlier window that was narrowed (see track_recovery) does not extend the new window's period. Its unfinished
+    -- work is still queued in recovery_lists and order_lookups, so nothing is missed.
     SELECT least(p_since, p_detected_at, min(r.since)) INTO v_since FROM payments.recoveries AS r WHERE r.ended_at IS NULL AND r.narrowed_at IS NULL;
     INSERT INTO payments.recoveries AS r (detected_at, since) VALUES (p_detected_at, v_since)
     ON CONFLICT (detected_at) DO UPDATE SET awaited = NULL WHERE r.awaited IS NOT NULL;

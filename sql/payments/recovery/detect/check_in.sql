@@ -6,7 +6,7 @@
 -- check-in, and has_commits checks those receipts.
 --
 -- Locks: normally only the server's row in payments.servers. After a crash or a loss of commits, it first locks the
--- continuity row and then the recovery windows.
+-- row of guard.continuity and then the recovery windows.
 CREATE OR REPLACE FUNCTION payments.check_in(p_server text, p_confirmed_at timestamptz, p_receipts jsonb DEFAULT NULL)
 RETURNS TABLE (state text, beat_at timestamptz)
 LANGUAGE plpgsql
@@ -58,10 +58,10 @@ BEGIN
         ELSIF NOT EXISTS (SELECT 1 FROM payments.recoveries AS r
                            WHERE r.detected_at >= coalesce(p_confirmed_at, v_row.beat_at) AND r.verdict IS DISTINCT FROM 'harmless')
         THEN
-            -- This server has found a loss that the database has not noticed, or that an operator declared harmless.
-            -- The recovery window normally starts at the installation's last heartbeat, but that heartbeat may have
-            -- advanced since the loss. The window therefore starts at the last check-in known from before the loss, if
-            -- that is earlier.
+            -- This server has found a loss that the database has not noticed, or that an operator declared harmless. A
+            -- recovery window normally starts at installation.heartbeat_at. Here that time may be too late, because
+            -- the heartbeat kept running after the loss. So use the last check-in known from before the loss, if it is
+            -- earlier.
             SELECT max(s.beat_at) INTO v_since FROM payments.servers AS s WHERE s.server_id > '' AND s.started_at <> v_started;
             SELECT least(i.heartbeat_at, coalesce(v_row.beat_at, v_since), p_confirmed_at, v_now) INTO v_since
               FROM payments.installation AS i WHERE i.only_row;

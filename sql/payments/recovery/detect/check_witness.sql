@@ -1,7 +1,10 @@
--- Reports whether a payonce server has checked in since an operator's commit, which guarantees that a loss of that
--- commit would be noticed. After a crash, servers check only their own commits. But PostgreSQL can lose only its most
--- recent commits. If the operator's commit is lost, every later check-in is lost too, and the server notices its
--- missing check-in.
+-- Reports whether the loss of an operator's commit would be noticed. After a crash, each payonce server checks only
+-- its own commits, so nobody checks the operator's. But PostgreSQL can lose only its most recent commits. Once a
+-- server has checked in after the operator's commit, a crash that loses the commit also loses that check-in, and the
+-- server notices.
+--
+-- The result is also true if no server can prove that its commits survived (can_prove), because every crash then opens
+-- a recovery window.
 CREATE OR REPLACE FUNCTION payments.check_witness(p_since timestamptz, OUT since timestamptz, OUT is_witnessed boolean)
 LANGUAGE plpgsql
 VOLATILE

@@ -6,7 +6,7 @@
 -- merchants are not told about it. check_in removes it once every server has found all of its commits. If a server
 -- misses a commit, cannot check, or does not check in on time, the window becomes final.
 --
--- Locks: the continuity row, then the recovery windows.
+-- Locks: the row of guard.continuity, then the recovery windows.
 CREATE OR REPLACE FUNCTION payments.decide_recovery(p_overdue timestamptz)
 RETURNS payments.recovery
 LANGUAGE plpgsql
@@ -16,11 +16,11 @@ SET search_path = pg_catalog, pg_temp
 SET jit = off
 AS $function$
 DECLARE
-    -- A server that had been silent for this long before the crash does not have to check in. Such a server cannot have
-    -- moved money, because a server checks in before it moves any.
+    -- The window does not wait for a server whose last check-in is this much older than the newest one. A server
+    -- checks in before it moves money, so such a server was not moving any at the time of the crash.
     c_silence    CONSTANT interval := interval '30 seconds';
-    -- If the outage was longer than this, servers that this database does not know may have run in the meantime. The
-    -- known servers then cannot prove that nothing was lost.
+    -- If no server has checked in for this long, the database may be an old copy, and other servers that it does not
+    -- know may have run since. The known servers then cannot prove that nothing was lost.
     c_max_outage CONSTANT interval := interval '15 minutes';
     v_now        timestamptz := clock_timestamp();
     v_signal     guard.continuity;
@@ -48,8 +48,8 @@ BEGIN
       FROM payments.servers AS s
      WHERE s.server_id > '' AND s.beat_at > v_last_beat - c_silence
     HAVING bool_and((s.can_prove AND s.lineage = v_signal.lineage) IS TRUE);
-    -- If the window of an earlier crash is still provisional, the servers can no longer prove that crash harmless, so
-    -- the new window is final.
+    -- If the database crashed again while the servers were still checking after an earlier crash, they can no longer
+    -- prove that the earlier crash lost nothing. The new window is then final from the start.
     PERFORM 1 FROM payments.recoveries AS r WHERE r.ended_at IS NULL AND r.awaited IS NOT NULL;
     IF (NOT FOUND AND v_signal.restart_only AND v_awaited IS NOT NULL AND v_last_beat > v_now - c_max_outage) IS NOT TRUE THEN
         RETURN payments.add_recovery(p_detected_at => v_signal.loss_detected_at, p_since => v_settings.heartbeat_at);

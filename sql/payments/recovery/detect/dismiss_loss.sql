@@ -1,7 +1,7 @@
--- Discards a possible loss of commits. A recovery window that was already open
--- before that loss stays open.
+-- Clears the guard's signal that commits may have been lost, and deletes the provisional recovery window for that
+-- signal (see decide_recovery). A window that is still open from an earlier loss stays open.
 --
--- The caller has locked the continuity row.
+-- The caller has locked the row of guard.continuity.
 CREATE OR REPLACE FUNCTION payments.dismiss_loss()
 RETURNS payments.recovery
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Ends a recovery window without declaring the loss harmless, so refunds still assume that commits may have been lost.
--- judge_loss ends a window with that declaration. Queued look-ups continue, but new requests no longer wait for them.
+-- Ends a recovery window. Unlike judge_loss, it does not declare that nothing was lost, so refunds keep taking the
+-- precautions for lost commits. Queued look-ups continue, but new requests no longer wait for them.
 CREATE OR REPLACE FUNCTION payments.end_recovery()
 RETURNS boolean
 LANGUAGE plpgsql

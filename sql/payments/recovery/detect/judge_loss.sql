@@ -1,8 +1,8 @@
--- Records an operator's declaration that no commits were lost. The recovery window always ends. It gets the verdict
--- harmless unless the database has evidence of a loss. check_in, adopt_charge and link_lost_retries withdraw that
--- verdict if proof of a loss arrives later.
+-- Records an operator's declaration that no commits were lost, and ends the recovery window. The window's verdict
+-- column becomes harmless, unless the database has evidence of a loss. If proof of a loss arrives later, check_in,
+-- adopt_charge or link_lost_retries changes the verdict.
 --
--- Locks: the continuity row, then the recovery windows.
+-- Locks: the row of guard.continuity, then the recovery windows.
 CREATE OR REPLACE FUNCTION payments.judge_loss(p_adopted boolean DEFAULT NULL)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,8 +1,10 @@
 -- Does one step of a server's recovery work. Outside a recovery window, it writes the installation's heartbeat. Inside
--- a window, it does one step of the sweep, which queues every order that may have a lost payment for a look-up at the
--- providers. The window ends once its minimum length has passed and everything is checked. If some accounts or orders
--- are still unchecked by then, the window is narrowed: from then on it delays only the requests for those accounts and
--- orders.
+-- a window, it does one step of the sweep: it reads a batch of orders, and queues those that may have a lost payment
+-- for a look-up at the providers.
+--
+-- The window ends once its minimum length has passed and everything is checked. If some accounts or orders are still
+-- unchecked at that time, the window is narrowed instead: it stays open, but delays only the requests for those
+-- accounts and orders.
 CREATE OR REPLACE FUNCTION payments.track_recovery(
     p_length   interval,
     p_lists    text[],

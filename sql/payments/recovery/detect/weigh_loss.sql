@@ -1,5 +1,5 @@
--- Reports what lost commits mean for one payment and its refund. The functions for refunds and reversals read the
--- recovery windows only through this function.
+-- Reports which precautions a payment and its refund need because commits may have been lost. The functions that
+-- decide whether to send a refund or a reversal share these rules. The COMMENT below explains each result.
 CREATE OR REPLACE FUNCTION payments.weigh_loss(
     p_charge            payments.movements,
     p_refund            payments.movements,
@@ -15,23 +15,25 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    -- How long a lost refund request may still reach the provider. The setting payonce.test_lost_refund_wait is for
-    -- tests that run in real time; with a real provider, a shorter wait can refund twice. The default of 10 minutes
-    -- applies if the server passes no wait for the provider. Servers of version 0.4.0 never pass one.
+    -- How long a refund request whose record was lost may still take to reach the provider. The server passes this
+    -- wait for each provider. If it passes none, as servers of version 0.4.0 do, the wait is 10 minutes. The setting
+    -- payonce.test_lost_refund_wait is only for tests that run in real time. With a real provider, a shorter wait can
+    -- cause a double refund.
     c_wait CONSTANT interval := coalesce(nullif(current_setting('payonce.test_lost_refund_wait', true), ''),
                                          p_waits ->> p_charge.provider, '10 minutes')::interval;
 BEGIN
     PERFORM payments.get_recovery();
-    -- Before a refund is sent, the provider must be queried if the charge was created before a recovery window ended.
-    -- That includes a charge created during the window, because it may be a lost charge that was stored again. It also
-    -- includes windows that were declared harmless: the query costs one call, and protects against a wrong verdict.
+    -- If the charge was created before the end of any recovery window, the provider must be queried before each refund
+    -- (ask_first). A charge that was created during the window counts, because it may be a lost charge that was stored
+    -- again. A window that an operator declared harmless counts too, because the operator may be wrong and the query
+    -- costs only one call.
     SELECT bool_or(p_charge.created_at < coalesce(r.ended_at, 'infinity')) IS TRUE,
            max(r.detected_at) FILTER (WHERE r.verdict IS DISTINCT FROM 'harmless')
       INTO ask_first, lost_at
       FROM payments.recoveries AS r
      WHERE r.detected_at > '-infinity';
-    -- If no report of the payment carried our charge ID (unmarked), the payment may be older than the charge's row.
-    -- This happens when the charge reused the reference of a lost charge.
+    -- A charge that was created soon after the loss may have reused the reference of a lost charge, so its payment may
+    -- be older than its row. That is possible only if no report of the payment carried our charge ID (unmarked).
     in_flight_until := CASE WHEN p_charge.created_at < lost_at OR p_charge.unmarked AND p_charge.created_at < lost_at + c_wait
                             THEN lost_at + c_wait END;
     needs_client := (p_refund.origin = 'client' AND p_refund.created_at < lost_at) IS TRUE;

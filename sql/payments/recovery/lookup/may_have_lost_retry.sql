@@ -1,7 +1,6 @@
--- Reports whether lost commits may hide a later attempt of a failed refund. If so, the failure is not final and must
--- not be shown, because a shop that saw it would refund again under a new ID. A later attempt is possible while a lost
--- request may be in flight, and until the order has been looked up at the provider. This function also queues the order
--- for that look-up.
+-- Reports whether a failed refund may have a retry whose record was lost. If so, the failure must not be shown,
+-- because a shop that saw it would refund again under a new ID. The doubt lasts until a lost request can no longer be
+-- in flight and the order has been looked up at the provider. This function also queues the order for that look-up.
 CREATE OR REPLACE FUNCTION payments.may_have_lost_retry(p_refund payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,7 +1,7 @@
--- Reports whether a direct debit could repeat a lost one. In a recovery window, the order may have a case about a
--- payment that is not provably ours. That payment may be the lost first try of this same debit. The order's first
--- attempt at that provider is safe: it uses the same reference as the payment, so the provider refuses a second debit.
--- A later attempt uses a new reference, and could charge the buyer again.
+-- Reports whether a direct debit could charge the buyer twice because the record of its first try was lost. During a
+-- recovery window, the order may have an open case about a payment that is not provably ours. That payment may be the
+-- lost first try. If the order has no attempt at this provider yet, the debit is safe: it gets the same reference as
+-- that payment, so the provider refuses it. Any later attempt gets a new reference, and could charge the buyer again.
 CREATE OR REPLACE FUNCTION payments.may_repeat_lost_debit(p_request payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Reports whether an order must be looked up at the providers first. In a recovery window, each order is looked up
--- once, because the database may have lost its payment and would then allow a second one.
+-- Reports whether an order must be looked up at the providers before payonce acts on it. During a recovery window,
+-- each order is looked up once. The database may have lost the order's payment, and would then allow a second one.
 CREATE OR REPLACE FUNCTION payments.needs_lookup(p_merchant text, p_order_id text, p_provider text DEFAULT NULL)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -24,7 +24,8 @@ BEGIN
     SELECT * INTO v_row FROM payments.order_lookups AS l WHERE l.merchant = p_merchant AND l.order_id = p_order_id;
 
     -- A narrowed window (see track_recovery) delays only the orders that are still unchecked, and the accounts whose
-    -- event list is unread. The shared account's name is empty, so max() prefers the merchant's own account.
+    -- event list is unread. max() picks the merchant's own account if there is one, because the shared account's name
+    -- is the empty string.
     IF v_window.narrowed_at IS NOT NULL AND v_row.due_at IS NULL THEN
         SELECT max(l.account) INTO v_account FROM payments.recovery_lists AS l WHERE l.detected_at = v_window.detected_at AND l.account IN ('', p_merchant);
         PERFORM 1 FROM payments.recovery_lists AS l
@@ -43,8 +44,8 @@ BEGIN
         END IF;
         RETURN true;
     ELSIF v_row.unchecked IS NULL OR p_provider = ANY (v_row.unchecked) OR p_provider = '*' AND v_row.unchecked <> '{}' THEN
-        -- A request looks its order up itself, but that look-up may time out on every try. The order therefore also
-        -- moves ahead in the background queue, unless it is backing off after a failed look-up.
+        -- The order is still unchecked. The calling request will try the look-up itself, but may time out on every
+        -- try. So also move the order ahead in the background queue, unless it is backing off after a failed look-up.
         v_due_at := payments.rank_lookup(p_reason => CASE WHEN p_provider IS NULL THEN 'named' ELSE 'waiting' END);
         UPDATE payments.order_lookups AS l SET due_at = v_due_at
          WHERE l.merchant = p_merchant AND l.order_id = p_order_id AND l.due_at > v_due_at AND l.due_at <= v_now;

@@ -1,5 +1,5 @@
--- Records the result of an order's look-up, including the providers that did not respond. The background sweep queries
--- those again.
+-- Records the result of an order's look-up. If some providers did not respond (p_unchecked), the order stays queued,
+-- and a background look-up queries them again.
 CREATE OR REPLACE FUNCTION payments.record_lookup(
     p_merchant    text,
     p_order_id    text,
@@ -22,8 +22,8 @@ BEGIN
     IF (payments.get_recovery()).detected_at IS DISTINCT FROM p_detected_at THEN
         RETURN false;
     END IF;
-    -- If a provider did not respond to a request's look-up, the order moves ahead in the background queue. If a
-    -- background look-up has already been tried, the order keeps its backoff instead.
+    -- If a provider did not respond, the order normally moves ahead in the background queue. But if a background
+    -- look-up has already been tried (tries > 0), the order keeps its backoff.
     INSERT INTO payments.order_lookups AS l (order_id, merchant, detected_at, unchecked, error, due_at)
     VALUES (p_order_id, p_merchant, coalesce(p_detected_at, '-infinity'), p_unchecked, left(p_error, 300), v_due_at)
     ON CONFLICT (order_id, merchant) DO UPDATE

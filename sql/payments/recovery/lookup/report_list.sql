@@ -1,6 +1,6 @@
--- Extends or ends the lease of the server that is reading an account's event list. A provider's list lags behind its
--- payments, so the list counts as read only if the reading began at least that lag after the loss was detected. Until
--- the list counts as read, the debits and refunds that need it wait, and so does `payonce recover --wait`.
+-- Extends or ends the lease of the server that is reading an account's event list. A payment takes some time to appear
+-- in that list, so a reading that began too soon after the loss was detected must be repeated (see claim_list). Until
+-- the final reading is done, the debits and refunds that need the list wait, and so does `payonce recover --wait`.
 --
 -- Locks: the recovery window, then the list's row. track_recovery locks them in the same order.
 CREATE OR REPLACE FUNCTION payments.report_list(
@@ -47,7 +47,8 @@ BEGIN
     IF p_outcome = 'reading' THEN
         v_due_at := v_now + p_wait;
     ELSIF p_outcome = 'failed' THEN
-        -- Card payments wait for a required list, so its backoff stays short.
+        -- Card payments are blocked while a required list is unread, so such a list backs off for at most 15 seconds,
+        -- unless the provider's Retry-After is longer.
         v_due_at := v_now + greatest(least(p_wait, interval '1 hour'), least(interval '1 second' * (pow(2, least(v_failures, 12)) - 1),
                                          CASE WHEN v_required THEN interval '15 seconds' ELSE interval '1 hour' END));
         v_failures := v_failures + 1;
