@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-const casesHelp = `Connect as the owner of the schemas. docs/support.md explains each
-kind of case.`
+const casesHelp = `Connect as the owner of the schemas. docs/reference/cases.md explains
+each kind of case.`
 
 func newCases() *cobra.Command {
 	cmd := &cobra.Command{

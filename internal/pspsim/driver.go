@@ -57,6 +57,8 @@ type Trade struct {
 	Page string
 	// Payable is false once the trade is paid or closed.
 	Payable bool
+	// LinkExpired means that the buyer can no longer start to pay with the code or link, even if the trade is still open.
+	LinkExpired bool
 	// RefundDeclined means that the injected fault "decline" rejected a refund of this
 	// trade.
 	RefundDeclined bool
@@ -79,7 +81,7 @@ func (s *Simulator) Trades() []Trade {
 	for i, t := range s.trades {
 		all[i] = Trade{
 			Provider: t.provider, OutTradeNo: t.outTradeNo, TradeNo: t.tradeNo, Subject: t.subject, Page: t.page,
-			Payable: t.payable(), RefundDeclined: t.refundDeclined, Entries: slices.Clone(t.entries),
+			Payable: t.payable(), LinkExpired: s.tooLate(t), RefundDeclined: t.refundDeclined, Entries: slices.Clone(t.entries),
 		}
 		if intent := s.providers[stripeName].(*stripeAPI).intents[t.number]; intent != nil {
 			all[i].Processing = intent.intentStatus() == stripeProcessing

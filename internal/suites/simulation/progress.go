@@ -253,7 +253,10 @@ func (w *world) watchReservation(i *intent) (check func()) {
 		shown.intent.method.provider == i.method.provider && shown.intent.method.name == i.method.name {
 		return func() {}
 	}
-	if t := cmp.Or(shown.opened, w.tradeBehind(shown.next)); t == nil || !t.Payable {
+	// A buyer changes the method only while the earlier offer can still be paid. A 2C2P trade cannot be closed, so it stays
+	// open after its page has expired. Such a trade can be paid only if the buyer has already taken a voucher.
+	t := cmp.Or(shown.opened, w.tradeBehind(shown.next))
+	if t == nil || !t.Payable || t.Provider == twoctwop && t.LinkExpired && !t.awaitsFunds() {
 		return func() {}
 	}
 	available := func() int64 { return w.get(o.shop, "stock", o.shop.sku()).Available }

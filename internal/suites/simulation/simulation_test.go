@@ -68,7 +68,7 @@ func (l *lab) runIsolated(h history) result {
 // would have, although the shop and its staff followed payonce's advice.
 func TestRegressionSeedsOfAdvice(t *testing.T) {
 	l := newLab(t)
-	for _, seed := range []uint64{68245421, 68268994, 68287342, 70000792, 70000882, 70001204, 70008334, 70007322, 70010678, 70014851} {
+	for _, seed := range []uint64{68245421, 68268994, 68287342, 70000792, 70000882, 70001204, 70008334, 70007322, 70010678, 70014851, 70020100} {
 		h := newHistory(seed)
 		got := l.run(h)
 		for signature := range got.violations {
