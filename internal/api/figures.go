@@ -11,13 +11,13 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
-// counters hold the live values of metrics.Figures.
+// counters holds the number of requests for each outcome. API.Figures returns a snapshot of it.
 type counters struct {
 	since                                               time.Time
 	requests, replays, conflicts, mismatches, prevented atomic.Int64
 }
 
-// Figures returns what was counted so far.
+// Figures returns the numbers of requests, replays and refusals that this server has counted so far.
 func (api *API) Figures() metrics.Figures {
 	c := &api.counters
 	return metrics.Figures{

@@ -22,7 +22,7 @@ var (
 	}
 )
 
-// createOrder stores order1 with an expiry, which it returns.
+// createOrder creates order1, which expires after lifetime, and returns the time of that expiry.
 func (p *purchase) createOrder(lifetime time.Duration) time.Time {
 	p.t.Helper()
 	expiry := time.Now().Add(lifetime).Truncate(time.Second)
@@ -43,7 +43,8 @@ func (p *purchase) reread(charge answer) answer {
 	return p.expect(p.get(fmt.Sprint("/v1/charges/", charge.field(p.t, "charge_id"))), http.StatusOK)
 }
 
-// Stripe's pages last at least 30 minutes, and Alipay's links at least two.
+// The order lasts 110 seconds. That is less than the shortest life of a Stripe page (30 minutes) or of an Alipay link
+// (two minutes), but payable_until must still be the order's expiry.
 func TestLinkNeverOutlastsItsOrder(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, linkMethods, func(t *testing.T, p *purchase) {
@@ -54,7 +55,8 @@ func TestLinkNeverOutlastsItsOrder(t *testing.T) {
 		p.reconcile()
 		require.WithinDuration(t, expiry, p.payableUntil(p.reread(first)), 0, "after a status query")
 
-		// No new link could last longer, so the buyer keeps this one.
+		// The link has less than a minute left. A new link would also end with the order, so the buyer keeps the first
+		// link.
 		p.age(51 * time.Second)
 		p.expect(p.tap("again"), http.StatusCreated, "charge_id", first.field(t, "charge_id"))
 	})
@@ -138,7 +140,8 @@ func TestInvoiceWithAFarExpiryCanBePaidWeeksLater(t *testing.T) {
 	})
 }
 
-// If the request has no paymentExpiry, 2C2P's payment page expires earlier than its payment token.
+// If payonce sends no paymentExpiry, 2C2P's payment page expires before its payment token does. payable_until must
+// then be the page's expiry.
 func TestPageWithoutAnExpiryAt2C2P(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, twoctwopHosted, func(o *setupOptions) { o.config.Checkout = 0 })

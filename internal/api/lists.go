@@ -22,7 +22,8 @@ const (
 	badCursor = "must be the value of next from an earlier page of this list"
 )
 
-// parameter is a query parameter of a list. read stores a value and reports whether it follows the rule.
+// parameter is a query parameter of a list. read stores the value and reports whether it is valid. rule is the error
+// text for an invalid value.
 type parameter struct {
 	rule string
 	read func(value string) bool
@@ -30,8 +31,8 @@ type parameter struct {
 
 type parameters map[string]parameter
 
-// readList authenticates a list request and reads its limit and other parameters, in alphabetical order.
-// If ok is false, it has already written the error response.
+// readList authenticates a list request and reads its query parameters. It reads them in alphabetical order, so
+// "cursor" overrides "before". If ok is false, it has already written the error response.
 func (api *API) readList(w http.ResponseWriter, r *http.Request, known parameters) (merchant string, limit int, ok bool) {
 	if merchant, ok = api.authenticate(w, r); !ok {
 		return "", 0, false
@@ -70,7 +71,8 @@ func textParameter(into *string, rule string, valid func(string) bool) parameter
 	}}
 }
 
-// maxProviderID bounds a merchant reference or an ID of a provider.
+// maxProviderID is the maximum length of a "number" or "trade_no" filter, which holds our reference or the provider's
+// ID.
 const maxProviderID = 255
 
 func providerIDParameter(into *string) parameter {
@@ -104,7 +106,8 @@ func (c *cursor) parameter() parameter {
 	}}
 }
 
-// writePage writes up to limit entries. The caller reads one more, which shows that there is a next page.
+// writePage writes up to limit entries of found. The caller asks the database for limit+1 entries, so an extra entry
+// means that there is a next page.
 func writePage[T any](w http.ResponseWriter, name string, found []T, limit int, describe func(T) (any, cursor)) {
 	var last cursor
 	bodies := make([]any, min(limit, len(found)))
@@ -170,7 +173,8 @@ func (api *API) listMovements(kind payments.Kind) http.HandlerFunc {
 	}
 }
 
-// disputeBody is a dispute in a response. DisputeID is the provider's, as in events.
+// disputeBody is a dispute in a response. DisputeID is the provider's ID of the dispute, which merchant webhooks use
+// too.
 type disputeBody struct {
 	DisputeID string    `json:"dispute_id"`
 	OrderID   string    `json:"order_id"`

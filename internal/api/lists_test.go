@@ -23,7 +23,7 @@ func (h *harness) expect(status int, got answer) answer {
 	return got
 }
 
-// column reads one field of a whole list, in pages of two.
+// column returns one field of every entry of a list. It reads the list in pages of two entries.
 func (h *harness) column(list, field string, filters ...string) (values []any) {
 	h.t.Helper()
 	for cursor := ""; ; {

@@ -9,8 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// A statement line names a payment whose row and webhook are lost, and Alipay's query response has no
-// passback metadata.
+// A statement lists a payment whose row and webhook are lost, and Alipay's query response lacks the mark. Only the
+// reference can prove that the payment is ours, because payonce derived it from the merchant and the order.
 func TestDerivedReferenceProvesAStatementsPaymentOurs(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ merchant, status string }{
@@ -39,8 +39,8 @@ func TestDerivedReferenceProvesAStatementsPaymentOurs(t *testing.T) {
 	}
 }
 
-// The buyer has paid, but the payment's row is lost and nothing proves that it is ours. A new payment
-// page has since reused its reference.
+// The buyer has paid, but the payment's row is lost, and no mark proves that the payment is ours. A new payment page
+// then reuses the reference. The buyer's payment code must not be debited a second time.
 func TestUnprovenPaymentStopsASecondDebit(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, alipayCode)

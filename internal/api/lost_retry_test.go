@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// loseRetry runs a retry of refund R1, restores the database to its state before that retry, and then looks the order
-// up at the providers.
+// loseRetry simulates a failover that loses a retry of refund R1. It calls retry, restores the refunds to their
+// earlier state, and then runs the recovery, which looks the order up at the providers.
 func (p *purchase) loseRetry(retry func()) {
 	p.t.Helper()
 	p.deliver(p.takeWebhooks())
@@ -50,7 +50,7 @@ func TestRecoveryFindsTheLostRetryOfARefund(t *testing.T) {
 	}{
 		"refused, then paid":    {buyerMethods, refuse, "succeeded"},
 		"refused, then pending": {delayedRefundMethods, refuse, "pending"},
-		// Stripe accepts a refund without funds.
+		// Stripe is left out, because it accepts a refund even if the merchant's balance is too low.
 		"no funds, then paid":    {[]payMethod{alipayQR, wechatQR, twoctwopHosted}, lackFunds, "succeeded"},
 		"no funds, then pending": {[]payMethod{wechatQR, twoctwopHosted}, lackFunds, "pending"},
 		"bounced, then paid":     {delayedRefundMethods, bounce, "succeeded"},
@@ -78,7 +78,9 @@ func TestRecoveryFindsTheLostRetryOfARefund(t *testing.T) {
 	}
 }
 
-// Stripe and 2C2P keep no trace of the declined attempt, and after a day they have forgotten its idempotency key.
+// A refund is declined, its retry is accepted, and the database loses both attempts. A day later, the client retries
+// again. Stripe and 2C2P have no record of the declined attempt, and have forgotten its idempotency key, so sending
+// that attempt again would refund twice.
 func TestRefundWhoseAttemptsAreAllLostIsNotPaidAgain(t *testing.T) {
 	t.Parallel()
 	for status, methods := range map[string][]payMethod{"succeeded": buyerMethods, "pending": delayedRefundMethods} {
@@ -105,7 +107,8 @@ func TestRefundWhoseAttemptsAreAllLostIsNotPaidAgain(t *testing.T) {
 	}
 }
 
-// WeChat Pay keeps the failed attempt, so a query of the first reference alone finds a failure.
+// A refund fails, its retry succeeds under a second reference, and the database loses both attempts. WeChat Pay still
+// reports the first reference as failed, so payonce must also look for the second.
 func TestLostRetryIsFoundBehindALostFailure(t *testing.T) {
 	t.Parallel()
 	for name, lose := range map[string]func(*purchase){
@@ -135,8 +138,8 @@ func TestLostRetryIsFoundBehindALostFailure(t *testing.T) {
 	}
 }
 
-// loseRefundsUnnoticed deletes all refunds, as lost commits would. It then opens and ends a recovery window without
-// finding them, and advances time by a day.
+// loseRefundsUnnoticed deletes all refunds, as a failover can. It then opens and ends a recovery window in which
+// nobody looks for the refunds, and advances time by 25 hours.
 func (p *purchase) loseRefundsUnnoticed() {
 	p.t.Helper()
 	p.exec("DELETE FROM payments.movements WHERE kind = 'refund'")
@@ -147,7 +150,7 @@ func (p *purchase) loseRefundsUnnoticed() {
 	p.ageLoss(25 * time.Hour)
 }
 
-// ageLoss advances time as age does, and also moves the loss of commits into the past.
+// ageLoss is like age, but also backdates the time at which payonce detected that the database had lost commits.
 func (p *purchase) ageLoss(d time.Duration) {
 	p.t.Helper()
 	p.age(d)
@@ -192,8 +195,9 @@ func TestHeldRefundListsOnceAndSaysWhenToRetry(t *testing.T) {
 	})
 }
 
-// The order was paid twice. After the database loses both payments, the payment that has no refund is credited to the
-// order. The other payment must be returned in full, and its lost refund counts towards that amount.
+// The order has two payments, A and B, and 300 of A is refunded. The database loses all of this, and the recovery
+// credits B to the order. A is then the extra payment, which must be returned in full. The lost refund counts towards
+// returning A, so the client's retry refunds 300 of B.
 func TestLostRefundOfAnOrderPaidTwiceGoesToTheOtherPayment(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)
@@ -210,7 +214,7 @@ func TestLostRefundOfAnOrderPaidTwiceGoesToTheOtherPayment(t *testing.T) {
 
 	p.exec("TRUNCATE payments.orders, payments.movements, payments.outbox, payments.cases, guard.idempotency_keys CASCADE")
 	p.execOnEachNode("SELECT guard.mark_loss(now() - interval '1 minute')")
-	// The first try finds its reference taken by the other payment, and sends nothing.
+	// The first retry sends no refund, because the lost refund of A has already used its reference.
 	p.expect(p.refund("k1", "R1"), http.StatusServiceUnavailable)
 	p.expect(p.refund("k1", "R1"), http.StatusCreated)
 	p.deliver(p.takeWebhooks())

@@ -18,18 +18,19 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// tenant is one listed merchant's view of a harness: its API key, and its own simulator.
+// tenant is a merchant of the merchants file. Its copy of the harness uses its own API key and its own simulator.
 type tenant struct {
 	*harness
 
 	name, prefix string
 	settings     map[string]map[string]string
-	// webhooksTo is the merchant at whose path the simulator's webhooks arrive.
+	// webhooksTo names the merchant whose webhook URL receives this simulator's webhooks. Tests change it to send a
+	// webhook to the wrong merchant.
 	webhooksTo atomic.Value
 }
 
-// newTenant creates provider accounts whose IDs and secrets end with a digit. The providers'
-// RSA keys are the same for all accounts, so a signature alone does not separate them.
+// newTenant creates a merchant with its own provider accounts, whose IDs and secrets end with the given digit. All
+// accounts share the providers' RSA keys, so a valid signature does not show which account a webhook is for.
 func (h *harness) newTenant(name, digit string) *tenant {
 	h.t.Helper()
 	shared, err := pspsim.SharedKeys()
@@ -180,7 +181,8 @@ func TestListingAMerchantKeepsItsOldPaymentsOnTheOldAccount(t *testing.T) {
 	}
 }
 
-// Both merchants can verify the webhooks of an account that they share.
+// Two merchants share a provider account, so a webhook for one also passes the other's signature check. It must not
+// change the other's order.
 func TestMerchantsThatShareAnAccountIgnoreEachOthersWebhooks(t *testing.T) {
 	t.Parallel()
 	for provider, c := range providerCases {

@@ -49,8 +49,7 @@ func TestMetricsOfCharges(t *testing.T) {
 	require.EqualValues(t, 3, got.Value("http_requests_total", "route", "/v1/charges", "method", "POST", "status", "201"))
 	require.EqualValues(t, 1, got.Value("http_requests_total", "route", "/v1/charges", "method", "POST", "status", "402"))
 	require.EqualValues(t, 7, got.Value("http_request_duration_seconds", "route", "/v1/charges"))
-	// Only the total of the connections is checked, because their states change while a scrape reads from the
-	// database.
+	// The connections are not checked by state, because the scrape itself uses some of them.
 	require.Positive(t, got.Value("db_pool_connections"))
 	require.Positive(t, got.Value("db_pool_max_connections"))
 	require.Positive(t, got.Value("db_pool_acquires_total"))
@@ -133,8 +132,8 @@ func TestMetricsOfOrdersRefundsAndWebhooks(t *testing.T) {
 		FROM (VALUES ('over', interval '-1 hour'), ('next', '1 hour'), ('later', '1 day')) AS e (key, wait)`)
 	h.exec("UPDATE guard.idempotency_keys SET created_at = now() - interval '2 days', expires_at = now() - interval '1 day' WHERE key = 'ok1'")
 
-	// Two of Alipay's daily statements are missing, and its newest statement is not overdue yet. 2C2P is no longer
-	// used.
+	// Two statements are overdue: Alipay's of four days ago and of two days ago. Yesterday's statements are not
+	// overdue yet. 2C2P does not count, because it has had no import for over a month.
 	h.exec(`INSERT INTO payments.statements (provider, day, funds, imported_at)
 		SELECT k.provider, (now() AT TIME ZONE 'UTC')::date - k.ago, k.funds, now()
 		  FROM (VALUES ('alipay', 5, false), ('alipay', 3, false), ('wechat', 2, false), ('wechat', 2, true), ('2c2p', 90, false))

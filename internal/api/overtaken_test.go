@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// If a migration removes something that a running request uses, the client is told to
-// retry, and its key is free.
+// If a migration removes a function or table that a request needs, the client is told to retry. The retry can use the
+// same idempotency key.
 func TestRequestsDuringASchemaChange(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

@@ -72,7 +72,8 @@ func TestPaymentReversedByTheCancelConfirmsNothing(t *testing.T) {
 	}
 }
 
-// hideTradeOnce makes the next query miss the trade, so that it is cancelled, not closed.
+// hideTradeOnce makes Alipay's next status query report "not found". payonce then ends the charge with Alipay's cancel
+// call, not its close call. Unlike a close, a cancel also reverses a payment.
 func (p *purchase) hideTradeOnce() {
 	p.t.Helper()
 	require.NoError(p.t, p.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "query", Fault: "stale", DelayMS: 600_000}))

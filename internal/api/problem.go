@@ -27,8 +27,8 @@ var (
 			Says("No money moved; provider_code and advice_code say why. Ask the buyer to pay this order, with a new key.")
 )
 
-// replaceOrder describes the only safe way to create another order for the same purchase. Nothing links the payments of
-// two orders, so both could be paid.
+// replaceOrder describes the only safe way to create another order for the same purchase. payonce does not know that
+// the two orders belong together, so the buyer could pay both unless the first is closed.
 const replaceOrder = "To charge another amount, cancel this order, and create a new one only when its status is closed."
 
 // problemByOutcome maps each outcome to its problem. Completed and Replay have no entry, because they have a stored

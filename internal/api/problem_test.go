@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Only a new order or a new refund ID bypasses the protection against moving money twice. A problem whose text suggests
-// either needs a row in TestObeyingARefusalNeverChargesTwice or TestObeyingARefusalNeverRefundsTwice.
+// A client can move money twice only by using a new order or a new refund ID. If a problem's text mentions either,
+// that problem must be tested in TestObeyingARefusalNeverChargesTwice or TestObeyingARefusalNeverRefundsTwice.
 func TestOnlyTestedProblemsSpeakOfAnotherOrderOrRefund(t *testing.T) {
 	t.Parallel()
 	escapes := regexp.MustCompile(`(?i)(new|another) (order|one|refund_id)|in another way`)

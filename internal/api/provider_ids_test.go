@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// search returns kind, order and provider of what an operator finds.
+// search runs an operator's search, and returns each result as "kind orderID provider".
 func (p *purchase) search(text string) (results []string) {
 	p.t.Helper()
 	desk, err := operator.New(p.t.Context(), p.owner, api.Stored)
@@ -29,7 +29,8 @@ func (p *purchase) search(text string) (results []string) {
 	return results
 }
 
-// expectFoundBy checks that each ID leads to the charge, for its merchant and for an operator.
+// expectFoundBy checks that each ID finds the charge, both in its merchant's list of charges and in an operator's
+// search. Another merchant must find nothing.
 func (p *purchase) expectFoundBy(charge answer, filter string, ids ...any) {
 	p.t.Helper()
 	for _, id := range ids {

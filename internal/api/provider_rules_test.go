@@ -51,7 +51,8 @@ func TestReferenceWithoutMoreQRCodesIsReplaced(t *testing.T) {
 	require.NotEqual(t, "order1", p.expect(p.tap("k1"), http.StatusCreated).field(t, "number"))
 }
 
-// precededCharge sends its first charge twice, as if the row of an earlier attempt had been lost.
+// precededCharge is a provider that sends its first charge request twice, and returns the second response. This
+// simulates an earlier attempt with the same reference, whose row the database has lost.
 type precededCharge struct {
 	psp.Provider
 	once *sync.Once

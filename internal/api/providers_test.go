@@ -18,22 +18,22 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// providerCase holds what differs between the providers in the suite that they all must
-// pass. Its order IDs have only letters and digits, because 2C2P accepts nothing else.
+// providerCase holds one provider's settings for the test suite that every provider must pass. The suite's order IDs
+// have only letters and digits, because 2C2P accepts nothing else.
 type providerCase struct {
 	currency string
 	// fields are the provider's own request fields.
 	fields map[string]any
 	// directFields make the charge a direct debit, if the provider has one.
 	directFields map[string]any
-	// charged is the status of a charge without faults: pending if the provider waits for
-	// the buyer, and succeeded if it charges at once.
+	// charged is the expected status of a new charge: pending if the provider waits for the buyer, and succeeded if
+	// the request alone completes the payment.
 	charged string
 	// acknowledged is the exact response that acknowledges a webhook. It is omitted if the
 	// provider accepts any 200.
 	acknowledged acknowledgement
-	// stories maps an order's final status to the webhooks that lead to it after the
-	// payment.
+	// stories lists sequences of webhooks that arrive after the payment. The map's key is the status that the order
+	// must have after the sequence.
 	stories map[string][]string
 }
 
@@ -92,13 +92,13 @@ func TestLostCodeOfWeChatPay(t *testing.T) {
 	}
 }
 
-// stripeCharge pays an order over 1000 fen with one of Stripe's test cards.
+// stripeCharge returns the body of a request that charges 10.00 CNY to one of Stripe's test cards.
 func stripeCharge(orderID, method string) string {
 	return fmt.Sprintf(`{"order_id":%q,"provider":"stripe","payment_method":%q,"amount":1000,"currency":"CNY"}`, orderID, method)
 }
 
-// FF-45: the buyer has yet to authenticate at Stripe, tries Alipay, is declined there, and
-// returns to a card. At any time, only one charge can be paid.
+// FF-45: the buyer leaves a Stripe card payment unauthenticated, tries Alipay, is declined there, and then pays by
+// card. At no time may two of these charges be payable.
 func TestRefusalElsewhereOpensNoSecondTrade(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -156,7 +156,8 @@ func (s secondHeld) Charge(ctx context.Context, request psp.ChargeRequest) psp.R
 	return result
 }
 
-// The buyer comes back and gets the same trade under a second key.
+// The buyer returns after an hour, and the shop sends a new idempotency key. It must get the charge that is still
+// open.
 func TestTradeStaysOpenForALaterKey(t *testing.T) {
 	t.Parallel()
 	c := providerCases["wechat"]
@@ -173,7 +174,8 @@ func TestTradeStaysOpenForALaterKey(t *testing.T) {
 	require.Zero(t, h.sum("SELECT reserved FROM payments.inventory"))
 }
 
-// Without a checkout time an order stays open, however old. Its charge ends with its code.
+// If no checkout time is configured, an order never closes. Its charge still fails when the QR code expires, and the
+// order then accepts a new charge.
 func TestBuyerHasForEver(t *testing.T) {
 	t.Parallel()
 	c := providerCases["wechat"]
@@ -208,7 +210,7 @@ func (h *harness) armFor(provider, op, fault string) {
 	h.armWith(map[string]any{"provider": provider, "op": op, "fault": fault, "times": 1, "delay_ms": 50})
 }
 
-// Every registered provider is in the table.
+// Every registered provider must have an entry in providerCases.
 func TestEveryProviderIsInTheSuite(t *testing.T) {
 	t.Parallel()
 	keys, err := pspsim.SharedKeys()
@@ -241,7 +243,7 @@ func (c providerCase) decline(t *testing.T, provider string) {
 	require.True(t, again.replayed())
 	require.Equal(t, got.body, again.body)
 	require.Zero(t, h.charges("order1"))
-	// A new attempt does not get the first attempt's decline.
+	// A new key starts a new attempt, so the provider must not replay the first attempt's decline.
 	got = h.charge("k2", c.body(t, provider, "order1", 1000))
 	require.Equal(t, http.StatusCreated, got.status, got.body)
 	require.Equal(t, 1, h.charges("order1"))
@@ -375,11 +377,12 @@ func (c providerCase) refundReconciled(t *testing.T, provider string) {
 	require.Equal(t, 300, total)
 }
 
-// never is a delay so long that it ends only when the test ends it.
+// never is a delay, in milliseconds, that outlasts any test. A test ends the delay with simulator.Hurry.
 const never = 600_000
 
-// late checks a charge request that takes effect only after payonce has timed out and the provider has reported it as
-// not found. Until then, nothing may be charged again. The rejection of another request must not resolve the charge.
+// late checks a charge request that takes effect late, after payonce has timed out and a status query has found
+// nothing. The provider meanwhile declines a retry. That decline must not fail the charge, because the first request
+// can still succeed. The buyer must pay once.
 func (c providerCase) late(t *testing.T, provider string) {
 	h := setup(t, withLimits(shortLease))
 	h.armWith(map[string]any{"provider": provider, "op": "charge", "fault": "delay", "delay_ms": never})
@@ -399,9 +402,8 @@ func (c providerCase) late(t *testing.T, provider string) {
 	require.Equal(t, 1, h.charges("order1"))
 }
 
-// again repeats a request that seemed lost, and then lets the original request arrive. At
-// Stripe the original arrives first, because Stripe refuses an idempotency key while its
-// first request is running.
+// again retries a request that the simulator is delaying, and then lets the original request take effect. At Stripe
+// the original goes first, because Stripe refuses a retry while the original is still running.
 func (h *harness) again(provider string, do func() answer) {
 	h.t.Helper()
 	if provider == "stripe" {
@@ -411,9 +413,9 @@ func (h *harness) again(provider string, do func() answer) {
 	h.simulator.Hurry()
 }
 
-// lateAfterAll checks a request that seemed lost, and arrives after its key was released
-// and the client has charged again. Both have the same reference, so the provider makes
-// one payment.
+// lateAfterAll checks a charge request that is delayed beyond its in-flight window. By the time it takes effect,
+// payonce has released the key and the client has retried. Both requests have the same reference, so the provider
+// makes one payment.
 func (c providerCase) lateAfterAll(t *testing.T, provider string) {
 	h := setup(t, withLimits(shortLease))
 	h.armWith(map[string]any{"provider": provider, "op": "charge", "fault": "delay", "delay_ms": never})
@@ -426,8 +428,8 @@ func (c providerCase) lateAfterAll(t *testing.T, provider string) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.movements"))
 }
 
-// neverCame checks a request that never reaches the provider. Once its in-flight window
-// has passed, the client's retry charges, or the reconciler releases the key.
+// neverCame checks a charge request that the provider still does not know at the end of its in-flight window. The
+// reconciler then releases the key, so that the client's retry can charge.
 func (c providerCase) neverCame(t *testing.T, provider string) {
 	h := setup(t, withLimits(shortLease))
 	h.armWith(map[string]any{"provider": provider, "op": "charge", "fault": "delay", "delay_ms": never})
@@ -445,8 +447,8 @@ func (c providerCase) neverCame(t *testing.T, provider string) {
 	require.Equal(t, 1, h.charges("order1"))
 }
 
-// refundLate is like late, for refunds. A retry after the in-flight window uses the same
-// reference, so the original request is the same refund if it still arrives.
+// refundLate is like lateAfterAll, but for a refund. The retry uses the same reference as the delayed request, so the
+// provider makes one refund.
 func (c providerCase) refundLate(t *testing.T, provider string) {
 	h := setup(t, withLimits(shortLease))
 	c.paid(t, h, provider, "order1", 1000)
@@ -483,9 +485,8 @@ func (c providerCase) refundLateRefused(t *testing.T, provider string) {
 	require.Equal(t, 300, total)
 }
 
-// anotherTab charges an order again with a second key, before payonce knows that the first charge was paid. If the
-// provider treats both as the same payment, both keys' charges succeed, and no case asks for a second payment to be
-// refunded.
+// anotherTab charges an order again with a second key, before payonce knows that the first charge was paid. The second
+// request may succeed or get 409. Either way the buyer pays once, and no case opens.
 func (c providerCase) anotherTab(t *testing.T, provider string) {
 	h := setup(t)
 	body := c.body(t, provider, "order1", 1000)
@@ -501,8 +502,8 @@ func (c providerCase) anotherTab(t *testing.T, provider string) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox"))
 }
 
-// anotherTabLater requests the order's payment again, once with a key whose holder dies.
-// The buyer must still have only one payable charge.
+// anotherTabLater charges an unpaid order twice more with new keys. One of these keys was first claimed by a server
+// that died. Both requests must get the first charge, so that the buyer has only one charge to pay.
 func (c providerCase) anotherTabLater(t *testing.T, provider string) {
 	h := setup(t, func(o *setupOptions) { o.sim.ManualBuyer = true })
 	body := c.body(t, provider, "order1", 1000)
@@ -523,7 +524,7 @@ func (c providerCase) anotherTabLater(t *testing.T, provider string) {
 	require.Zero(t, h.sum("SELECT count(*) FROM payments.charges WHERE status <> 'succeeded'"))
 }
 
-// buyer has the buyer of an unpaid trade pay, or cancel.
+// buyer makes the simulated buyer pay or cancel an unpaid charge.
 func (h *harness) buyer(provider, orderID, action string) {
 	h.t.Helper()
 	h.tellSim("/buyer", map[string]any{"provider": provider, "out_trade_no": orderID, "action": action}, &struct{}{})
@@ -578,7 +579,7 @@ func (c providerCase) abandoned(t *testing.T, provider string) {
 	}
 }
 
-// paidAtTheLastMoment has the buyer pay when the trade is about to be closed.
+// paidAtTheLastMoment is a provider whose buyer pays just before payonce closes the charge.
 type paidAtTheLastMoment struct {
 	psp.Provider
 	pay func()
@@ -673,9 +674,8 @@ func (c providerCase) notified(t *testing.T, h *harness, provider, orderID, even
 	}
 }
 
-// notificationThatFails checks that a webhook whose processing fails is not acknowledged
-// and stores nothing, so that its redelivery applies it. The payment is not known before
-// the webhook.
+// notificationThatFails makes the database fail while a webhook reports a payment that payonce does not know yet. The
+// webhook must get 503 and store nothing, so that it takes effect when the provider sends it again.
 func (c providerCase) notificationThatFails(t *testing.T, provider string) {
 	h := setup(t)
 	c.leaveInDoubt(t, h, provider)
@@ -690,8 +690,8 @@ func (c providerCase) notificationThatFails(t *testing.T, provider string) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox"))
 }
 
-// story sends webhooks that follow the payment. None may move the order's status backward,
-// and each refund must count once.
+// story pays an order and then sends each of the given webhooks twice. No webhook may move the order back to an
+// earlier status, and each refund must count once.
 func (c providerCase) story(t *testing.T, provider, end string, events []string) {
 	h := setup(t)
 	c.paid(t, h, provider, "order1", 1000)

@@ -33,8 +33,8 @@ var (
 	walletMethods = []payMethod{alipayQR, wechatQR}
 )
 
-// purchase is the order "order1" in a setup where nothing happens by itself: the test makes the buyer pay, delivers
-// webhooks, runs the provider's late work and advances time.
+// purchase is a harness for the order "order1", in which nothing happens by itself. The test makes the buyer pay,
+// delivers the webhooks, advances time, and decides when delayed requests take effect at the provider.
 type purchase struct {
 	*harness
 	payMethod
@@ -116,14 +116,16 @@ func (p *purchase) age(d time.Duration) {
 	}
 }
 
-// findOnlyCharge returns the arguments for a function about the charge. Citus cannot call one for each row of a query.
+// findOnlyCharge returns the merchant and ID of the only charge. Tests pass them to SQL functions as arguments,
+// because Citus cannot call these functions for each row of a query.
 func (p *purchase) findOnlyCharge() (merchant, chargeID string) {
 	p.t.Helper()
 	require.NoError(p.t, p.owner.QueryRow(p.t.Context(), "SELECT merchant, movement_id FROM payments.movements WHERE kind = 'charge'").Scan(&merchant, &chargeID))
 	return merchant, chargeID
 }
 
-// advance lets time pass and runs the work that is then due, so it also tests the reconciler's schedule.
+// advance calls age, and then runs the reconciler once. The reconciler does only the work that is due, so tests that
+// use advance also check its schedule.
 func (p *purchase) advance(d time.Duration) {
 	p.t.Helper()
 	p.age(d)
@@ -196,7 +198,7 @@ func (p *purchase) expectOrder(fields ...any) {
 	p.expect(p.get("/v1/orders/order1"), http.StatusOK, fields...)
 }
 
-// expectLedger checks all the money that moved at the providers.
+// expectLedger checks the complete list of money movements at the simulated providers, such as "charge 1000".
 func (p *purchase) expectLedger(want ...string) {
 	p.t.Helper()
 	var entries []string
@@ -220,7 +222,8 @@ func (p *purchase) expectEvents(kind string, count int) {
 
 func (p *purchase) calls(op string) int { return p.simulator.Requests()[p.provider+"/"+op] }
 
-// intercepted runs a function between a provider's refund or close and its result.
+// intercepted is a provider that runs the stored function once. It does so after a refund or close call has finished,
+// and before payonce gets the result.
 type intercepted struct {
 	psp.Provider
 	then *atomic.Pointer[func()]

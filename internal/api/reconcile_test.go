@@ -93,8 +93,8 @@ func TestFF09_SuccessAfterA504IsReported(t *testing.T) {
 	}
 }
 
-// The holder dies before the provider call, after it, or after a webhook has decided the
-// charge. In each case the reconciler ends the key once its lease has expired.
+// The server that claimed a key dies before the provider call, after it, or after a webhook has reported the payment.
+// Once the lease has expired, the reconciler completes or releases the key.
 func TestFF04_ReconcilerEndsWhatADeadHolderBegan(t *testing.T) {
 	t.Parallel()
 	begin := func(h *harness) {

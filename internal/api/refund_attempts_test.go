@@ -27,7 +27,9 @@ func TestStripeRefundStaysInDoubtAfterAServerError(t *testing.T) {
 	p.expectCases()
 }
 
-// Only Stripe needs a new reference after an error, so only there can both requests succeed.
+// A refund request gets an error, but takes effect a day later, after the client's retry has succeeded. At Stripe the
+// retry needs a new reference, so the buyer is refunded twice and a case must open. The other providers get the same
+// reference, and refund once.
 func TestRefundAppliedAfterItsWindowIsAccountedFor(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, buyerMethods, func(_ *testing.T, p *purchase) {
@@ -51,7 +53,8 @@ func TestRefundAppliedAfterItsWindowIsAccountedFor(t *testing.T) {
 	})
 }
 
-// loseRefunds removes what lost commits would, and records a recovery window that has ended.
+// loseRefunds deletes all refunds and idempotency keys, as a failover can. It then opens a recovery window, calls
+// duringWindow, and ends the window.
 func (p *purchase) loseRefunds(duringWindow ...func()) {
 	p.exec("DELETE FROM payments.movements WHERE kind = 'refund'")
 	p.exec("DELETE FROM guard.idempotency_keys")
@@ -135,7 +138,7 @@ func (p *purchase) failRefund(idempotencyKey string) {
 	p.act("refund_fails")
 }
 
-// delayedRefundMethods leaves out Alipay, whose refunds end at once.
+// delayedRefundMethods has one method for each provider whose refunds can be pending. Alipay's refunds never are.
 var delayedRefundMethods = []payMethod{wechatQR, stripeElement, twoctwopHosted}
 
 func TestLateFailureOfFirstAttemptLeavesTheSecondAlone(t *testing.T) {

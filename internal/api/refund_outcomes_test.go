@@ -19,7 +19,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// refundGateway wraps a provider. It records each refund request, and drops the first ones.
+// refundGateway records the refund requests that gatedRefunds receives. lose is how many of them, counted from the
+// first, never reach the provider.
 type refundGateway struct {
 	mu       sync.Mutex
 	lose     int
@@ -42,7 +43,8 @@ func (g gatedRefunds) Refund(ctx context.Context, request psp.RefundRequest) psp
 	return g.Provider.Refund(ctx, request)
 }
 
-// Policy drops the limit on failed refunds, which counts in real time, whereas these tests skip days between two failures.
+// Policy removes the rate limit on failed refunds. The limit uses the real clock, so it would throttle two failures
+// that these tests simulate as days apart.
 func (g gatedRefunds) Policy() psp.Policy {
 	policy := g.Provider.Policy()
 	policy.FailedRefundsPerSecond = 0
@@ -163,8 +165,9 @@ func TestRefundThatAnOperatorReleasedIsNotResent(t *testing.T) {
 	})
 }
 
-// A queued refund no longer has an idempotency key, so a takeover does not change its fencing token. A late reconciler
-// and its successor therefore hold the same token.
+// A refund that is queued behind an earlier refund has already had its response, so it holds no idempotency key. A
+// takeover therefore does not change its fencing token, and a slow reconciler has the same token as the one that took
+// over. The slow reconciler's failure must not erase the record that the second one's request is in flight.
 func TestLateReconcilerDoesNotHideTheRequestOfItsSuccessor(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)
@@ -256,8 +259,8 @@ func TestQueuedRefundThatIsDeclinedHasAnEventAndACase(t *testing.T) {
 	p.expectLedger("charge 1000", "refund 300", "refund 300")
 }
 
-// A declined refund keeps its reference, so a retry reuses the same attempt. Each failure of that attempt must still
-// produce a new event and open a case.
+// A declined refund keeps its reference, so a retry reuses the row of the same attempt. If the retry fails too, it
+// must still produce another event and open another case.
 func TestQueuedRefundThatFailsAgainHasAnotherEventAndCase(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)

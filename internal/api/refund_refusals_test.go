@@ -25,8 +25,8 @@ func (p *purchase) declineRefund(code string) {
 	require.NoError(p.t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: "refund", Fault: "decline", Code: code}))
 }
 
-// obeyRefundRefusal acts as a shop that owes 600 as refund r1. It follows each refusal's retry advice and text until it
-// gets no more refusals.
+// obeyRefundRefusal acts as a shop that wants to refund 600 under the ID r1. It retries as each refusal advises. If a
+// refusal rules out a retry and says to repay the buyer in another way, it records a bank transfer.
 func (p *purchase) obeyRefundRefusal(idempotencyKey string, got answer) {
 	p.t.Helper()
 	for tries := 0; got.status != http.StatusCreated; tries++ {
@@ -35,7 +35,7 @@ func (p *purchase) obeyRefundRefusal(idempotencyKey string, got answer) {
 		case "new_key":
 			idempotencyKey += "+"
 		case "same_key":
-			if got.field(p.t, "code") == "provider_rejected" { // A rate limit's pause runs by the real clock.
+			if got.field(p.t, "code") == "provider_rejected" { // The pause after a rate limit uses the real clock.
 				time.Sleep(time.Second)
 			}
 			p.runLateWork()
@@ -50,7 +50,7 @@ func (p *purchase) obeyRefundRefusal(idempotencyKey string, got answer) {
 	}
 }
 
-// sumReturned is what the buyer has got back: by the provider's ledger, and by bank transfer.
+// sumReturned adds up the provider's refunds and the recorded bank transfers to the buyer.
 func (p *purchase) sumReturned() int {
 	p.t.Helper()
 	total := p.sum("SELECT coalesce(sum(amount), 0) FROM payments.movements WHERE origin = 'manual'")
@@ -62,8 +62,8 @@ func (p *purchase) sumReturned() int {
 	return total
 }
 
-// Each row brings a paid order into a state in which refund r1 of 600 is refused. It runs for every payment method that
-// can reach that state.
+// Each row of the table in checkRefundRefusals brings a paid order into a state in which a refund is refused. A shop
+// that follows the refusal's advice must not repay the buyer twice.
 func TestObeyingARefusalNeverRefundsTwice(t *testing.T) {
 	t.Parallel()
 	checkRefundRefusals(t, firstOfEachProvider)
@@ -89,7 +89,8 @@ func checkRefundRefusals(t *testing.T, filter methodFilter) {
 	for state, test := range map[string]struct {
 		methods []payMethod
 		reach   func(*purchase)
-		// codes are those that the providers may cause, and returned is what the buyer has got back in the end.
+		// codes lists the problem codes that the refusal may have, which depend on the provider. returned is the total
+		// that the buyer must have got back in the end.
 		codes    string
 		returned int
 	}{

@@ -29,7 +29,8 @@ func refundBody(orderID, refundID string, amount int) string {
 	return fmt.Sprintf(`{"order_id":%q,"refund_id":%q,"amount":%d}`, orderID, refundID, amount)
 }
 
-// paidOrder makes an order that is known to be paid.
+// paidOrder creates an order whose status is paid. It drops the charge's response, so that payonce queries Alipay and
+// learns of the payment without a webhook.
 func (h *harness) paidOrder(orderID string, amount int) {
 	h.t.Helper()
 	h.arm("charge", "drop_after", 1)
@@ -545,8 +546,8 @@ func TestFF12_OneKeyOnTwoPaths(t *testing.T) {
 	require.Equal(t, http.StatusOK, shown.status, "a key on GET is ignored")
 }
 
-// Each refund waits until the previous one has a result. Until then, it could be the same
-// refund under another key (FF-39).
+// A new refund of an order is refused while an earlier one has no result, because it could be the same refund under
+// another key (FF-39). The clients retry, and only three of their 20 refunds fit into the payment.
 func TestRefundsInParallelNeverExceedTheCapture(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -569,9 +570,9 @@ func TestRefundsInParallelNeverExceedTheCapture(t *testing.T) {
 	require.Equal(t, 900, total)
 }
 
-// Our refund gets no response and was never applied. Meanwhile, somebody refunds the
-// payment in Alipay's merchant portal. The reported total cannot be told apart from our
-// refund until ours has a result.
+// Our refund gets no response and was never applied. Meanwhile, somebody refunds the payment in Alipay's merchant
+// portal. Alipay's webhook reports only the refunded total, which could be our refund, so the webhook can be applied
+// only once our refund has a result.
 func TestRefundPastUsWhileOursIsOpen(t *testing.T) {
 	t.Parallel()
 	made := psp.Notification{
@@ -598,8 +599,8 @@ func TestRefundPastUsWhileOursIsOpen(t *testing.T) {
 	require.Equal(t, "refunded", h.orderStatus("order-1"), "or it is delivered to a buyer who has the money back")
 }
 
-// Stripe's webhook identifies the external refund, so it does not have to wait for the
-// result of ours.
+// Somebody refunds in Stripe's dashboard while our own refund is in doubt. Stripe's webhook has the ID of the
+// dashboard refund, so payonce can apply it without waiting for the result of ours.
 func TestExternalRefundWithAnIDWhileOursIsOpen(t *testing.T) {
 	t.Parallel()
 	var known atomic.Bool
@@ -644,8 +645,8 @@ func TestRefundPastUsBeforeOneOfOurs(t *testing.T) {
 	}
 }
 
-// lostRefunds is a provider whose refund requests never arrive. Its status queries report
-// "not found" once known is set. tell is called while a request is in flight.
+// lostRefunds is a provider whose refund requests never arrive. It calls tell during each request. Its status queries
+// get no response until known is set, and then report "not found".
 type lostRefunds struct {
 	psp.Provider
 	tell  func()

@@ -20,12 +20,13 @@ var (
 	// debitMethods debit the buyer without a page.
 	debitMethods = []payMethod{stripeVisa, alipayCode, codeWithoutPassword}
 	everyMethod  = slices.Concat(linkMethods, []payMethod{stripeVisa, alipayCode, codeWithPassword})
-	// providerMethods has one payment page and one direct debit for each provider that offers them. Refunds and cases
-	// do not depend on any finer difference between payment methods.
+	// providerMethods has two methods for each provider: one that waits for the buyer, and a direct debit if the
+	// provider has one. That is enough for tests of refunds and cases, which do not depend on other differences
+	// between methods.
 	providerMethods = slices.Concat(buyerMethods, []payMethod{stripeVisa, alipayCode, codeWithPassword})
 )
 
-// methodFilter selects the methods at which a long table runs.
+// methodFilter selects the payment methods with which a large table test runs.
 type methodFilter func([]payMethod) []payMethod
 
 // firstOfEachProvider keeps one method per provider, for the fast tests. The slow tests cover the other methods.
@@ -58,7 +59,7 @@ func (p *purchase) tapAmount(idempotencyKey string, amount int) answer {
 	return p.charge(idempotencyKey, strings.Replace(way(p.provider, p.method, "order1", p.fields), `"amount":1000`, fmt.Sprint(`"amount":`, amount), 1))
 }
 
-// chargeAmount charges a card that is debited at once.
+// chargeAmount charges an order to a Stripe card that needs no action from the buyer.
 func (p *purchase) chargeAmount(idempotencyKey, orderID string, amount int) answer {
 	p.t.Helper()
 	p.simulator.SetBuyer(pspsim.BuyerAtOnce)
@@ -66,8 +67,8 @@ func (p *purchase) chargeAmount(idempotencyKey, orderID string, amount int) answ
 	return p.charge(idempotencyKey, fmt.Sprintf(`{"order_id":%q,"provider":"stripe","amount":%d,"currency":"CNY"%s}`, orderID, amount, stripeVisa.fields))
 }
 
-// obey acts as a shop that wants the purchase paid. It creates another order whenever the text of a refusal allows
-// that.
+// obey acts as a shop that follows the text of a refusal. If the text allows a new order, and its conditions are met,
+// obey creates order2 and pays it.
 func (p *purchase) obey(refusal answer) {
 	p.t.Helper()
 	detail, _ := refusal.field(p.t, "detail").(string)
@@ -88,9 +89,9 @@ func (p *purchase) obey(refusal answer) {
 	p.expect(p.chargeAmount("replacement", "order2", 1000), http.StatusCreated, "status", "succeeded")
 }
 
-// Each row brings the order into one state, and runs for every payment method that can reach that state. The shop then
-// makes every request that could be refused, by that method and by card, and obeys each refusal. In the end the buyer
-// pays whatever can still be paid.
+// Each row of the table in checkChargeRefusals brings the order into one state. The shop then makes every request that
+// could be refused, with the row's payment method and with a card, and follows the advice of each refusal. Finally the
+// buyer pays every charge that is still payable. At most one order may end up paid.
 func TestObeyingARefusalNeverChargesTwice(t *testing.T) {
 	t.Parallel()
 	checkChargeRefusals(t, firstOfEachProvider)
@@ -170,7 +171,7 @@ func checkChargeRefusals(t *testing.T, filter methodFilter) {
 				if test.same != "" {
 					refusals = append(refusals, p.expect(p.chargeAmount("same", "order1", 1000), http.StatusConflict, "code", test.same))
 				}
-				if test.same == closed || test.same == paid { // In the other states, the method may get its own charge again.
+				if test.same == closed || test.same == paid { // In other states, this request may get the existing charge.
 					refusals = append(refusals, p.expect(p.tap("same by the method"), http.StatusConflict, "code", test.same))
 				}
 				for _, refusal := range refusals {
@@ -194,7 +195,8 @@ func checkChargeRefusals(t *testing.T, filter methodFilter) {
 	}
 }
 
-// The title of charge_declined says "for good". That is true of the charge, which nobody can pay any more, and not of its order.
+// The title of charge_declined says that the charge was refused "for good". Nobody can pay that charge any more, but
+// its order still accepts a new charge.
 func TestDeclineEndsItsChargeAndNotItsOrder(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, slices.Concat(debitMethods, buyerMethods), func(t *testing.T, p *purchase) {
@@ -230,8 +232,8 @@ func TestFailedAuthenticationIsNoDeclineWhileItCanBePaid(t *testing.T) {
 	p.expectOrder("status", "paid")
 }
 
-// These refusals advise a retry with the same key, and one of them also offers another method. A shop that does both
-// must be paid only once.
+// After a provider fails, the error advises a retry with the same key. provider_unavailable also suggests another
+// payment method. If the shop does both, the buyer must still pay only once.
 func TestObeyingAProvidersFailureNeverChargesTwice(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []string{"rate_limit", "error_before", "drop_then_apply"} {

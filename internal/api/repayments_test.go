@@ -14,7 +14,7 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// completeHangingRefund is the counterpart of failHangingRefund.
+// completeHangingRefund makes the pending refund succeed at the provider, and lets payonce learn of that.
 func (p *purchase) completeHangingRefund() {
 	p.t.Helper()
 	if open := p.simulator.Trades()[0].OpenRefunds; len(open) > 0 {
@@ -26,8 +26,9 @@ func (p *purchase) completeHangingRefund() {
 	p.advance(2 * time.Minute)
 }
 
-// failWithoutClient makes refund r1 of 300 fail after its client has left, which opens refund_failed. Alipay has no refunds that
-// hang, so there the reconciler's request is declined.
+// failWithoutClient makes refund r1 of 300 fail in the background, which opens a refund_failed case. Usually the
+// refund is pending and then fails. Alipay has no pending refunds, so there the first request gets an error and the
+// reconciler's resend is declined.
 func (p *purchase) failWithoutClient() {
 	p.t.Helper()
 	if p.provider != "alipay" {
@@ -281,8 +282,8 @@ func TestInquiryHasItsOwnAdviceUntilStripeEndsIt(t *testing.T) {
 	}
 }
 
-// The test opens a case of every kind about the order's payment, in every state of that payment. For a kind without a
-// row in the table, the advice must only be to investigate.
+// The test opens a case of every kind in each state of the order's payment, and compares the advised action with a
+// table. For a kind that is not in the table, the action must be Investigate.
 func TestAdviceOfEveryKindInEveryState(t *testing.T) {
 	t.Parallel()
 	checkAdviceOfEveryKind(t, firstOfEachProvider)
@@ -303,7 +304,8 @@ func checkAdviceOfEveryKind(t *testing.T, filter methodFilter) {
 			p.advance(2 * time.Minute)
 		}},
 		{"repaid", providerMethods, func(p *purchase) { p.recordRepayment("transfer-1", 1000) }},
-		// Only Stripe reports disputes to payonce. Those of 2C2P appear in a statement, and change no state.
+		// Only Stripe reports disputes to payonce. A 2C2P dispute appears only in a statement, and does not change the
+		// payment's state.
 		{"disputed", stripeMethods, func(p *purchase) { p.actAndReport("dispute") }},
 		{"charged back", stripeMethods, func(p *purchase) { p.actAndReport("dispute dispute_lost") }},
 		{"after a loss", providerMethods, func(p *purchase) { p.exec("SELECT payments.open_recovery(now())") }},

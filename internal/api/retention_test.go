@@ -13,8 +13,8 @@ func (p *purchase) applyRetention(after time.Duration) {
 	p.t.Helper()
 	p.age(after)
 	p.exec("UPDATE payments.deferred_erasures SET stored_at = (stored_at AT TIME ZONE 'UTC' - $1::interval) AT TIME ZONE 'UTC'", after)
-	// Ageing does not change the time in a charge's ID. Turn fast_path off, so that
-	// the erasure cursor finds the order by the order's own row.
+	// The erasure finds a fast_path order by the timestamp inside its charge's ID, which age cannot change. With
+	// fast_path off, the erasure uses the order's created_at, which age has backdated.
 	p.exec("UPDATE payments.orders SET fast_path = false")
 	p.exec("UPDATE payments.installation SET erased_until = (erased_until AT TIME ZONE 'UTC' - $1::interval) AT TIME ZONE 'UTC'", after)
 	for p.sum("SELECT payments.erase_old_orders('24 hours')::int") == 1 {
@@ -22,7 +22,7 @@ func (p *purchase) applyRetention(after time.Duration) {
 	}
 }
 
-// countMentions searches every table of the schema payments.
+// countMentions counts the tables of the schema payments that contain the text.
 func (p *purchase) countMentions(text string) int {
 	p.t.Helper()
 	return p.sum(`SELECT count(*) FROM pg_tables WHERE schemaname = 'payments'

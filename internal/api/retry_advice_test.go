@@ -14,7 +14,7 @@ import (
 
 var stripeMethods = []payMethod{stripeVisa, stripeElement, stripeCheckout}
 
-// expectInvalid sends the purchase's charge with more fields, which must get 400.
+// expectInvalid adds fields to the purchase's charge request, and expects a 400 response that names field as invalid.
 func (p *purchase) expectInvalid(fields, field string) answer {
 	p.t.Helper()
 	got := p.charge("start", way(p.provider, p.method, "order1", p.fields, fields))
@@ -45,7 +45,8 @@ func TestAmountThatStripeRefusesIsNoDecline(t *testing.T) {
 	})
 }
 
-// The key stays unused, so the corrected request pays the same order.
+// If the provider refuses a field, the idempotency key is released. The corrected request can then use the same key
+// and pay the same order.
 func TestFieldThatTheProviderRefusesCanBeCorrected(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

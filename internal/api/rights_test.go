@@ -9,9 +9,7 @@ import (
 	"github.com/payonce/payonce/internal/apikeys"
 )
 
-// An API key may do only what its permission allows, and the refusal names that
-// permission. Servers of the previous version do not know permissions, so they accept
-// only keys with all of them.
+// An API key may do only what its permission allows, and the refusal names that permission.
 func TestRights(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

@@ -16,7 +16,7 @@ func offSessionFields(customer, method string) string {
 	return fmt.Sprintf(`,"customer":%q,"payment_method":%q,"off_session":true`, customer, method)
 }
 
-// newRenewal is a purchase with a saved method that behaves like the test card.
+// newRenewal returns a purchase that charges a saved card without the buyer. card names the Stripe test card to save.
 func newRenewal(t *testing.T, card string) *purchase {
 	t.Helper()
 	p := newPurchase(t, stripeVisa)
@@ -230,8 +230,8 @@ func TestTokenThatWasNotMadeForSavingBlamesTheField(t *testing.T) {
 	require.NotNil(t, p.expect(pay("off_session"), http.StatusCreated, "status", "succeeded").field(t, "saved_payment_method"))
 }
 
-// If the buyer is present, a decline must advise new_key even if Stripe advises against a retry. Released clients
-// expect that advice, and then let the buyer enter another card.
+// If the buyer is present, a decline must advise new_key, even if Stripe advises against retrying this card. Existing
+// clients rely on new_key to let the buyer enter another card.
 func TestAdviceDoesNotStopABuyerWhoIsPresent(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, payMethod{"", "stripe", "", `,"payment_method":"pm_card_chargeDeclinedStolenCard","off_session":false`})

@@ -36,7 +36,8 @@ type schema struct {
 	Properties map[string]schema
 }
 
-// readRequestClasses returns a class for each operation of openapi.yaml that has a body, and Item.
+// readRequestClasses returns the fields of each request body in openapi.yaml, by operation ID. The fields of an
+// order's items are under the name Item.
 func readRequestClasses(t *testing.T) map[string][]classField {
 	t.Helper()
 	var document struct {
@@ -88,7 +89,8 @@ func readRequestClasses(t *testing.T) map[string][]classField {
 	return classes
 }
 
-// serializedRequest has the values that a shop sets. Its class leaves all other fields at their defaults.
+// serializedRequest is a request that a shop builds from a generated class. The shop sets the fields in values, and
+// all other fields keep their defaults.
 type serializedRequest struct{ class, method, path, values string }
 
 var serializedRequests = []serializedRequest{
@@ -108,7 +110,8 @@ var serializedRequests = []serializedRequest{
 	{"createRefund", http.MethodPost, "/v1/refunds", `{"order_id":"2026/1","amount":200,"refund_id":"r/1","reason":"1/2 broken"}`},
 }
 
-// serialize generates a program from a template, and returns the body that it writes for each of serializedRequests.
+// serialize generates a program from a template and runs it. It returns the JSON body that the program writes for each
+// of serializedRequests.
 func serialize(t *testing.T, classes map[string][]classField, source string, command ...string) []string {
 	t.Helper()
 	var program, input strings.Builder
@@ -150,7 +153,8 @@ func TestRequestsOfDefaultSerializersAreAccepted(t *testing.T) {
 	for name, test := range map[string]struct {
 		source  string
 		command []string
-		// habits are what the serializer must be seen to write. The schemas describe some of them only in words.
+		// habits are quirks of the serializer that must appear in its output. undescribed turns off the validation
+		// against openapi.yaml, which allows some of these quirks only in its prose.
 		habits      []string
 		undescribed bool
 	}{

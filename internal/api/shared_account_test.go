@@ -20,8 +20,8 @@ func (i installation) configure(o *setupOptions) {
 	o.config.NumberPrefix, o.config.AutoRefund = i.prefix, i.autoRefund
 }
 
-// newInstallations returns two installations with separate databases and the same provider
-// accounts. All webhooks queue at the first.
+// newInstallations returns two installations with separate databases and the same provider accounts. The first
+// installation's queue receives the webhooks of both.
 func newInstallations(t *testing.T, first, second installation) (ours, theirs *purchase) {
 	t.Helper()
 	accounts := map[string]psp.Provider{}
@@ -81,8 +81,9 @@ func TestAnotherInstallationsRefundChangesNothing(t *testing.T) {
 	}
 }
 
-// A QR code that nobody has scanned has no transaction ID, so the request to close it
-// names only the merchant reference. A late close can therefore end another installation's charge with that reference.
+// An unscanned QR code has no transaction ID, so the request to close it names only our reference. If that request
+// arrives late, it can close another installation's charge that has the same reference. A reference prefix prevents
+// that.
 func TestLateCloseEndsAnotherInstallationsChargeOnlyWithoutAPrefix(t *testing.T) {
 	t.Parallel()
 	opensTrade := payMethod{"alipay mini program", "alipay", "create", `,"buyer_id":"2088102146225135"`}

@@ -11,7 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// Stripe is absent from the charge tests: its payments have no merchant reference to collide on.
+// Another installation's payment has the same reference as our order. Stripe is left out, because it does not identify
+// payments by our reference.
 func TestAnotherInstallationsPaymentDoesNotPayTheOrder(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, []payMethod{alipayQR, alipayLink, alipayCode, wechatQR, twoctwopHosted}, func(t *testing.T, p *purchase) {

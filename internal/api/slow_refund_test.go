@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Alipay has no pending refunds.
+// Alipay is left out, because it has no pending refunds.
 func TestPendingRefundOfAnOldOrderIsPolledWithBackoff(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, []payMethod{wechatQR, stripeElement, twoctwopHosted}, func(t *testing.T, p *purchase) {

@@ -36,7 +36,8 @@ func TestFF33_LockedByACommitThatWaits(t *testing.T) {
 		"the order's end":       {call{"/v1/charges", "e1", chargeBody("ended", 1000)}, call{"/v1/orders/ended/cancel", "", ""}},
 	}
 	waiting := func() int { return h.sum("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") }
-	// A call waits only a second for its connection, and opening one can take longer on a busy machine.
+	// Wait until the pool's connections are open. A request waits only one second for a connection, and opening one
+	// can take longer on a busy machine.
 	require.Eventually(t, func() bool { return h.pool.Stat().IdleConns() >= 12 }, time.Minute, time.Millisecond)
 	db.LoseStandby(t)
 	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // stop waiting for the standby, so that the database can be dropped

@@ -69,7 +69,8 @@ func (api *API) getStock(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// putStock is PUT /v1/stock/{sku}. Its idempotency key is optional; with one, a late retry cannot undo a sale.
+// putStock is PUT /v1/stock/{sku}. The idempotency key is optional. Without a key, a late retry sets the quantity
+// again, which undoes any sale since the first request.
 func (api *API) putStock(w http.ResponseWriter, r *http.Request) {
 	var request guard.Request
 	var ok bool

@@ -29,9 +29,9 @@ func TestQueryEndsTheDoubtAfterAStoredError(t *testing.T) {
 	p.expectCases()
 }
 
-// Stripe has stored an error for the first refund request, but may still complete that request at any time. The refund
-// must therefore not be sent under another Stripe idempotency key. If that second request failed and the shop repaid
-// the buyer in another way, the first request could still repay the buyer again.
+// Stripe replays an error for the refund's idempotency key, but may still carry out that first request at any time.
+// payonce must not resend the refund under a new Stripe key. If the resend failed, the shop might repay the buyer by
+// bank transfer, and the first request could then pay the buyer a second time.
 func TestFullRefundIsNotSentPastAStoredError(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, stripeElement)

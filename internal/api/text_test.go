@@ -13,7 +13,7 @@ import (
 // foul is text that PostgreSQL refuses: U+0000, and a byte that is not UTF-8.
 const foul = "a\x00b\xff"
 
-// fouls is a provider whose responses have that invalid text in every field.
+// fouls is a provider whose responses have foul as their transaction ID, code, message and next action.
 type fouls struct {
 	psp.Provider
 	verdict psp.Verdict

@@ -13,7 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// fetchWalletStatements imports the statements of the purchase's wallet since a time of today.
+// fetchWalletStatements imports the provider's statements for the day on which the test began and for the next day.
 func (p *purchase) fetchWalletStatements(began time.Time) {
 	p.t.Helper()
 	p.simulator.Pass(72 * time.Hour)
@@ -49,7 +49,7 @@ func TestPortalRefundOfAnExtraPaymentWaitsForItsLookUp(t *testing.T) {
 
 		p.exec("UPDATE payments.statement_lines SET queried_at = queried_at - interval '1 hour'")
 		require.NoError(t, p.served.Books()[0].Review(t.Context()))
-		p.expectCases("second_payment", "unknown_refund") // No look-up ran here.
+		p.expectCases("second_payment", "unknown_refund") // The refund's look-up has not run within the hour.
 	})
 }
 

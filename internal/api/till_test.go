@@ -46,7 +46,8 @@ func (p *purchase) expectBlocked() {
 	p.expectEvents("order_confirmation", 0)
 }
 
-// expectReversed checks that the only charge was reversed, that the shop was told of no payment, and what the ledger has.
+// expectReversed checks that the only charge was reversed, and that the shop was not told of a payment. ledger lists
+// the expected money movements at the provider.
 func (p *purchase) expectReversed(ledger ...string) {
 	p.t.Helper()
 	require.Equal(p.t, 1, p.sum("SELECT count(*) FROM payments.movements WHERE status = 'failed' AND failure_code = 'REVOKED'"))
@@ -176,7 +177,7 @@ func TestCancelledOrderIsNotReversedBeforeWeChatPayAllowsIt(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, codeWithPassword)
 	p.start()
-	p.exec("UPDATE payments.movements SET updated_at = now() + interval '1 hour'") // It stays recent however slowly the test runs.
+	p.exec("UPDATE payments.movements SET updated_at = now() + interval '1 hour'") // The charge stays recent, even in a slow test.
 	p.cancel()
 	p.advance(5 * time.Second)
 	require.Zero(t, p.calls("close"))
@@ -286,7 +287,7 @@ func TestPaymentBehindALateReversalConfirmsNothing(t *testing.T) {
 	}
 }
 
-// refusingPaidReversals is an account that may not reverse an order once it is paid.
+// refusingPaidReversals is a provider that refuses to reverse a charge once the buyer has paid it.
 type refusingPaidReversals struct{ psp.Provider }
 
 func (r refusingPaidReversals) Close(ctx context.Context, trade psp.Trade) psp.Result {
@@ -298,7 +299,8 @@ func (r refusingPaidReversals) Close(ctx context.Context, trade psp.Trade) psp.R
 	return status
 }
 
-// One server has found the charge unpaid and is about to reverse it, while another learns of the payment.
+// The reconciler has found the charge unpaid and is about to reverse it. At that moment the buyer pays, and another
+// request stores the payment. The reversal must not be sent.
 func TestPaymentThatWinsTheRaceIsNotReversed(t *testing.T) {
 	t.Parallel()
 	var then atomic.Pointer[func()]
@@ -317,7 +319,8 @@ func TestPaymentThatWinsTheRaceIsNotReversed(t *testing.T) {
 	p.expectPaidOnce()
 }
 
-// A paused server stores its report of the payment only after another server's reversal has returned the money.
+// One server sees the payment, but stores that result only after another server has sent a reversal. The order must
+// not become paid, whether the result is stored before or after the reversal returns the money.
 func TestReportOfAPaymentThatLosesTheRaceConfirmsNothing(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, codeWithPassword)
@@ -330,7 +333,8 @@ func TestReportOfAPaymentThatLosesTheRaceConfirmsNothing(t *testing.T) {
 	}
 }
 
-// loseCommitsSince returns a function that puts the order back into the state that it has now, as a failover does.
+// loseCommitsSince takes a snapshot of the order's charge. The returned function restores the snapshot, as a failover
+// to a lagging standby would.
 func (p *purchase) loseCommitsSince() func() {
 	p.t.Helper()
 	var backup, chargeID string
@@ -380,8 +384,8 @@ func TestLostConfirmationIsNotReversed(t *testing.T) {
 	})
 }
 
-// The database has lost its record of this reversal. When the reversal refunds the payment, a case must tell an
-// operator.
+// payonce sends a reversal, and a failover loses the record of it, so the buyer's payment marks the order as paid.
+// When the delayed reversal then returns the money, a case must tell an operator.
 func TestLostReversalThatReturnsAPaymentOpensACase(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, codeWithPassword)
@@ -425,9 +429,9 @@ func TestPaymentCodeNeverHasTheOrderIDAsItsReference(t *testing.T) {
 	require.Regexp(t, "^order1-[a-z2-7]{6}$", p.start().field(t, "number"))
 }
 
-// The lost charge was the order's second, and is still waiting for the buyer's password. After the loss, a new charge
-// would use the first charge's reference, so the provider would not refuse it as a duplicate. payonce must hold it back
-// itself.
+// A failover loses both charges of an order. The first was declined, and the second still waits for the buyer's
+// password. A new charge would reuse the first charge's reference, which the provider would accept. payonce itself
+// must therefore refuse the new charge, or the buyer could pay twice.
 func TestSecondCodeWaitsForTheLostPasswordPrompt(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, codeWithPassword)

@@ -85,8 +85,8 @@ func TestNoSecretInLogsAndSpans(t *testing.T) {
 	h.reconcile()
 	_, err = h.send(t.Context(), http.MethodGet, "/v1/charges/ch_1?token=query-secret", "", http.Header{"Authorization": {"Bearer sk_wrong"}})
 	require.NoError(t, err)
-	// Repeat the requests with the provider unavailable, and then with the
-	// database unavailable.
+	// Send a charge while the provider is unavailable, and then a charge and a webhook while the database is
+	// unavailable.
 	h.sim.Close()
 	body := strings.ReplaceAll(chargeBody("away", 87654321), "Tea", "Very secret tea")
 	send("/v1/charges", "idem-provider-away", body)

@@ -19,8 +19,7 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
 
-// observer collects the logs, the spans and the headers that reach the
-// simulator.
+// observer collects the server's logs and spans, and the headers of its requests to the simulator.
 type observer struct {
 	t       *testing.T
 	tracing *tracing.Tracing

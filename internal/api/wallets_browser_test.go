@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/browsertest"
 )
 
-// phone is a browser in which a buyer opens the pages that codes lead to.
+// phone is a browser in which a buyer opens the simulator's page behind a QR code.
 type phone struct {
 	t   *testing.T
 	ctx context.Context // chromedp's tab is a context
@@ -26,7 +26,7 @@ func newPhone(t *testing.T) phone {
 	return phone{t, browsertest.New(t)}
 }
 
-// state is what the page says of the payment.
+// state returns the payment state that the page shows.
 func (p phone) state() string {
 	p.t.Helper()
 	said, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](`document.querySelector("#state").dataset.state`))

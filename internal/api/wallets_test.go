@@ -9,8 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// A charge that names no buyer and no method gets a QR code that anybody can scan. The
-// method for a known buyer requires that buyer's ID.
+// A charge that names no buyer and no method gets a QR code that anybody can scan. The method "create" is for a known
+// buyer, and requires buyer_id.
 func TestAlipayWithoutABuyer(t *testing.T) {
 	t.Parallel()
 	h := setup(t, func(o *setupOptions) { o.sim.Buyer = pspsim.BuyerWaits })
@@ -28,9 +28,8 @@ func TestAlipayWithoutABuyer(t *testing.T) {
 	require.Equal(t, keys, h.countKeys(), "refused before anything is claimed")
 }
 
-// The response with Alipay's QR code is lost. Nobody can scan a code that nobody has
-// seen, so the buyer at the till gets a new code on the next try, without waiting a
-// minute.
+// The response with Alipay's QR code is lost. Nobody has seen that code, so nobody can pay it. The retry therefore
+// gets a code immediately, and the buyer at the till does not have to wait.
 func TestLostCodeOfAlipay(t *testing.T) {
 	t.Parallel()
 	h := setup(t, func(o *setupOptions) { o.sim.Buyer = pspsim.BuyerWaits })

@@ -24,7 +24,7 @@ func press(t *testing.T, address, button string) {
 	require.Equal(t, http.StatusOK, pressed.StatusCode)
 }
 
-// A website, a phone's browser and an app take the buyer to Alipay by a link.
+// The methods for a website (page), a mobile site (wap) and an app each return a signed link, at which the buyer pays.
 func TestAlipayByLink(t *testing.T) {
 	t.Parallel()
 	h := setup(t, func(o *setupOptions) { o.sim.Buyer = pspsim.BuyerWaits })

@@ -18,7 +18,7 @@ import (
 // These tests follow buyers who switch payment methods: one order has several charges, and
 // must be paid only once.
 
-// waiting returns a setup with webhooks, whose buyers pay only when the test says so.
+// waiting returns a harness whose providers send webhooks, and whose buyers pay only when the test says so.
 func waiting(t *testing.T, options ...option) *harness {
 	t.Helper()
 	return setup(t, append([]option{withNotifications(), func(o *setupOptions) { o.sim.ManualBuyer = true }}, options...)...)
@@ -40,7 +40,7 @@ func (h *harness) cardPays(idempotencyKey, orderID string) {
 	}, time.Minute, 10*time.Millisecond)
 }
 
-// oneOpen asserts that one charge of the order can be paid, and returns its number.
+// oneOpen asserts that exactly one charge of the order can be paid, and returns its reference.
 func (h *harness) oneOpen(orderID string) (number string) {
 	h.t.Helper()
 	require.NoError(h.t, h.owner.QueryRow(h.t.Context(), `SELECT string_agg(m.number, ' ') FROM payments.movements AS m
@@ -49,7 +49,8 @@ func (h *harness) oneOpen(orderID string) (number string) {
 	return number
 }
 
-// FF-43: the buyer opens WeChat's code, then pays inside WeChat, then in a browser.
+// FF-43: the buyer switches between WeChat Pay's methods: a QR code, a page inside WeChat, a mobile browser, and a QR
+// code again. Each switch closes the previous charge.
 func TestFF43_AnotherWayAtOneProvider(t *testing.T) {
 	t.Parallel()
 	h := waiting(t)
@@ -100,8 +101,8 @@ func TestFF45_DeclinedThenAnotherCard(t *testing.T) {
 	h.cardPays("k2", "order-1")
 }
 
-// FF-46: the buyer pays in the new tab, and then in the old one, which the provider does
-// not close on request. The second payment is refunded, or opens a case.
+// FF-46: the buyer pays with WeChat Pay in a new tab, and then on the old tab's 2C2P page, which payonce cannot close.
+// The second payment is refunded if AutoRefund is on, and otherwise opens a case.
 func TestFF46_TwoTabs(t *testing.T) {
 	t.Parallel()
 	for _, givesBack := range []bool{true, false} {
@@ -148,7 +149,8 @@ func TestFF47_TwoProgramsAtOneAccount(t *testing.T) {
 			})
 			require.NoError(t, err)
 			require.Equal(t, payments.Foreign, effect)
-			// Without a prefix, the other program has used up the reference of our charge.
+			// Without a prefix, the other program's payment has our charge's reference. Our charge therefore fails,
+			// and the order is pending again.
 			require.Equal(t, map[string]string{"": "pending", "t": "processing"}[prefix], h.orderStatus("order-1"))
 			require.Zero(t, h.sum("SELECT count(*) FROM payments.cases"))
 		})

@@ -20,15 +20,17 @@ import (
 const (
 	// maxWebhookBody limits the body of a provider webhook, in bytes.
 	maxWebhookBody = 256 << 10
-	// webhookWait is short, because a provider waits only a few seconds for the response.
+	// webhookWait is how long a webhook is retried while its order is busy. It is short, because a provider waits only
+	// a few seconds for the response.
 	webhookWait          = 2 * time.Second
 	webhookRetryInterval = 100 * time.Millisecond
 )
 
 var errOrderBusy = errors.New("another request still works on this order")
 
-// postWebhook is POST /webhooks/{provider}, followed by /{merchant} for a merchant of the merchants file. It acknowledges a
-// webhook only if it has taken effect, now or earlier. Otherwise the provider sends it again.
+// postWebhook is POST /webhooks/{provider}. For a merchant of the merchants file, the path ends with /{merchant}. A
+// webhook is acknowledged only if it has been applied, now or earlier, or needs no action. Otherwise the provider
+// sends it again.
 func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 	name := mux.Vars(r)["provider"]
 	account, err := url.PathUnescape(mux.Vars(r)["merchant"])

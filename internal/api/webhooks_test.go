@@ -276,8 +276,8 @@ func TestExternalRefundsMayShareAnID(t *testing.T) {
 	}
 }
 
-// If a webhook has no refund ID, its event key is used instead, and that key may be longer
-// than a refund ID may be.
+// If a webhook has no refund ID, payonce identifies the refund by the webhook's de-duplication key. With a long order
+// ID, that key exceeds the maximum length of a refund ID. The refund must still be stored.
 func TestRefundWithoutAnIDOfALongOrderID(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -323,8 +323,8 @@ func (unclosable) Close(context.Context, psp.Trade) psp.Result {
 	return psp.Result{Verdict: psp.Pending}
 }
 
-// paidTwice creates an order that two Stripe intents have paid. No webhook has reported the
-// first payment yet, and its ID is returned.
+// paidTwice creates an order with two Stripe PaymentIntents. The later one has paid the order. paidTwice returns the
+// ID of the earlier one, which a test can then report as paid too.
 func paidTwice(t *testing.T) (h *harness, unheardOf string) {
 	t.Helper()
 	h = setup(t)
@@ -345,9 +345,9 @@ func TestFF27_SecondPaymentAtOneProvider(t *testing.T) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox WHERE kind = 'order_confirmation'"))
 }
 
-// Refunding the second payment does not refund the order, whether or not that payment was
-// reported first. The case is resolved once the whole payment is refunded. Alipay reports
-// totals; WeChat Pay and Stripe report each part, and Stripe does so several times.
+// Refunding the second payment does not refund the order, even if the refund's webhook is the first report of that
+// payment. The case is resolved once the whole payment is refunded. The test covers both styles of webhook: Alipay
+// reports the refunded total, whereas WeChat Pay and Stripe report each refund, Stripe more than once.
 func TestRefundOfASecondPaymentLeavesTheOrderPaid(t *testing.T) {
 	t.Parallel()
 	type step struct {
@@ -380,7 +380,8 @@ func TestRefundOfASecondPaymentLeavesTheOrderPaid(t *testing.T) {
 	}
 }
 
-// One 2C2P payment page is paid twice, so the second payment has no charge of ours.
+// One 2C2P payment page is paid twice, so two payments belong to one charge. The second must be stored as a separate
+// charge, and open a case.
 func TestFF27_OnePagePaidTwice(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -447,9 +448,9 @@ func TestWebhookWithAnotherAmountOpensACase(t *testing.T) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox WHERE kind = 'case_opened'"))
 }
 
-// Another program of the same merchant, such as a test shop, has already used the order's
-// reference. Only that program got the payment's webhook, so payonce finds the payment by a
-// status query.
+// Another program of the same merchant, such as a test shop, has already taken a payment under the order's reference.
+// Only that program got the webhook, so payonce finds the payment by a status query. That payment must not pay the
+// order.
 func TestStatusQueryFindsAnotherAmount(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -464,7 +465,7 @@ func TestStatusQueryFindsAnotherAmount(t *testing.T) {
 	got := h.charge("k1 again", atProvider.body(t, "2c2p", "order1", 1000))
 	require.Equal(t, http.StatusCreated, got.status, "under a number of its own: %s", got.body)
 
-	// A pending charge whose status query reports another amount opens a case too.
+	// If the status query for our own charge reports a different amount, a case opens.
 	require.Equal(t, http.StatusCreated, h.charge("k2", chargeBody("order-2", 1000)).status)
 	h.exec("UPDATE payments.orders SET amount = 999 WHERE order_id = 'order-2'")
 	h.exec("UPDATE payments.movements SET amount = 999 WHERE order_id = 'order-2'")
@@ -473,8 +474,8 @@ func TestStatusQueryFindsAnotherAmount(t *testing.T) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'amount_mismatch'"))
 }
 
-// A webhook about an unknown order, or with another amount, opens a case only if money has
-// moved. Nobody should deliver or refund what was not paid.
+// A webhook about an unknown order, or with a different amount, opens a case only if it reports a payment. Otherwise
+// there is nothing to deliver or refund.
 func TestUnpaidTradeIsNoCase(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -491,8 +492,8 @@ func TestUnpaidTradeIsNoCase(t *testing.T) {
 	require.Equal(t, 3, h.sum("SELECT count(*) FROM payments.cases"))
 }
 
-// A failover lost the order or its charge, so the webhook opened a case. The client's retry then finds the payment,
-// after which the case no longer advises refunding that payment.
+// A failover lost the order or its charge, so the webhooks of payments t1 and t2 each opened a case. The client's
+// retry then finds t1, which pays the order. The case of t1 must be resolved, so that nobody refunds that payment.
 func TestPaymentOfALostOrderIsFoundAgain(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"unknown_order", "unknown_charge"} {
@@ -515,7 +516,7 @@ func TestPaymentOfALostOrderIsFoundAgain(t *testing.T) {
 	}
 }
 
-// paidBefore is a provider whose buyer has paid the order by trade t1.
+// paidBefore is a provider that reports every charge as already paid, with the transaction ID t1.
 type paidBefore struct{ psp.Provider }
 
 func (paidBefore) Charge(_ context.Context, r psp.ChargeRequest) psp.Result {

@@ -26,7 +26,7 @@ var ErrUnknown = errors.New("unknown or revoked API key")
 const (
 	// cacheTTL is how long a known key is accepted without a database call. A revocation takes effect within that time.
 	cacheTTL = 5 * time.Second
-	// cacheSize bounds the memory for known keys.
+	// cacheSize is the maximum number of API keys in the cache.
 	cacheSize = 10_000
 	// unknownKeyPoolDivisor limits the lookups of API keys that this server has never seen to a fraction of the pool,
 	// so that somebody who guesses keys cannot use up the connections of real callers.
@@ -36,7 +36,8 @@ const (
 )
 
 const (
-	// AuthorizeSQL is the call that a server prepares.
+	// AuthorizeSQL looks up an API key by its hash. It is exported so that the server can prepare it on each
+	// connection.
 	AuthorizeSQL = `SELECT coalesce(a.merchant, ''), coalesce(a.may, '') FROM payments.authorize(p_key_hash => $1::bytea) AS a`
 
 	createAPIKeySQL = `SELECT payments.create_api_key(p_key_hash => $1::bytea, p_merchant => $2::text, p_label => $3::text, p_may => $4::text)`
@@ -101,7 +102,8 @@ func DeriveID(apiKey string) string {
 	return hex.EncodeToString(hash[:8])
 }
 
-// admit waits for a slot before a key that was never seen is looked up.
+// admit limits the concurrent lookups of API keys that are not in the cache. It waits for a free slot, and done frees
+// that slot again.
 func (k *Authenticator) admit(ctx context.Context) (done func(), err error) {
 	waiting, cancel := context.WithTimeout(ctx, busyWait)
 	defer cancel()
@@ -113,7 +115,8 @@ func (k *Authenticator) admit(ctx context.Context) (done func(), err error) {
 	}
 }
 
-// remembered returns the cached caller unless it has expired, and whether this server has seen the key.
+// remembered returns the key's cached caller, or an empty Caller if the entry is missing or has expired. seen reports
+// whether the cache has an entry, even an expired one.
 func (k *Authenticator) remembered(hash [sha256.Size]byte) (caller Caller, seen bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -160,7 +163,8 @@ func (k *Authenticator) Caller(ctx context.Context, apiKey string) (Caller, erro
 	return caller, nil
 }
 
-// Create makes a random API key for a merchant, stores its hash and returns it. It cannot be read again.
+// Create generates a random API key for a merchant and returns it. Only its hash is stored, so the key cannot be read
+// again.
 func Create(ctx context.Context, db guard.DB, merchant, label string, may Permission) (string, error) {
 	var random [32]byte
 	if _, err := rand.Read(random[:]); err != nil {
@@ -170,7 +174,8 @@ func Create(ctx context.Context, db guard.DB, merchant, label string, may Permis
 	return apiKey, store(ctx, db, apiKey, merchant, label, may)
 }
 
-// Store stores the hash of a given API key with all permissions. Storing it again is harmless.
+// Store is like Create, but for an API key that the caller supplies. The key gets all permissions. Storing it again is
+// harmless.
 func Store(ctx context.Context, db guard.DB, apiKey, merchant, label string) error {
 	return store(ctx, db, apiKey, merchant, label, MayRefund)
 }
@@ -196,7 +201,7 @@ type Key struct {
 	May        Permission `json:"may"`
 }
 
-// List lists the API keys of a merchant, or all when it is empty.
+// List returns the API keys of a merchant, or of all merchants if merchant is empty.
 func List(ctx context.Context, conn *pgx.Conn, merchant string) ([]Key, error) {
 	rows, err := conn.Query(ctx, listKeysSQL, merchant)
 	if err != nil {

@@ -8,8 +8,9 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 )
 
-// Action is what an operator should do about a case now. The SQL function payments.decide_case_action decides it, and
-// revise adjusts it for facts that only a provider's descriptor has. It selects the text of the advice.
+// Action is what an operator should do about a case now, and selects the text of the advice. It comes from the SQL
+// function payments.decide_case_action. revise may then change it, for example if the provider can never make a
+// refund.
 type Action string
 
 // The actions. docs/support.md explains them.
@@ -48,8 +49,8 @@ func (a Action) mayRepay() bool {
 	return a.IsIrreversible() && a != EndCharge || a == CompareRefunds || a == ComparePayments || a == CheckRepayment
 }
 
-// usualActions has the default action for each kind of case, matching its text in cases. Every other kind needs an
-// investigation.
+// usualActions has the default action for each kind of case. Each action must agree with that kind's text in the map
+// cases. For a kind that is not listed, the action is Investigate.
 var usualActions = map[string]Action{
 	"second_payment": RefundAtProvider, "paid_twice": RefundAtProvider, "refund_failed": RefundAgain, "dispute": ContestOrAccept,
 	"paid_after_close": DeliverOrRefund, "oversold": DeliverOrRefund, "fraud_warning": DeliverOrRefund, "charge_stuck": EndCharge,
@@ -70,7 +71,8 @@ func actionOf(c Case) Action {
 	return cmp.Or(usualActions[c.Kind], Investigate)
 }
 
-// revise fits the usual steps of a kind to what has happened since the case was opened.
+// revise adapts a case's action and steps to what has happened since the case was opened, such as a refund, a dispute
+// or a database failover.
 func revise(c Case, action Action, todo i18n.Text) (Action, i18n.Text) {
 	reason, isFinal := providers.Describe(c.provider()).FinalRefundFailure(c.failureCode())
 	revised, isRevised := revisedSteps[action]
@@ -167,8 +169,8 @@ var revisedSteps = map[Action]i18n.Text{
 	},
 }
 
-// repayExtraOutside is RepayOutside for a payment that the order did not take. The operator must not record that
-// transfer, because it would count as a refund of the order's own payment.
+// repayExtraOutside is the advice for RepayOutside if the case is about an extra payment. The operator must not record
+// that bank transfer, because it would count as a refund of the payment that paid the order.
 var repayExtraOutside = i18n.Text{
 	"The extra payment[ {trade_no}] can no longer be refunded, because you lost a dispute over part of it. {gone} of it has gone back to the buyer. " +
 		"Unless a refund or dispute of the order's own payment has made up for the rest, pay {left} by bank transfer. Do not record that transfer on the order.\nClose this case.",

@@ -16,14 +16,15 @@ import (
 // Case is the input of Describe.
 type Case struct {
 	Kind, OrderID string
-	// Currency and Provider are the order's, and apply if Detail has none.
+	// Currency and Provider come from the order. They are used if Detail names no currency or provider.
 	Currency, Provider string
 	// Detail is the detail column of payments.cases.
 	Detail map[string]any
-	// State is nil if the order is unknown, and for advice as of the case's opening.
+	// State is the current state of the order. If it is nil, as for an unknown order, the advice uses only the facts
+	// that the case stored when it opened.
 	State *State
-	// Resolved suppresses the advice, so that an old case or a late webhook does not lead to a second
-	// refund.
+	// Resolved replaces the advice with a note that the case is closed. Otherwise somebody who reads an old case, or a
+	// late merchant webhook about it, might refund a second time.
 	Resolved bool
 }
 
@@ -34,7 +35,7 @@ type Advice struct {
 	Title    string `json:"title"`
 	Happened string `json:"happened"`
 	ToDo     string `json:"to_do"`
-	// Steps are the steps that ToDo numbers. It is nil if there is only one.
+	// Steps has the steps of ToDo as a list, without their numbers. It is nil if there is only one step.
 	Steps []string `json:"-"`
 	// Portal and PortalName are the URL and name of the provider's portal, if the next step is taken there.
 	Portal     string `json:"portal,omitempty"`
@@ -443,8 +444,8 @@ func (c Case) provider() string {
 		return provider
 	}
 	if c.Kind == "refund_undelivered" && !providers.Describe(c.Provider).HoldsUndeliveredRefunds {
-		// The order's provider never holds undelivered refunds, so this refund belongs to another charge.
-		// Use the provider that does.
+		// The order's provider never holds back a refund that it cannot deliver, so this refund belongs to an extra
+		// payment at another provider. Use the provider that does hold such refunds.
 		for _, d := range providers.All() {
 			if d.HoldsUndeliveredRefunds {
 				return d.Name
@@ -534,7 +535,8 @@ func either(text, otherwise string) string {
 	return text
 }
 
-// formatAmount formats an amount of the detail without its sign, because the texts state the direction.
+// formatAmount formats the amount in c.Detail[name]. It drops the sign, because the texts say which way the money
+// moved.
 func formatAmount(locale i18n.Locale, c Case, name string) string {
 	amount, err := strconv.ParseInt(c.fact(name), 10, 64)
 	if err != nil || amount == 0 {
@@ -543,7 +545,7 @@ func formatAmount(locale i18n.Locale, c Case, name string) string {
 	return locale.Money(max(amount, -amount), either(c.fact("currency"), c.Currency))
 }
 
-// formatFee formats a fee of the detail, which is a decimal text in major units.
+// formatFee formats the fee in c.Detail[name], which is a decimal in major units, such as "0.60".
 func formatFee(c Case, name string) string {
 	fee, err := statements.ParseAmount(c.fact(name))
 	if err != nil || c.fact(name) == "" {

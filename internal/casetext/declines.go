@@ -77,7 +77,7 @@ var refundFailures = map[psp.RefundFailure]i18n.Text{
 	psp.RefundRejectedByOperator: {"Somebody looked it up at the provider and recorded that it was refused.", "经人工在支付渠道核实，退款已被拒绝。"},
 }
 
-// disputeReasons are what a buyer claims at the bank.
+// disputeReasons translates a dispute's reason code into the complaint that the buyer made to the bank.
 var disputeReasons = map[string]i18n.Text{
 	"fraudulent":            {"the buyer did not make the payment", "非本人交易"},
 	"debit_not_authorized":  {"the buyer did not make the payment", "非本人交易"},
@@ -103,7 +103,8 @@ var ownCodes = psp.Descriptor{
 	},
 }
 
-// codeSources lists who may have set a failure code: every provider, if none is named.
+// codeSources returns the descriptors in which to look up a failure code: the provider's, and then ownCodes. If
+// provider is empty, it includes every provider's descriptor.
 func codeSources(provider string) []psp.Descriptor {
 	if provider == "" {
 		return append(providers.All(), ownCodes)

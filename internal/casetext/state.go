@@ -6,30 +6,34 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 )
 
-// State is what has become of a case's order. The SQL function payments.describe_case_state computes it.
+// State has the current facts about a case's order. The SQL function payments.describe_case_state computes it.
 type State struct {
 	// Action is empty if the usual action of the case's kind applies.
 	Action      Action `json:"action,omitempty"`
 	OrderAmount int64  `json:"order_amount"`
-	// Returned is how much of the order's own payment is refunded, being refunded or disputed.
+	// Returned is about the payment that paid the order. It is how much of it is refunded, being refunded or disputed.
 	Returned int64 `json:"returned"`
-	// Extra is empty unless the case is about a payment that the order did not take.
+	// Extra is set only if the case is about an extra payment.
 	Extra Extra `json:"extra,omitempty"`
 	// Retrying means that the case's failed refund was sent again and has no result yet.
 	Retrying bool `json:"retrying,omitempty"`
-	// Refunded and Disputed are about the payment of the case. They include what is not final yet.
+	// Refunded and Disputed are the amounts of the refunds and disputes of the payment that the case is about. They
+	// include refunds and disputes that have no final result yet.
 	Refunded int64 `json:"refunded,omitempty"`
 	Disputed int64 `json:"disputed,omitempty"`
-	// Later is the amount of the refunds that may have replaced the case's failed one. LaterRefunds has the IDs that are known.
+	// Later is the total of the other refunds that may have been made in place of the case's failed refund.
+	// LaterRefunds lists their IDs, as far as they are known.
 	Later        int64    `json:"later,omitempty"`
 	LaterRefunds []string `json:"later_refunds,omitempty"`
-	// FailureCode is that of the latest attempt of the case's refund.
+	// FailureCode says why the latest attempt of the case's refund failed.
 	FailureCode string `json:"failure_code,omitempty"`
-	// AfterLoss means that lost commits may have included a repayment for this case, or its resolution.
+	// AfterLoss means that the database may have lost commits that recorded a repayment to the buyer, or the
+	// resolution of this case.
 	AfterLoss bool `json:"after_loss,omitempty"`
 }
 
-// Extra says how a payment that its order did not take can be refunded.
+// Extra says how an extra payment can be refunded. A payment is extra if it does not count towards its order, for
+// example because the order was already paid.
 type Extra string
 
 // The states of an extra payment.
@@ -39,7 +43,7 @@ const (
 	ExtraAtProvider Extra = "at_provider"
 )
 
-// addFacts puts the present amounts in place of those that the case stored when it opened.
+// addFacts adds the current amounts to facts, which fill the placeholders of the case's texts.
 func (s *State) addFacts(locale i18n.Locale, c Case, facts i18n.Facts) {
 	if s == nil {
 		return

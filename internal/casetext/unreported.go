@@ -2,16 +2,17 @@ package casetext
 
 import "github.com/payonce/payonce/internal/i18n"
 
-// UnreportedChange is a change that no provider can report, so that a person must repeat it after lost commits.
+// UnreportedChange is a kind of change that payonce cannot recover from the providers. If the database loses commits,
+// a person must repeat such changes.
 type UnreportedChange struct {
-	// What names it for `payonce recover` and the runbook.
+	// What describes the change in the output of `payonce recover` and in the runbook.
 	What string
-	// check is the first step of a case's advice after lost commits. It is set if following the advice without
-	// the lost change could repay the buyer twice.
+	// check is set if the loss of this change could lead an operator to repay the buyer twice. After lost commits, it
+	// becomes the first step of any advice that may repay the buyer.
 	check i18n.Text
 }
 
-// UnreportedChanges are in the order in which to repeat them.
+// UnreportedChanges lists these changes in the order in which a person should repeat them.
 var UnreportedChanges = []UnreportedChange{
 	{What: "API key revocations, because a revoked key works again, and new API keys (payonce apikey list)"},
 	{

@@ -56,7 +56,7 @@ func (a Access) Check() error {
 	return nil
 }
 
-// ParseProxies reads addresses and networks: 10.0.0.7, 10.0.0.0/8.
+// ParseProxies parses a list of addresses, such as 10.0.0.7, and networks, such as 10.0.0.0/8.
 func ParseProxies(list []string) ([]netip.Prefix, error) {
 	var prefixes []netip.Prefix
 	for _, text := range list {
@@ -96,8 +96,8 @@ func peer(r *http.Request) netip.Addr {
 	return address.Unmap()
 }
 
-// clientAddress returns the last address in X-Forwarded-For that a trusted proxy added and that is not itself a trusted
-// proxy. Without such a proxy, it is the peer's address.
+// clientAddress returns the client's address. It starts at the connection's peer. While the current address is a
+// trusted proxy, it moves to the next address in X-Forwarded-For, from right to left.
 func (a Access) clientAddress(r *http.Request) netip.Addr {
 	address := peer(r)
 	hops := strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")

@@ -165,8 +165,8 @@ func TestHeadersAndCookies(t *testing.T) {
 	cookie := guest.submit(login, "/console/login", url.Values{"name": {"ann"}, "password": {password}}).header.Get("Set-Cookie")
 	require.Regexp(t, `^payonce_console=[^;]+; Path=/; Max-Age=28800; HttpOnly; SameSite=Strict$`, cookie)
 
-	// The console assumes TLS if it is reached by a host name, so its cookies
-	// get __Host- and Secure. Over plain HTTP it offers no login.
+	// For any host but a loopback one, the console assumes TLS, so its cookies get __Host- and Secure. It refuses a
+	// login whose Origin header shows plain HTTP.
 	outside := h.visitor()
 	outside.client.CheckRedirect = guest.client.CheckRedirect
 	outside.client.Transport = asHost("console.example")

@@ -81,8 +81,8 @@ func accessibility(t *testing.T, program string) {
 	require.Contains(t, strings.Join(eval[[]string](b, cutOff), " "), "<h1")
 }
 
-// looksWell asserts that axe finds no violation in the page, and that nothing is cut off or wider
-// than the screen on a phone or in a small window, down to the 320 CSS pixels of WCAG 2.2, 1.4.10.
+// looksWell asserts that axe finds no violation in the page, and that nothing is cut off or wider than the screen. It
+// tries several widths, down to the 320 CSS pixels that WCAG 2.2 requires in criterion 1.4.10.
 func (b *browser) looksWell(name string) {
 	b.t.Helper()
 	for _, v := range b.violations() {

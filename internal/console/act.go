@@ -43,7 +43,7 @@ func (c *Console) queryStatus(v *visit) error {
 	return v.redirectWithNotice("asked_"+queryNotice(inquiry, due), back)
 }
 
-// queryNotice names the notice for the result of a status query.
+// queryNotice returns the name of the message that tells the operator the result of a status query.
 func queryNotice(inquiry payments.Inquiry, due bool) string {
 	switch {
 	case !due, inquiry.Outcome == guard.Conflict:
@@ -59,13 +59,13 @@ func queryNotice(inquiry payments.Inquiry, due bool) string {
 	}
 }
 
-// keyBody is the page of a key, with the form that resolves it manually.
+// keyBody is the data for an idempotency key's page, which has the form that resolves the key manually.
 type keyBody struct {
 	operator.KeyTimeline
 
 	Scope, Name string
-	// Open means that the key can be resolved manually. Held means that its lease is still
-	// active.
+	// Open means that the key is in doubt, so an operator can resolve it. Held means that a request still holds its
+	// lease.
 	Open, Held bool
 	End        resolveForm
 	Problems   []fieldProblem

@@ -32,8 +32,8 @@ var currencySigns = map[string]string{
 	"EUR": "€", "GBP": "£", "THB": "฿ บาท", "KRW": "₩", "VND": "₫ đ", "PHP": "₱", "MYR": "RM", "IDR": "Rp", "AUD": "$ A$", "CAD": "$ CA$",
 }
 
-// readAmount parses a typed amount, also in full-width digits. It rejects ambiguous input such as 1.234, where the point may
-// be a decimal point or a thousands separator.
+// readAmount parses an amount that an operator typed, and accepts full-width digits. It rejects ambiguous input such
+// as 1.234, where the point may be a decimal point or a thousands separator.
 func readAmount(text, currency string) (money.Money, error) {
 	text = strings.Join(strings.Fields(norm.NFKC.String(text)), " ")
 	if text == "" {
@@ -66,7 +66,8 @@ func readAmount(text, currency string) (money.Money, error) {
 	return amount, nil
 }
 
-// readBound parses a bound of the amount filter, which applies to every currency. An empty text is zero.
+// readBound parses the minimum or maximum of the amount filter. The filter applies to every currency, so the result is
+// in minor units of operator.FinestCurrency. An empty text is zero.
 func readBound(text string) (int64, bool) {
 	text = strings.TrimFunc(norm.NFKC.String(text), func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Sc, r) })
 	amount, err := readAmount(text, operator.FinestCurrency)
@@ -101,8 +102,8 @@ func normalizeNumber(text string, decimals int) (string, bool) {
 		number, ok := bare(whole)
 		return number + "." + fraction, ok && !strings.Contains(whole, text[last:last+1])
 	}
-	// The separator can only be a thousands separator here. A single point is rejected, because it is more likely a
-	// mistyped decimal point.
+	// The last separator cannot be a decimal point here, so it must separate thousands. A single point, as in 12.345
+	// CNY, is still rejected, because it is more likely a decimal with a digit too many.
 	if alone && text[last] == '.' {
 		return "", false
 	}

@@ -38,8 +38,8 @@ type browser struct {
 	complaints []string
 }
 
-// newBrowser starts a browser with its own profile. Errors and content security
-// policy violations in the browser's console fail the test.
+// newBrowser starts a browser with its own profile. It collects the errors and content security policy violations in
+// the browser's console, and quiet fails the test if there are any.
 func newBrowser(t *testing.T) *browser {
 	t.Helper()
 	ctx := browsertest.New(t, chromedp.WindowSize(1200, 800), chromedp.Flag("lang", "en-US"), chromedp.Flag("hide-scrollbars", true))
@@ -48,8 +48,8 @@ func newBrowser(t *testing.T) *browser {
 	require.NoError(t, chromedp.Listen(ctx, func(event any) {
 		switch event := event.(type) {
 		case *log.EventEntryAdded:
-			// The browser logs an error status as a network error, which is
-			// expected for a rejected page.
+			// Ignore network errors. The browser logs one for every HTTP error status, and the tests open error pages
+			// on purpose.
 			if event.Entry.Level == log.EntryLevelError && event.Entry.Source != log.EntrySourceNetwork {
 				b.complain(event.Entry.Text)
 			}

@@ -19,8 +19,7 @@ func init() {
 	}
 }
 
-// caseTexts are the texts of the action that a case offers, and the names of merchant
-// webhooks.
+// caseTexts has the console's texts for extra payments and submitted charges, and the names of the merchant webhooks.
 var caseTexts = map[string]i18n.Text{
 	"extra_open":                  {"Refund the extra payment…", "退回多付的款项…"},
 	"extra_confirm_title":         {"Refund the extra payment of %s?", "确认退回多付的 %s？"},

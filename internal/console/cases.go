@@ -20,7 +20,7 @@ type caseCard struct {
 	// with others.
 	Back       string
 	Selectable bool
-	// Link shows a link to the order. It is false on the order's own page.
+	// Link means that the card links to the case's order. It is false on the order's own page.
 	Link bool
 	// Refunds means that a refund from the console can resolve the case. Acts means that the user may close the
 	// case.

@@ -15,12 +15,12 @@ import (
 // FileSuffix marks a variable that holds the path of a secret's file.
 const FileSuffix = "_FILE"
 
-// maxFile bounds a secret in a file, in bytes: a private key needs a few
-// thousand.
+// maxFile is the maximum size of a secret's file, in bytes. A private key needs only a few thousand.
 const maxFile = 64 << 10
 
-// Read returns the value of NAME, or the content of the file NAME_FILE, without surrounding white space.
-// given reports whether either variable is non-empty. Errors never contain the secret.
+// Read returns the value of the variable NAME. If NAME_FILE is set instead, Read returns the content of the file at
+// that path, without surrounding white space. given reports whether either variable is non-empty. Errors never contain
+// the secret.
 func Read(env func(name string) string, name string) (value string, given bool, err error) {
 	return ReadEither(env, name, name+FileSuffix)
 }

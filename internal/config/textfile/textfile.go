@@ -59,13 +59,14 @@ func Decode(content []byte) ([]byte, error) {
 	return content, nil
 }
 
-// decoded reports whether all of content is text in the encoding.
+// decoded converts content from an encoding to UTF-8, and reports whether all of it was valid text.
 func decoded(content []byte, from encoding.Encoding) ([]byte, bool) {
 	text, err := from.NewDecoder().Bytes(content)
 	return text, err == nil && !bytes.ContainsRune(text, utf8.RuneError) && !bytes.ContainsRune(text, 0)
 }
 
-// Check reports where a text is not valid UTF-8, and its likely encoding.
+// Check returns an error if text is not valid UTF-8. The error names the first invalid line, and says so if the text
+// looks like GBK.
 func Check(text []byte) error {
 	valid := 0
 	for valid < len(text) {
@@ -84,8 +85,8 @@ var (
 	errGBK     = errors.New("the text is not UTF-8 but looks like GBK, which Chinese editions of Windows call ANSI")
 )
 
-// notUTF8 guesses GBK if all non-ASCII bytes form pairs in the range of common Chinese characters. Accented
-// letters in single-byte encodings occur alone.
+// notUTF8 returns errGBK if all non-ASCII bytes form pairs in GBK's range of common Chinese characters. Text in a
+// single-byte encoding rarely matches, because its accented letters usually occur one at a time.
 func notUTF8(text []byte) error {
 	for at := 0; at < len(text); at++ {
 		if text[at] < utf8.RuneSelf {

@@ -12,8 +12,8 @@ var (
 	tabIndent   = regexp.MustCompile(`^ *\t\s*\S`)
 )
 
-// ExplainYAML puts the likely cause in front of a parser's error, if the text has something that copying from a web page
-// or typing with an input method leaves behind. Most of these cannot be seen in an editor.
+// ExplainYAML adds the likely cause to a YAML parser's error. It looks for characters that come from copying a web
+// page or typing with a Chinese input method, such as a non-breaking space. Most of them are invisible in an editor.
 func ExplainYAML(text []byte, err error) error {
 	n := 0
 	for line := range strings.Lines(string(text)) {
