@@ -19,8 +19,9 @@ const (
 	ofUnbatched      = ", batching off"
 )
 
-// measureBatching compares a guarded charge (begin + finish) with writing the same rows without a guard, and with the
-// baseline release. A quick run skips the release.
+// measureBatching measures the throughput of a charge's two database calls (begin + finish). It compares them with
+// writing the same rows without a guard, and with the last release that had no batching. A quick run skips that
+// release.
 func measureBatching(ctx context.Context, s *suite.Suite) error {
 	db, err := createFloorDatabase(ctx, s, "bench_batching")
 	if err != nil {
@@ -77,7 +78,7 @@ func measureBatching(ctx context.Context, s *suite.Suite) error {
 	return compareAPIs(ctx, s, condition, db, release)
 }
 
-// compareAPIs sends the same charges over HTTP.
+// compareAPIs compares the throughput of POST /v1/charges in the current code and in the old release.
 func compareAPIs(ctx context.Context, s *suite.Suite, condition report.Condition, db *benchdb.DB, release *handlers) error {
 	if err := storeAPIKey(ctx, db); err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 const (
 	// payAfter is how long a buyer takes to pay.
 	payAfter = 500 * time.Millisecond
-	// abandonedLifetime lets abandoned orders expire within a trial.
+	// abandonedLifetime is short, so that abandoned orders expire while the measurement is still running.
 	abandonedLifetime = 2500 * time.Millisecond
 )
 
@@ -28,8 +28,9 @@ type buyer struct {
 	retryAfter time.Duration
 }
 
-// chooseBuyer makes 30 % of the buyers abandon their order, half of them before its
-// charge. A fifth of the charges are retried: half during the provider's call, half after.
+// chooseBuyer decides how the buyer with this number behaves. 15 % of the buyers leave after creating the order, and
+// 15 % after creating the charge. A fifth of the charge requests are sent twice. Half of those retries arrive while
+// the provider is being called, and half afterwards.
 func chooseBuyer(number int) buyer {
 	kind := number * 7 % 20
 	b := buyer{leavesOrder: kind >= 17, leavesCharge: kind >= 14 && kind < 17}
@@ -82,7 +83,8 @@ func (w *sale) buy(ctx context.Context, t *trial, b buyer, arrival time.Time) er
 
 var errRetryDiffers = errors.New("a charge and its retry got different responses")
 
-// charge sends the request and its retry. Either may be the one that runs, while the other gets a 409 or a replay.
+// charge sends the charge request, and sends it again if this buyer retries. Whichever request claims the key first
+// creates the charge. The other gets a 409 or a replay.
 func (w *sale) charge(ctx context.Context, t *trial, b buyer, orderID string, arrival time.Time) (answer, error) {
 	request := fmt.Appendf(nil, `{"order_id":%q,"provider":"stripe","method":"element","amount":1000,"currency":"USD"}`, orderID)
 	recordCharged := sync.OnceFunc(func() { t.record(charged, arrival) })
@@ -111,7 +113,8 @@ func (w *sale) charge(ctx context.Context, t *trial, b buyer, orderID string, ar
 	return first, err
 }
 
-// recordRefusal counts a response that overload can cause, and returns an error for any other response.
+// recordRefusal handles a request that did not succeed. If overload can explain that, it counts the buyer as rejected
+// or failed. Otherwise it returns an error.
 func (t *trial) recordRefusal(got answer, err error, arrival, expiry time.Time) error {
 	switch {
 	case errors.Is(err, errRetryDiffers):

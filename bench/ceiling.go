@@ -21,8 +21,8 @@ import (
 
 const ceilingClients = 32
 
-// The pgbench scripts: a single durable INSERT, which is the upper limit for throughput; a claim; and a claim with its
-// completion. All use random numbers as keys.
+// The pgbench scripts, which all use random numbers as keys. insertScript is a single durable INSERT, and so shows the
+// highest possible throughput. claimScript claims a key. pairScript claims a key and completes it.
 const (
 	insertScript = `\set key random(1, 9223372036854775806)
 INSERT INTO floor.keys (scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
@@ -49,8 +49,8 @@ type saturation struct {
 	waits   map[string]int
 }
 
-// measureCeiling runs each load at full speed, alternating between them, and samples what the server's sessions wait
-// for.
+// measureCeiling finds the maximum throughput of each pgbench script. The scripts take turns. While one runs, the wait
+// events of PostgreSQL's sessions are sampled.
 func measureCeiling(ctx context.Context, s *suite.Suite) error {
 	pgbench, err := findPgbench(ctx, s)
 	if err != nil {
@@ -142,7 +142,7 @@ func fileExists(path string) bool {
 
 var pgbenchRate = regexp.MustCompile(`(?m)^tps = ([0-9.]+)`)
 
-// run applies the load for one turn.
+// run runs pgbench once with this script, and adds the measurements to l.
 func (l *saturation) run(ctx context.Context, s *suite.Suite, db *benchdb.DB, pgbench string) error {
 	folder, err := os.MkdirTemp("", "payonce-pgbench-")
 	if err != nil {
@@ -201,7 +201,7 @@ func walSyncs(ctx context.Context, db *benchdb.DB) (int64, error) {
 	})
 }
 
-// watch samples the wait events of the loaded sessions every 20 ms.
+// watch samples the wait events of pgbench's active sessions every 20 ms, until ctx is cancelled.
 func (l *saturation) watch(ctx context.Context, db *benchdb.DB) error {
 	if l.waits == nil {
 		l.waits = map[string]int{}

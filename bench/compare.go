@@ -86,8 +86,8 @@ func compare(w io.Writer, old, fresh *report.Result, threshold float64) error {
 	return nil
 }
 
-// benchstat compares two runs with the Go project's benchstat tool. Every run also stores its repetitions in Go's
-// benchmark format for that.
+// benchstat compares two runs with the Go project's benchstat tool. It reads the file in Go's benchmark format that
+// every run stores next to its JSON.
 func benchstat(cmd *cobra.Command, old, fresh string) error {
 	run := exec.CommandContext(cmd.Context(), "go", "tool", "-modfile="+filepath.Join(peersFolder, "go.mod"), "benchstat", //nolint:gosec // folders of the caller
 		filepath.Join(old, report.LinesFile), filepath.Join(fresh, report.LinesFile))

@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/bench/internal/report"
 )
 
-// againstRedis names the throughput ratio of the peers experiment that has a goal.
+// againstRedis is the name under which the peers experiment records payonce's throughput divided by Redis's.
 const againstRedis = "payonce: claim + complete / Redis, AOF fsync always: SET NX GET, SET"
 
 func (page) Usages() []usage  { return usages }
@@ -21,13 +21,12 @@ func (p page) findWay(u usage, route string, percentile float64, at pace) (repor
 	return p.Figure("latency", report.AddedName(u.compare(route).operation, percentile), at.Name)
 }
 
-// AddedBy formats the latency that one way of using the guard adds on one of its routes.
+// AddedBy formats how much slower a route is than its unguarded baseline.
 func (p page) AddedBy(u usage, route string, percentile float64, at pace) string {
 	return formatAdded(p.findWay(u, route, percentile, at))
 }
 
-// PerFloor formats the p50 that one way of using the guard adds, divided by the p50 that its floor (the least possible
-// database work) adds.
+// PerFloor formats the ratio of two added p50 latencies: the guard's, divided by the floor's (see routeFloor).
 func (p page) PerFloor(u usage, at pace) string {
 	return p.Value("latency", nameOperation(u.Name, perFloor), at.Name)
 }
@@ -90,7 +89,7 @@ func (g goal) String() string {
 	return g.Measured + ": " + g.Verdict
 }
 
-// Goals compares the run with the goals that are not about a package.
+// Goals compares the run with each performance goal, except those of the packages, which PackageGoals covers.
 func (p page) Goals() []goal {
 	var goals []goal
 	for _, u := range usages {
@@ -124,7 +123,7 @@ func (p page) judge(measure, relation string, limit float64, experiment, name, c
 	return g
 }
 
-// Count formats a figure that is a whole number, or "many" if the run lacks it.
+// Count formats a figure as a whole number. It returns "many" if the run did not record that figure.
 func (p page) Count(experiment, name string) string {
 	if f, ok := p.Figure(experiment, name, ""); ok {
 		return groupDigits(f.Value)
@@ -132,7 +131,7 @@ func (p page) Count(experiment, name string) string {
 	return "many"
 }
 
-// Instructions formats a workload's count.
+// Instructions formats the number of CPU instructions that PostgreSQL ran for a workload, rounded to thousands.
 func (p page) Instructions(w workload, column string) string {
 	if f, ok := p.Figure("instructions", w.Name, column); ok {
 		return groupDigits(math.Round(f.Value/1000) * 1000)

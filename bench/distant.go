@@ -14,7 +14,7 @@ import (
 	"github.com/payonce/payonce/bench/internal/suite"
 )
 
-// The figures of the distant experiment, besides those that it shares with frameworks.
+// The names of the figures and operations that only the distant experiment has.
 const (
 	figureRoundTrips = "round trips"
 	figureCommits    = "commits"
@@ -22,8 +22,8 @@ const (
 	opCommittedRow   = "committed INSERT"
 )
 
-// PostgreSQL sleeps for commit_delay before a WAL flush, while it holds the lock that other commits wait for.
-// With commit_siblings = 0, it does so even if no other transaction is open.
+// slowFlushSQL simulates a disk that takes 1 ms longer to flush. PostgreSQL sleeps for commit_delay before each WAL
+// flush, and other commits wait meanwhile. With commit_siblings = 0, it sleeps even if no other transaction is open.
 const slowFlushSQL = `ALTER DATABASE %[1]s SET commit_delay = 1000; ALTER DATABASE %[1]s SET commit_siblings = 0; CREATE EXTENSION pg_walinspect`
 
 // countCommitsSQL counts the commit records in the WAL. Every transaction that wrote leaves one, in whichever database
@@ -88,8 +88,8 @@ func probeDistance(ctx context.Context, s *suite.Suite, db *benchdb.DB) error {
 	})
 }
 
-// recordTraffic counts the round trips and commits of single requests. It takes the median, to exclude a pool's health checks
-// and autovacuum.
+// recordTraffic counts the round trips and commits that one request causes. It takes the median of five requests,
+// because a pool's health check or autovacuum can add to a single count.
 func recordTraffic(ctx context.Context, s *suite.Suite, wire benchdb.Wire, conn *pgx.Conn, ops []*load.Op) error {
 	const requests = 5
 	for _, op := range ops {

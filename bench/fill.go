@@ -21,13 +21,13 @@ var fillSQL string
 type filling struct {
 	scope string
 	keys  int64
-	// expired is how many of the oldest keys have expired, and withResponse is how many of the oldest have a real
-	// response. The other keys have an empty response, which loads faster.
+	// The oldest `expired` keys have expired. The oldest `withResponse` keys get a realistic response, and the rest
+	// get an empty one, which is faster to insert.
 	expired, withResponse int64
 }
 
-// fillKeys fills an empty table. The indexes are built afterwards, which takes a fraction of the time.
-// The primary key's pages are left as full as random inserts leave them.
+// fillKeys fills an empty table of keys. It builds the indexes after inserting the rows, which is much faster. The
+// primary key gets a fillfactor of 70, because random inserts leave index pages about that full.
 func fillKeys(ctx context.Context, db *benchdb.DB, f filling) error {
 	response := guardops.Response()
 	headers, err := guard.EncodeHeaders(response.Headers)

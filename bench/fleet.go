@@ -14,7 +14,7 @@ type fleet struct {
 	mu      sync.Mutex
 	clients map[string]*harness
 	stops   []func()
-	// logs has the last logTail bytes of each app's output, after stop.
+	// logs has the last logTail bytes of each app's output. It is empty until stop has been called.
 	logs string
 }
 

@@ -61,7 +61,7 @@ VALUES ($1::text, $2::text, $3::text, $4::bytea, $5::bigint, $6::timestamptz, $7
 	floorFinishSQL = `SELECT floor.finish_rows(p_charge_id => $1::text, p_order_id => $2::text)`
 )
 
-// floor is the database of the experiment with its pool.
+// floor holds what the operations of the floor experiment run on.
 type floor struct {
 	db      *benchdb.DB
 	pool    *pgxpool.Pool
@@ -96,7 +96,7 @@ func measureFloor(ctx context.Context, s *suite.Suite) error {
 	return f.footprints(ctx, s, ops)
 }
 
-// createFloorDatabase creates a migrated database that also has the unguarded tables.
+// createFloorDatabase creates a migrated database, and adds the baseline tables and functions of floor.sql.
 func createFloorDatabase(ctx context.Context, s *suite.Suite, name string) (*benchdb.DB, error) {
 	db, err := s.Postgres.Database(ctx, name)
 	if err != nil {
@@ -198,7 +198,7 @@ func (f *floor) read(ctx context.Context, sql string, r guard.Request) error {
 	return nil
 }
 
-// orderWrites are the two statements of the unguarded handler.
+// orderWrites runs the two statements with which the unguarded handler records an order and its payment.
 func (f *floor) orderWrites(ctx context.Context) error {
 	statements, orderID := unguarded.Statements(), uuid.NewString()
 	if _, err := f.pool.Exec(ctx, statements[0], orderID, orderID, "instant", 1000, "CNY"); err != nil {
@@ -208,8 +208,8 @@ func (f *floor) orderWrites(ctx context.Context) error {
 	return err
 }
 
-// writeChargeRows writes the same rows as begin and finish, in the same number of calls, but without an idempotency
-// key.
+// writeChargeRows returns the baseline for chargeOrder. It writes the same rows in the same two database calls, but
+// does not claim or complete an idempotency key.
 func writeChargeRows(route guardops.Route) load.Call {
 	return func(ctx context.Context, _ int, _ int64) error {
 		orderID := uuid.NewString()
@@ -221,7 +221,8 @@ func writeChargeRows(route guardops.Route) load.Call {
 	}
 }
 
-// chargeOrder returns a call that charges a new order (begin + finish).
+// chargeOrder returns a call that charges a new order. That takes two database calls, "begin + finish": one before the
+// provider is called and one after.
 func chargeOrder(service *payments.Service) load.Call {
 	return func(ctx context.Context, _ int, _ int64) error {
 		orderID := uuid.NewString()
@@ -256,7 +257,7 @@ func floorPairs() []struct{ of, to string } {
 	}
 }
 
-// footprints counts what one call writes and reads.
+// footprints records how many bytes of WAL each operation writes per call, and how many pages it reads.
 func (f *floor) footprints(ctx context.Context, s *suite.Suite, ops []*load.Op) error {
 	calls := 300
 	if s.Quick {

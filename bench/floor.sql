@@ -1,5 +1,5 @@
--- Baselines for the benchmark: the cheapest durable way to store the guard's data, and the rows of a charge without its
--- key.
+-- Baselines for the benchmark. floor.keys stores the guard's data in the cheapest durable way. The other tables hold
+-- the rows that a charge writes in addition to its idempotency key.
 CREATE SCHEMA floor;
 
 CREATE TABLE floor.keys (LIKE guard.idempotency_keys, PRIMARY KEY (scope, key)) WITH (fillfactor = 70);
@@ -9,8 +9,8 @@ CREATE TABLE floor.movements (LIKE payments.movements INCLUDING ALL) WITH (fillf
 CREATE TABLE floor.journal (LIKE payments.journal INCLUDING ALL);
 CREATE TABLE floor.outbox (LIKE payments.outbox INCLUDING ALL);
 
--- The smallest functions that insert a key's row and return one. Any design with stored functions costs at least this
--- much.
+-- insert_key and select_key are the smallest functions that write and read a key's row. Any design with stored
+-- functions costs at least this much.
 CREATE FUNCTION floor.insert_key(
     p_scope text, p_key text, p_request_path text, p_request_hash bytea, p_lease interval, p_ttl interval)
 RETURNS void
@@ -34,7 +34,7 @@ BEGIN
 END;
 $function$;
 
--- The rows of payments.start_charge without a key.
+-- Writes the rows that payments.start_charge writes, except for the idempotency key.
 CREATE FUNCTION floor.begin_rows(p_merchant text, p_charge_id text, p_order_id text)
 RETURNS void
 LANGUAGE plpgsql
@@ -51,7 +51,7 @@ BEGIN
 END;
 $function$;
 
--- The rows of payments.finish_attempt, of a charge that succeeded, without a key.
+-- Writes the rows that payments.finish_attempt writes for a successful charge, except for the idempotency key.
 CREATE FUNCTION floor.finish_rows(p_charge_id text, p_order_id text)
 RETURNS void
 LANGUAGE plpgsql

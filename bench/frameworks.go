@@ -12,15 +12,15 @@ import (
 // framework is an app in bench/apps, which uses a payonce package in the way that the package's README shows.
 type framework struct {
 	Name string
-	// Peer is the alternative library that the app also serves, if there is one.
+	// Peer names another idempotency library that the app runs on its /peer route, for comparison. It may be empty.
 	Peer string
-	// app is its name for build.sh and --app.
+	// app is the app's name in build.sh and in the --app flag.
 	app      string
 	language string
 	hasJIT   bool
-	// isFast lowers the goal for back-to-back requests from 2 ms to 1 ms.
+	// isFast marks an app with a stricter goal: the guard may add 1 ms instead of 2 ms to back-to-back requests.
 	isFast bool
-	// hasReleaseGoals is set if the app must be faster on the current package than on the released one.
+	// hasReleaseGoals is set if the guard must add less latency to this app than it does in comparedRelease.
 	hasReleaseGoals bool
 }
 
@@ -48,19 +48,20 @@ func selectFrameworks(s *suite.Suite) []framework {
 // The apps' routes besides routeUnguarded. Each name is also a path.
 const (
 	routeTransaction = "transaction"
-	// routeSeparate is guarded without the option transaction, so its handler commits by itself.
+	// routeSeparate is guarded without the `transaction` option, so its handler commits separately from the guard.
 	routeSeparate = "separate"
-	// routeDurable has the options transaction and durable_claim. It behaves differently from routeTransaction only in
-	// the released package.
+	// routeDurable has the options `transaction` and `durable_claim`. It is measured only on comparedRelease, because
+	// in the current packages it behaves exactly like routeTransaction.
 	routeDurable = "durable"
 	routePeer    = "peer"
-	// floorSuffix turns the name of routeTransaction or routeSeparate into that of its floor.
+	// floorSuffix names a floor route (see routeFloor). For example, "transaction-floor" is the floor of
+	// "transaction".
 	floorSuffix = "-" + routeFloor
-	// releasedPrefix marks a route of the app that runs on the released package.
+	// releasedPrefix is put before a route's name if the app runs on the packages of comparedRelease.
 	releasedPrefix = "released "
 )
 
-// mode is one of the two ways to guard a route.
+// mode is one of the two ways to guard a route: with or without the `transaction` option.
 type mode struct {
 	Name, Route string
 	// rivals are the routes with which this mode is compared.
@@ -72,7 +73,7 @@ var modes = []mode{
 	{"without `transaction`", routeSeparate, []string{routeSeparate + floorSuffix, releasedPrefix + routeSeparate, routePeer}},
 }
 
-// compare returns the comparison for a route. Each baseline is served by the same process.
+// compare pairs a route with its baseline, which is the unguarded route of the same process.
 func (f framework) compare(route string) comparison {
 	baseline := routeUnguarded
 	if strings.HasPrefix(route, releasedPrefix) {
@@ -81,7 +82,7 @@ func (f framework) compare(route string) comparison {
 	return comparison{nameOperation(f.Name, route), nameOperation(f.Name, baseline)}
 }
 
-// nameRatio names the p50 that a route adds, divided by what another adds.
+// nameRatio returns the name of the figure that divides the p50 added by route by the p50 added by rival.
 func (f framework) nameRatio(route, rival string) string {
 	return nameOperation(f.Name, route) + ": added p50 / " + rival
 }

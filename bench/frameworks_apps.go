@@ -31,12 +31,12 @@ type runningApp struct {
 	version *packageVersion
 	client  *harness
 	ops     []*load.Op
-	// replay is nil in a released app.
+	// replay repeats a completed request. It is nil if the app runs on comparedRelease.
 	replay *load.Op
 }
 
-// runApps starts the selected apps of each version, calls measure, and then checks what the requests wrote. If redis is
-// empty, the alternative libraries are not measured.
+// runApps starts the selected apps on each version of the packages, calls measure, and then checks what the requests
+// wrote. redis is the address of the Redis server that the peer libraries need. If it is empty, they are skipped.
 func runApps(ctx context.Context, s *suite.Suite, versions []*packageVersion, redis string, measure func(ops, replays []*load.Op) error) error {
 	s.Step("starting the apps and warming them up")
 	servers := &fleet{clients: map[string]*harness{}}
@@ -123,8 +123,8 @@ func (a *runningApp) start(ctx context.Context, s *suite.Suite, servers *fleet, 
 	return a.warmUp(ctx, s)
 }
 
-// newOperation returns an operation that sends new keys to a route. For a guarded route, its first call also checks a
-// replay.
+// newOperation returns an operation that sends a new key to a route in each call. On a guarded route, the first call
+// sends its request twice and checks that both responses are equal.
 func (a *runningApp) newOperation(route string) *load.Op {
 	replays := route != routeUnguarded && !strings.HasSuffix(route, floorSuffix)
 	return load.NewOp(nameOperation(a.Name, a.version.prefix+route), func(ctx context.Context, _ int, number int64) error {

@@ -9,7 +9,8 @@ import (
 	"github.com/payonce/payonce/bench/internal/report"
 )
 
-// The goals for what the guard adds, divided by what another route adds.
+// The goals for ratios. Each ratio is the guard's cost divided by the cost of something else: the floor, a peer
+// library or release 0.5.0.
 const (
 	goalPerFloor          = 1.4
 	goalPerPeer           = 1
@@ -76,17 +77,18 @@ func (p page) JudgeTime(f framework, m mode, at pace) goal {
 	return p.judge("", "<", limit, "frameworks", report.AddedName(f.compare(m.Route).operation, 50), at.Name)
 }
 
-// JudgeFloor compares the p50 that the guard adds, divided by the p50 that the floor adds, with its goal.
+// JudgeFloor checks that the guard adds at most goalPerFloor times as much to the p50 as the floor does.
 func (p page) JudgeFloor(f framework, m mode, at pace) goal {
 	return p.judgeRatio(f, m.Route, m.Route+floorSuffix, "≤", goalPerFloor, at)
 }
 
-// JudgePeer compares the p50 that the guard adds, divided by the p50 that the alternative library adds, with its goal.
+// JudgePeer checks that the guard adds less to the p50 than the peer library does.
 func (p page) JudgePeer(f framework, m mode, at pace) goal {
 	return p.judgeRatio(f, m.Route, routePeer, "<", goalPerPeer, at)
 }
 
-// PerRelease formats the p50 that a route adds, divided by what a route of the release adds, and its verdict if there is a goal.
+// PerRelease formats a route's added p50 as a multiple of the added p50 in comparedRelease. If that ratio has a goal,
+// it also says whether the goal is met.
 func (p page) PerRelease(f framework, route, released string, at pace) string {
 	g := p.judgeRelease(f, route, released, at)
 	if !f.hasReleaseGoals || route != routeTransaction {
@@ -111,7 +113,7 @@ func (p page) judgeRatio(f framework, route, rival, relation string, limit float
 	return g
 }
 
-// ListSlowest formats, for each language, the highest p50 that the guard adds to a paced request.
+// ListSlowest formats, for each language, the highest p50 that the guard adds when requests are 10 ms apart.
 func (p page) ListSlowest(separator string) string {
 	var languages, entries []string
 	slowest := map[string]float64{}
@@ -129,7 +131,8 @@ func (p page) ListSlowest(separator string) string {
 	return cmp.Or(strings.Join(entries, separator), notMeasured)
 }
 
-// PackageGoals scores the goals of the packages. Each row covers all the apps, modes and paces that have the goal.
+// PackageGoals returns one row for each performance goal of the packages. A row summarizes all measurements to which
+// its goal applies.
 func (p page) PackageGoals() []goal {
 	var fast, floors, peers, locks, commits, instructions []goal
 	times := map[string][]goal{}

@@ -18,12 +18,13 @@ var comparedRelease = upgrade.Releases[4]
 
 // packageVersion is one version of the packages, with a database that has that version's SQL.
 type packageVersion struct {
-	// clients is the packages' folder, and prefix is put before the names of this version's routes.
+	// clients is the folder that contains the packages. prefix is put before the names of this version's routes.
 	clients, prefix string
 	db              *benchdb.DB
 }
 
-// findVersions returns the checked-out packages and those of the release, without databases.
+// findVersions returns two versions of the packages: the working tree's and comparedRelease's. It creates no
+// databases.
 func findVersions(ctx context.Context, s *suite.Suite) ([]*packageVersion, error) {
 	root, err := findRoot(ctx)
 	if err != nil {
@@ -37,7 +38,7 @@ func findVersions(ctx context.Context, s *suite.Suite) ([]*packageVersion, error
 	return []*packageVersion{{clients: root + "/clients"}, {clients: released + "/clients", prefix: releasedPrefix}}, nil
 }
 
-// installVersions is findVersions with a new database for each.
+// installVersions calls findVersions, and creates a database for each version.
 func installVersions(ctx context.Context, s *suite.Suite, database string) ([]*packageVersion, error) {
 	versions, err := findVersions(ctx, s)
 	if err != nil {

@@ -41,9 +41,9 @@ const (
 	columnOrdered     = "time-ordered keys"
 )
 
-// vacuumIntervalSQL computes after how many requests autovacuum visits a table of $1 keys in a steady state. A request
-// inserts one row and leaves two dead rows: the version from its claim, and the completed key that the purge later
-// deletes.
+// vacuumIntervalSQL computes the number of requests between two autovacuum runs, for a table that stays at $1 keys.
+// Each request inserts one row and leaves two dead row versions: one when its key is completed, and one when the key
+// is purged.
 const vacuumIntervalSQL = `WITH s AS (
     SELECT jsonb_object_agg(g.name, coalesce(o.option_value, g.setting)) AS v
       FROM pg_settings AS g
@@ -55,7 +55,7 @@ SELECT least(((v ->> 'autovacuum_vacuum_threshold')::float8 + (v ->> 'autovacuum
              $1::bigint)::bigint
   FROM s`
 
-// fullTable is a guard with many random keys.
+// fullTable is a database whose table of keys is filled with many random keys.
 type fullTable struct {
 	db             *benchdb.DB
 	keys, requests int64
@@ -84,7 +84,8 @@ func measureFullTable(ctx context.Context, s *suite.Suite) error {
 	return t.measureWAL(ctx, s)
 }
 
-// measureLatency compares two copies of the Go app, of which one has the full table.
+// measureLatency runs the Go app on the full table and on an empty table, and compares the latency that the guard
+// adds.
 func (t fullTable) measureLatency(ctx context.Context, s *suite.Suite) error {
 	emptyDB, err := s.Postgres.Database(ctx, "bench_empty")
 	if err != nil {
@@ -164,8 +165,8 @@ func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
 		{figureWALPurge, "", t.requests, nil, t.purge},
 		{figureWALTable, "", t.requests, nil, run(vacuumTable)},
 		{figureWALRequest, columnOrdered, t.requests, nil, t.sendRequests(uuid.NewV7)},
-		// The cost of vacuuming the indexes is not proportional to the number of dead rows, so this deletes as many
-		// keys as accumulate between two autovacuum runs.
+		// Vacuuming the indexes does not cost a fixed amount per dead row. To get a realistic cost per request, first
+		// delete as many keys as are purged between two autovacuum runs.
 		{figureWALIndexes, "", interval, []string{fmt.Sprintf(`DELETE FROM guard.idempotency_keys
  WHERE created_at <= (SELECT created_at FROM guard.idempotency_keys ORDER BY created_at OFFSET %d LIMIT 1)`, interval-1), vacuumTable},
 			run("VACUUM (INDEX_CLEANUP ON) guard.idempotency_keys")},
@@ -176,8 +177,8 @@ func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
 			return fmt.Errorf("%s: %w", part.figure, err)
 		}
 		if part.figure == figureWALTable {
-			// After cleaning the indexes, a real vacuum revisits each page that the requests filled and logs its full
-			// image, so add the size of those pages.
+			// This VACUUM skipped the indexes. A complete one would make a second pass over the table, and log a full
+			// image of each page that the requests filled. Add the size of those pages.
 			size, err := queryNumber(ctx, t.db, tableSize)
 			if err != nil {
 				return err
@@ -198,7 +199,8 @@ func recordWAL(s *suite.Suite, name, column string, kilobytes float64) {
 	s.Record(report.Figure{Experiment: "fulltable", Name: name, Column: column, Value: kilobytes, Unit: "kB", Note: "per request"})
 }
 
-// countWAL runs the preparing statements and a checkpoint, and returns the bytes of WAL that work then writes.
+// countWAL returns the bytes of WAL that work writes. Before it starts counting, it runs the statements in prepare and
+// a checkpoint.
 func (t fullTable) countWAL(ctx context.Context, prepare []string, work func(context.Context) error) (int64, error) {
 	for _, sql := range append(prepare, "CHECKPOINT") {
 		if err := t.db.Exec(ctx, sql); err != nil {
@@ -242,7 +244,7 @@ func (t fullTable) sendRequests(newKey func() (uuid.UUID, error)) func(context.C
 	}
 }
 
-// purge deletes the expired keys, of which there must be one for each request.
+// purge deletes the expired keys, and checks that it deleted exactly t.requests of them.
 func (t fullTable) purge(ctx context.Context) error {
 	const count = "SELECT count(*) FROM guard.idempotency_keys WHERE response_status IS NOT NULL AND expires_at <= now()"
 	before, err := queryNumber(ctx, t.db, count)

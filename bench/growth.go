@@ -20,11 +20,11 @@ import (
 )
 
 const (
-	// utilisation is the offered rate as a share of the measured maximum.
+	// utilisation is the fraction of the measured maximum throughput at which calls are sent.
 	utilisation   = 0.5
 	growthClients = 8
 	hotClients    = 256
-	// expiredPart means that one key in this many has expired, which is the backlog that the purge has to clear.
+	// One key in every expiredPart is created already expired, so that the purge has a backlog to clear.
 	expiredPart = 10
 	// sampled is how many of a table's keys are replayed.
 	sampled = 5000

@@ -71,13 +71,13 @@ func startHandlersOf(ctx context.Context, program, databaseURL string) (*handler
 	return h, nil
 }
 
-// stop ends the process, which prints its own errors.
+// stop ends the process. It ignores the exit status, because the process prints its own errors.
 func (h *handlers) stop() {
 	_ = h.alive.Close()
 	_ = h.process.Wait()
 }
 
-// newHandlers is the command that startHandlers runs.
+// newHandlers returns the hidden subcommand that startHandlers runs in the child process.
 func newHandlers() *cobra.Command {
 	return &cobra.Command{
 		Use: "handlers", Short: "Serve what the HTTP experiment measures", Hidden: true, Args: cobra.NoArgs,

@@ -25,7 +25,7 @@ func newHarness(address string) *harness {
 	}}
 }
 
-// postNew sends each request with a new key, which is also its order ID.
+// postNew returns a call that posts a new order and expects 201. The order ID is also the idempotency key.
 func (h *harness) postNew(path, prefix string, encode func(orderID string, amount int) []byte) load.Call {
 	return func(ctx context.Context, _ int, _ int64) error {
 		key := prefix + uuid.NewString()

@@ -21,9 +21,10 @@ import (
 const (
 	merchant = "bench"
 	apiKey   = "sk_bench"
-	// manyClients is the concurrency of the throughput experiments, and the most requests in flight under open-loop load.
+	// manyClients is the number of clients in the throughput experiments. In experiments at a fixed rate, it limits
+	// the requests in flight.
 	manyClients = 64
-	// overheadRounds is how many time slices each operation is measured for at each rate.
+	// overheadRounds is how many times each operation is measured at each rate.
 	overheadRounds = 25
 	// remoteColumn labels the figures that are measured with a delayed database connection.
 	remoteColumn = "200/s, database 1 ms away"
@@ -37,7 +38,7 @@ const (
 	opUnguarded = "unguarded, new order"
 	// opControl repeats the baseline. The difference between the two shows the measurement noise.
 	opControl = "unguarded, control"
-	// opGuarded is the same handler, with the guard's calls added to its two statements.
+	// opGuarded is the handler of opUnguarded, with the guard's calls added to its two statements.
 	opGuarded = "guarded, new key"
 	// payonce's own API.
 	opNewKey   = "API, new key"
@@ -58,7 +59,8 @@ func (instant) Charge(_ context.Context, request psp.ChargeRequest) psp.Result {
 	return psp.Result{Verdict: psp.Succeeded, TradeNo: "trade-" + request.Number, Paid: request.Money, Mark: request.Mark}
 }
 
-// atRate is an open-loop load. Low rates get longer slices, to collect enough samples.
+// atRate describes a load that starts requests at a fixed rate, however slow the responses are. A low rate is measured
+// for longer, to collect enough samples.
 func atRate(s *suite.Suite, experiment string, rate int) suite.Point {
 	return suite.Point{
 		Condition: report.Condition{Experiment: experiment, Clients: manyClients, Rate: rate, Offered: float64(rate)},
@@ -68,7 +70,7 @@ func atRate(s *suite.Suite, experiment string, rate int) suite.Point {
 
 func formatRate(rate int) string { return fmt.Sprintf("%d/s", rate) }
 
-// measureOverhead records what the other operations add to the first, at each rate.
+// measureOverhead records, at each rate, how much slower each operation is than ops[0], the baseline.
 func measureOverhead(ctx context.Context, s *suite.Suite, experiment string, ops ...*load.Op) error {
 	var points []suite.Point
 	for _, rate := range overheadRates {
@@ -122,8 +124,8 @@ func storeAPIKey(ctx context.Context, db *benchdb.DB) error {
 	return db.With(ctx, func(conn *pgx.Conn) error { return apikeys.Store(ctx, conn, apiKey, merchant, "benchmark") })
 }
 
-// chargedOnce checks the stored rows against the requests. For the API, each key must have one charge, one order and
-// one confirmation, and keys that were only held must have none. For the guarded handler, each key must have one order.
+// chargedOnce checks that every completed key led to exactly one payment. The API must have as many charges, paid
+// orders and confirmations as completed keys. The guarded handler must have as many paid orders as completed keys.
 func chargedOnce(ctx context.Context, db *benchdb.DB) error {
 	return db.With(ctx, func(conn *pgx.Conn) error {
 		var keys, charges, orders, confirmations, own, ownOrders int64
@@ -187,7 +189,8 @@ func (h *harness) listCharges() []*load.Op {
 	}
 }
 
-// prepareRetries creates a completed and a held key, and returns the requests that repeat them.
+// prepareRetries completes one key and leaves another in progress. It returns three operations that reuse those keys,
+// and get a replay, a 409 conflict and a 422 mismatch.
 func (h *harness) prepareRetries(ctx context.Context, db *benchdb.DB) ([]*load.Op, error) {
 	const known, held = "known", "held"
 	pool, err := db.Pool(ctx, 1)

@@ -28,10 +28,11 @@ const (
 )
 
 const (
-	// countedRequests is the number of requests in a measurement, and also in the warm-up during which PostgreSQL
-	// settles on its plans.
+	// countedRequests is the number of requests in a measurement. The same number is sent beforehand as a warm-up, so
+	// that PostgreSQL has cached its plans.
 	countedRequests = 100
-	// allowedGrowth is how much a ratio to the floor may exceed that of the stored run.
+	// allowedGrowth is the regression limit for the guard's instructions divided by the floor's. That ratio may be at
+	// most 10 % higher than in the stored run.
 	allowedGrowth = 1.1
 )
 
@@ -41,7 +42,7 @@ type workload struct {
 	isReplay, inTransaction bool
 }
 
-// A replay repeats the keys of the workload before it.
+// The order matters: each replay workload reuses the keys that the preceding workload completed.
 var workloads = []workload{
 	{Name: "new key with `transaction`", inTransaction: true},
 	{Name: "replay with `transaction`", inTransaction: true, isReplay: true},
@@ -49,8 +50,8 @@ var workloads = []workload{
 	{Name: "replay without `transaction`", isReplay: true},
 }
 
-// measureInstructions counts what PostgreSQL runs for a request, from reading its statements to committing them. Unlike
-// a duration, this count is reproducible on a busy machine.
+// measureInstructions counts the CPU instructions that PostgreSQL runs for a request, from reading its statements to
+// committing them. Unlike a duration, this count is reproducible on a busy machine.
 func measureInstructions(ctx context.Context, s *suite.Suite) error {
 	versions, err := findVersions(ctx, s)
 	if err != nil {
@@ -114,8 +115,8 @@ func countWorkloads(ctx context.Context, counter *benchdb.Counter, db *benchdb.D
 	return counts, nil
 }
 
-// callGuard makes the SQL calls that a package makes for one request. Each call commits separately, like those of the
-// floor.
+// callGuard makes the SQL calls that a package makes for one request. Each call commits separately, as in callFloor,
+// so that the two counts are comparable.
 func (w workload) callGuard(ctx context.Context, conn *pgx.Conn, key uuid.UUID) error {
 	const (
 		openSQL  = "SELECT * FROM guard.open_request($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)"
@@ -164,8 +165,8 @@ func (w workload) callFloor(ctx context.Context, conn *pgx.Conn, key uuid.UUID) 
 	return err
 }
 
-// checkInstructions compares the run's instruction counts, as ratios to the floor, with those of the stored run. It
-// does nothing if the run counted no instructions.
+// checkInstructions returns an error if the guard needs more instructions than allowedGrowth permits, compared with
+// the newest stored run. It does nothing if this run skipped the instructions experiment.
 func checkInstructions(ctx context.Context, result *report.Result) error {
 	if _, counted := result.Parts["instructions"]; !counted {
 		return nil

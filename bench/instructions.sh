@@ -3,8 +3,10 @@
 # Unlike a duration, this count is reproducible on a busy machine. Needs valgrind; run it as a normal user.
 #
 # usage: bench/instructions.sh PAYONCE [SQL]
-# PAYONCE is the program whose schema is measured, of this version or of schema version 7.
-# SQL runs first, for example to drop a constraint. The variable SUBJECT gives each charge a subject.
+# PAYONCE is the payonce binary that installs the schema to measure. It may be the current version, or the release with
+# schema version 7.
+# SQL runs before the measurement, for example to drop a constraint.
+# If the environment variable SUBJECT is set, each charge gets it as its subject.
 set -euo pipefail
 PATH=$(pg_config --bindir):$PATH
 work=$(mktemp -d)

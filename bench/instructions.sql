@@ -1,4 +1,4 @@
--- The workload of instructions.sh: new orders, one transaction per call, as a server makes them.
+-- The workload of instructions.sh. It charges new orders and, like payonce serve, commits after each of the two calls.
 CREATE PROCEDURE charge_orders(p_count int, p_status text, p_subject text DEFAULT '') LANGUAGE plpgsql AS $$
 DECLARE
     c_current CONSTANT boolean := to_regproc('payments.start_charge') IS NOT NULL;

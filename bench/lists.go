@@ -19,7 +19,7 @@ import (
 //go:embed lists.sql
 var ordersSQL string
 
-// measureLists times the queries of support and finance staff, on as many orders as the largest table has keys.
+// measureLists times the queries that support and finance staff make. The flag --most-keys sets the number of orders.
 func measureLists(ctx context.Context, s *suite.Suite) error {
 	db, err := s.Postgres.Database(ctx, "bench_lists")
 	if err != nil {

@@ -9,11 +9,12 @@ import (
 	"github.com/payonce/payonce/bench/internal/suite"
 )
 
-// pace is how the requests of one client follow each other. They never overlap, so no latency includes a queue.
+// pace says how a single client spaces its requests. The requests never overlap, so no latency includes time in a
+// queue.
 type pace struct {
 	Name  string
 	pause time.Duration
-	// seconds is the length of a slice.
+	// seconds is how long each operation is measured in one round.
 	seconds float64
 	rounds  int
 }
@@ -28,8 +29,8 @@ func (p pace) condition(experiment string) report.Condition {
 	return report.Condition{Experiment: experiment, Clients: 1, Pause: p.pause}
 }
 
-// measure interleaves operations. Each operation is idle while the others run, so each slice starts with unmeasured
-// warm-up calls.
+// measure measures the operations in turn. Each operation is idle while the others run, so its turn starts with
+// unmeasured warm-up calls.
 func (p pace) measure(ctx context.Context, s *suite.Suite, experiment string, ops []*load.Op) error {
 	s.Step("%d operations, %s", len(ops), p.Name)
 	rounds := p.rounds
@@ -40,14 +41,15 @@ func (p pace) measure(ctx context.Context, s *suite.Suite, experiment string, op
 	return s.CompareAll(ctx, []suite.Point{point}, rounds, ops...)
 }
 
-// recordAdded keeps the latency that an operation adds to its baseline, if it was measured.
+// recordAdded records how much slower an operation is than its baseline. It skips an operation that was not measured.
 func (p pace) recordAdded(s *suite.Suite, experiment string, c comparison) {
 	if condition := p.condition(experiment); s.Result.Lookup(condition, c.operation) != nil {
 		s.RecordAdded(condition, p.Name, c.operation, c.baseline)
 	}
 }
 
-// recordRatio keeps the ratio of the p50 latencies that two operations add to their baselines, if the second was measured.
+// recordRatio records the added p50 of the first comparison, divided by that of the second. It does nothing if the
+// second was not measured.
 func (p pace) recordRatio(s *suite.Suite, experiment, name string, of, to comparison) {
 	find := func(operation string) *report.Series { return s.Result.Lookup(p.condition(experiment), operation) }
 	if find(to.operation) == nil {

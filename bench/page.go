@@ -22,7 +22,7 @@ var pageTemplates = template.Must(template.New("").Funcs(template.FuncMap{
 }).ParseFS(templateFiles, "*.tmpl"))
 
 const (
-	// budget is the added latency that the page compares with, in milliseconds.
+	// budget is the goal for the latency that the guard adds, in milliseconds.
 	budget      = 2
 	notMeasured = "–"
 )
@@ -34,7 +34,8 @@ type page struct {
 	Folder string
 }
 
-// way is one line of the overhead tables and plots.
+// way is an operation with its baseline. It appears as a row in the tables of added latency, and as a line in the
+// plots.
 type way struct{ Label, Experiment, Operation, Baseline, Color string }
 
 func (page) Ways() []way {
@@ -51,7 +52,7 @@ func (page) RemoteColumn() string { return remoteColumn }
 
 func formatMillis(micros float64) string { return fmt.Sprintf("%.2f", micros/1e3) }
 
-// formatCPU is the CPU time of a call in PostgreSQL, the server and the load generator.
+// formatCPU formats the CPU time per call in milliseconds, as "PostgreSQL / server / load generator".
 func formatCPU(s *report.Series) string {
 	return formatMillis(s.Median(report.Database)) + " / " + formatMillis(s.Median(report.Server)) + " / " + formatMillis(s.Median(report.Own))
 }
@@ -64,7 +65,7 @@ func (p page) Value(experiment, name, column string) string {
 	return notMeasured
 }
 
-// statistic is one table of added latencies.
+// statistic says which percentile a table of added latencies shows.
 type statistic struct {
 	Label      string
 	Percentile int
@@ -103,7 +104,7 @@ func formatAdded(f report.Figure, measured bool) string {
 	return f.String()
 }
 
-// AddedAt formats the latency that a way adds at a rate.
+// AddedAt formats how much slower w's operation is than its baseline, at a request rate.
 func (p page) AddedAt(w way, s statistic, rate int) string {
 	return formatAdded(p.findAdded(w, s, rate))
 }
@@ -113,7 +114,8 @@ func (p page) Added(experiment, operation string, percentile int, column string)
 	return formatAdded(p.Figure(experiment, report.AddedName(operation, float64(percentile)), column))
 }
 
-// WithinBudget is the highest rate up to which every confidence interval lies below the budget.
+// WithinBudget formats the highest request rate up to which the added latency stays below the budget. The whole
+// confidence interval must be below the budget, at that rate and at all lower rates.
 func (p page) WithinBudget(w way, s statistic) string {
 	verdict := "not shown at any load"
 	for _, rate := range overheadRates {
@@ -129,7 +131,7 @@ func (p page) WithinBudget(w way, s statistic) string {
 	return verdict
 }
 
-// At returns a series, or nil. Rate 0 is closed-loop load.
+// At returns a series, or nil if it was not measured. Rate 0 means that the clients sent as fast as they could.
 func (p page) At(experiment, operation string, clients, rate int) *report.Series {
 	return p.Lookup(report.Condition{Experiment: experiment, Clients: clients, Rate: rate}, operation)
 }

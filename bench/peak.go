@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/bench/internal/suite"
 )
 
-// drainTimeout ends a run in which a merchant webhook never arrives.
+// drainTimeout is how long a trial waits for outstanding merchant webhooks before it fails.
 const drainTimeout = 5 * time.Minute
 
 // peakLoads are the arrival rates in percent of capacity, with the seconds measured in each round.
@@ -53,7 +53,8 @@ func measurePeak(ctx context.Context, s *suite.Suite) error {
 	})
 }
 
-// searchCapacity doubles the rate until it is not sustained, then bisects to within an eighth.
+// searchCapacity finds the highest rate that the server sustains. It doubles the rate until the server falls behind,
+// and then bisects until the two bounds differ by at most an eighth.
 func searchCapacity(sustains func(rate float64) (bool, error)) (float64, error) {
 	var low, high float64
 	for rate := 200.0; high == 0 || high-low > low/8; {
@@ -76,8 +77,8 @@ func searchCapacity(sustains func(rate float64) (bool, error)) (float64, error) 
 	return low, nil
 }
 
-// isSustained defines capacity: at least 99 % of the buyers are served, and the median charge takes at most twice the
-// provider's latency.
+// isSustained reports whether the server kept up with the trial's rate: at least 99 % of the buyers were served, and
+// the median charge took at most twice the provider's latency.
 func (t *trial) isSustained() bool {
 	return t.percent(rejected)+t.percent(failed) <= 1 && t.latencies[charged].Millis(50) <= float64(2*providerLatency.Milliseconds())
 }
@@ -159,7 +160,7 @@ func (t *trial) listFigures(atCapacity *trial) []report.Figure {
 	}
 }
 
-// recordTrials keeps the median and range of each figure. Trials are indexed by load, then by round.
+// recordTrials records each figure's median and range over the rounds. trials is indexed by load, then by round.
 func recordTrials(s *suite.Suite, trials [][]*trial) {
 	for i, rounds := range trials {
 		var figures []report.Figure
@@ -179,7 +180,8 @@ func recordTrials(s *suite.Suite, trials [][]*trial) {
 	}
 }
 
-// recordDatabase keeps where PostgreSQL spent its time, and how many abandoned charges are left.
+// recordDatabase records which SQL functions took the most time, and the share of abandoned charges that are still
+// open.
 func (w *sale) recordDatabase(ctx context.Context, s *suite.Suite) error {
 	return w.db.With(ctx, func(conn *pgx.Conn) error {
 		rows, _ := conn.Query(ctx, `(SELECT 'SQL time in ' || coalesce(substring(query FROM '(?:payments|guard)\.\w+'), 'other statements'),

@@ -12,7 +12,7 @@ const (
 	panelHeight = 260
 )
 
-// panel plots one percentile of the added latency against load, in pixels.
+// panel is the plot of one percentile of the added latency against the request rate. Its coordinates are in pixels.
 type panel struct {
 	Label              string
 	Left, Zero, Budget int

@@ -19,8 +19,8 @@ func findRoot(ctx context.Context) (string, error) {
 	return filepath.Dir(module), err
 }
 
-// buildProgram compiles a program into bin/bench, so that an unchanged program is not linked again. dir may be relative
-// to the repository's root.
+// buildProgram compiles a program into bin/bench. The binary stays there, so a later run need not link it again if
+// nothing changed. dir may be relative to the repository's root.
 func buildProgram(ctx context.Context, name, dir string, args ...string) (string, error) {
 	root, err := findRoot(ctx)
 	if err != nil {
@@ -38,7 +38,7 @@ type installation struct {
 	servers         []*testenv.Server
 }
 
-// installCurrent builds the checked-out code.
+// installCurrent builds payonce from the working tree, and creates a migrated database with an API key.
 func installCurrent(ctx context.Context, s *suite.Suite, database string) (*installation, error) {
 	program, err := buildProgram(ctx, "payonce", ".", "./cmd/payonce")
 	if err != nil {
@@ -51,7 +51,8 @@ func installCurrent(ctx context.Context, s *suite.Suite, database string) (*inst
 	return &installation{program: program, logDir: s.Postgres.Dir(), db: db}, storeAPIKey(ctx, db)
 }
 
-// start runs a server until stop, and returns its client. An empty address picks a free one.
+// start starts payonce with args and returns a client for it. The process runs until stop is called. If address is
+// empty, it listens on a free port.
 func (i *installation) start(ctx context.Context, address string, environment []string, args ...string) (*harness, error) {
 	server, err := testenv.NewServer(ctx, testenv.ServerOptions{
 		Binary: i.program, Args: args, Environment: append([]string{"PAYONCE_DATABASE_URL=" + i.db.AppURL}, environment...),

@@ -58,7 +58,7 @@ func measureProxy(ctx context.Context, s *suite.Suite) error {
 		load.NewOp(opProxyReplay, func(ctx context.Context, _ int, _ int64) error { return postKnown(ctx, "true") }))
 }
 
-// serveUpstream is a service that responds at once.
+// serveUpstream simulates the service behind the proxy. It responds with 201 immediately.
 func serveUpstream(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(io.Discard, r.Body)
 	w.Header().Set("Content-Type", "application/json")

@@ -22,12 +22,12 @@ const (
 	purgeBatches = 40
 	purgeTurns   = 12
 	expiredKeys  = 1_000_000
-	// The simulated week: each day has traffic, followed by a purge.
+	// days is the number of days that simulateWeek runs. Each day has traffic, followed by a purge.
 	days = 7
 )
 
-// The operations of the purge experiment: the same claims without a purge, during a default purge, and during a purge
-// without pauses.
+// The operations of the purge experiment. All of them claim new keys: with no purge running, during a purge that
+// pauses for 95 % of the time, and during a purge without pauses.
 const (
 	opAlone    = "claim, no purge"
 	opBeside   = "claim, purge running"
@@ -58,7 +58,7 @@ func purgeUnderTraffic(ctx context.Context, s *suite.Suite, db *benchdb.DB, expi
 		return err
 	}
 	defer pool.Close()
-	// Give the purge its own connection, which a real purge also keeps for the minutes that it runs.
+	// Give the purge its own connection. A real purge also occupies one connection for as long as it runs.
 	own, err := db.Pool(ctx, 1)
 	if err != nil {
 		return err
@@ -122,14 +122,15 @@ func purgeUnderTraffic(ctx context.Context, s *suite.Suite, db *benchdb.DB, expi
 	return nil
 }
 
-// purging runs a purge, or the statement that replaces it in the baseline, and records its duration.
+// purging runs a statement in the background and adds up its duration. The statement is a purge or, for the baseline,
+// a sleep.
 type purging struct {
 	pool *pgxpool.Pool
 	sql  string
 	took time.Duration
 }
 
-// beside measures claims for as long as one purge runs.
+// beside runs p.sql once, and measures op for as long as that statement runs.
 func (p *purging) beside(ctx context.Context, plan load.Plan, op *load.Op) (load.Sample, error) {
 	done := make(chan error, 1)
 	finished := make(chan struct{})

@@ -23,7 +23,8 @@ func newQuick() *cobra.Command {
 	return cmd
 }
 
-// check runs the experiments, each of which verifies its responses, and compares the instructions with the stored run. No time is asserted.
+// check runs the experiments, each of which verifies its responses. It then compares PostgreSQL's instruction counts
+// with those of the stored run. It never fails because of a measured duration.
 func (o *runOptions) check(ctx context.Context, out io.Writer) error {
 	result, err := o.run(ctx, out)
 	if err != nil {

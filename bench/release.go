@@ -18,7 +18,8 @@ import (
 	"github.com/payonce/payonce/internal/suites/upgrade"
 )
 
-// baseline is the last release without batching. The driver is written against its packages.
+// baseline is the last release without batching. The program in testdata/driver, which measures it, imports that
+// release's Go packages.
 var baseline = upgrade.Releases[1]
 
 // ofBaseline is the suffix for the names of the operations that run on the baseline release.
@@ -55,7 +56,7 @@ func buildDriver(ctx context.Context, release *installation) (string, error) {
 	return buildProgram(ctx, "driver", sources, "-overlay", overlay, "./bench/driver")
 }
 
-// runSlice has the driver call begin + finish for one slice.
+// runSlice tells the driver program to charge orders for the plan's duration, and returns the measured latencies.
 func (h *handlers) runSlice(plan load.Plan) (load.Sample, error) {
 	if _, err := fmt.Fprintln(h.alive, plan.Clients, int64(plan.For)); err != nil {
 		return load.Sample{}, fmt.Errorf("start the driver's slice: %w", err)

@@ -39,8 +39,8 @@ func newRender() *cobra.Command {
 	}
 }
 
-// newest returns the most recent run that has all experiments, including the measurement of a charge. The folders'
-// names begin with the date.
+// newest returns the folder of the most recent run that includes the http experiment. The folders' names begin with
+// the date, so they sort by age.
 func newest(results string) (string, error) {
 	found, err := filepath.Glob(filepath.Join(results, "*", report.FileName))
 	if err != nil {
@@ -76,8 +76,8 @@ func render(folder string) error {
 	return nil
 }
 
-// renderFiles returns a run's tables by path, and for a run in resultsFolder also the documentation
-// and the READMEs, which it reads from root.
+// renderFiles returns the content of each generated file, by path. Every run gets a page of tables. A run in
+// resultsFolder also updates the benchmark documentation and the READMEs, whose current text is read from root.
 func renderFiles(result *report.Result, folder string, root fs.FS) (map[string]string, error) {
 	p, templates := page{Result: result, Folder: folder}, map[string]string{folder + "/README.md": "result.md.tmpl"}
 	files := map[string]string{}

@@ -27,7 +27,7 @@ func countCalls(ops []*load.Op, routes ...string) (calls int64) {
 	return calls
 }
 
-// rowCount is how many rows a FROM clause must give.
+// rowCount is an expected result of "SELECT count(*) FROM <from>". The field rows names the rows in an error message.
 type rowCount struct {
 	rows, from string
 	want       int64

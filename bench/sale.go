@@ -25,12 +25,12 @@ const (
 	webhookSecret   = "whsec_YmVuY2htYXJrLWJlbmNobWFyay1iZW5jaG1hcmstMDA=" //nolint:gosec // of the simulated shop
 )
 
-// sale is a payonce serve between a simulated provider and a simulated shop.
+// sale is a flash sale: a real payonce serve process, with a simulated provider and a simulated shop.
 type sale struct {
 	*installation
 	api      *harness
 	provider *pspsim.Simulator
-	// awaited maps a merchant webhook to the function that its first delivery calls.
+	// awaited maps each expected merchant webhook to a function, which is called when that webhook arrives.
 	awaited sync.Map
 	// unpaidConfirmations counts confirmations of orders that no buyer paid.
 	unpaidConfirmations atomic.Int64
@@ -42,7 +42,7 @@ type webhook struct {
 	OrderID string `json:"order_id"`
 }
 
-// withSale starts a sale, runs do, and verifies the money and the stock.
+// withSale starts a sale and runs do. It then checks that the provider's payments match the orders and the stock.
 func withSale(ctx context.Context, s *suite.Suite, do func(*sale) error) error {
 	current, err := installCurrent(ctx, s, "bench_peak")
 	if err != nil {
@@ -106,7 +106,7 @@ func (w *sale) serveShop(response http.ResponseWriter, r *http.Request) {
 	response.WriteHeader(http.StatusNoContent)
 }
 
-// await counts an event when the webhook first arrives.
+// await registers an expected merchant webhook. Its first delivery is recorded as the event e.
 func (w *sale) await(expected webhook, t *trial, e event, since time.Time) {
 	w.awaited.Store(expected, sync.OnceFunc(func() { t.record(e, since) }))
 }
@@ -150,7 +150,7 @@ const (
 type trial struct {
 	counts    [eventKinds]atomic.Int64
 	latencies [eventKinds]*load.Recorder
-	// first and last enclose the measured window, which follows a warm-up.
+	// first and last are taken at the start and at the end of the measured window, which follows a warm-up.
 	first, last snapshot
 	memory      int
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// measureServers runs the real serve and proxy commands. It measures a single request with and without batching, and
-// then compares the maximum throughput with the baseline release. A quick run skips the release.
+// measureServers runs the real serve and proxy commands. It measures one client's latency with and without batching,
+// and then compares the maximum throughput with the last release that had no batching. A quick run skips that release.
 func measureServers(ctx context.Context, s *suite.Suite) error {
 	keys, err := pspsim.NewKeys()
 	if err != nil {
@@ -87,7 +87,8 @@ func measureServers(ctx context.Context, s *suite.Suite) error {
 	return nil
 }
 
-// encodeCardCharge is a charge that succeeds at once, and so leaves no background work for the next slice.
+// encodeCardCharge returns the body of a card charge that succeeds immediately. A pending charge would leave
+// background work that disturbs the next measurement.
 func encodeCardCharge(orderID string, amount int) []byte {
 	return fmt.Appendf(nil, `{"order_id":%q,"provider":"stripe","amount":%d,"currency":"USD","payment_method":"pm_card_visa"}`, orderID, amount)
 }

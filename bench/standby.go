@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/bench/internal/suite"
 )
 
-// measureStandby compares a server without a standby and a server with a synchronous standby. On the latter a replay
-// waits too, because the standby may not have the replayed row yet.
+// measureStandby measures claims and replays on PostgreSQL with and without a synchronous standby. With a standby,
+// even a replay has to wait, because the standby may not have the stored response yet.
 func measureStandby(ctx context.Context, s *suite.Suite) error {
 	awaited, err := benchdb.Start(ctx, s.DataDir)
 	if err != nil {

@@ -13,14 +13,15 @@ import (
 	"github.com/payonce/payonce/bench/internal/suite"
 )
 
-// The ways of using the guard that other code refers to.
+// The names of the three ways to use the guard without a package.
 const (
 	waySQL   = "SQL functions"
 	wayProxy = "proxy"
 	wayAPI   = "payment API"
 )
 
-// The routes of a way, as they appear in the names of its operations.
+// The kinds of request that are measured. They are part of an operation's name, as in "proxy, new key".
+// routeFloor is the floor: the least database work that any durable guard must do, one INSERT and one UPDATE.
 const (
 	routeUnguarded = "unguarded"
 	routeFloor     = "floor"
@@ -31,9 +32,10 @@ const (
 // usage is one way of using the guard without a package.
 type usage struct {
 	Name string
-	// Goal is the highest acceptable ratio of this way's added p50 to the floor's. Zero means that there is no goal.
+	// Goal is the highest acceptable value of the added p50 divided by the floor's added p50. Zero means no goal.
 	Goal float64
-	// floorOf and baselineOf name another way whose floor, or whose unguarded route, this way is compared with.
+	// A usage without its own floor route borrows that of the usage named in floorOf. Likewise, a usage without its
+	// own unguarded route borrows that of baselineOf.
 	floorOf, baselineOf string
 }
 
@@ -48,7 +50,7 @@ func nameOperation(way, route string) string { return way + ", " + route }
 // comparison names an operation, and the baseline whose latency is subtracted from it.
 type comparison struct{ operation, baseline string }
 
-// compare returns the comparison for one of the way's routes.
+// compare pairs one of u's routes with the unguarded route that is its baseline.
 func (u usage) compare(route string) comparison {
 	switch {
 	case route == routeFloor && u.floorOf != "":
@@ -59,12 +61,13 @@ func (u usage) compare(route string) comparison {
 	return comparison{nameOperation(u.Name, route), nameOperation(u.Name, routeUnguarded)}
 }
 
-// routePaths are the same in the Go app of clients/conformance and in addSQLRoutes.
+// routePaths maps each route to its URL path in addSQLRoutes. The Go app of clients/conformance serves /unguarded and
+// /capture too.
 var routePaths = map[string]string{
 	routeUnguarded: "/unguarded", routeFloor: "/floor", routeNewKey: "/capture",
 }
 
-// listOperations returns a way's operations, which it serves through h.
+// listOperations returns the operations to measure for u. They send their requests through h.
 func (u usage) listOperations(h *harness) []*load.Op {
 	switch u.Name {
 	case wayAPI:
@@ -113,7 +116,8 @@ func (h *harness) postNewKey(path string) load.Call {
 	}
 }
 
-// startFleet builds and starts all servers at once. The caller stops the fleet, also after an error.
+// startFleet builds and starts the proxy and the handlers in parallel. The caller must stop the fleet, even after an
+// error.
 func startFleet(ctx context.Context, s *suite.Suite, db *benchdb.DB) (*fleet, error) {
 	f := &fleet{clients: map[string]*harness{}}
 	var starting errgroup.Group

@@ -1,7 +1,8 @@
 #!/bin/sh
 # Usage: build.sh APP CLIENTS DIR
-# Builds an app in the empty folder DIR, on the packages in the folder CLIENTS, and prints its command with one
-# argument on each line. Both paths are absolute. The libraries are those that `make tools` installs.
+# Builds the app APP in the empty folder DIR, using the payonce packages in the folder CLIENTS. Both paths must be
+# absolute. It prints the command that starts the app, one argument on each line.
+# Third-party libraries come from `make tools`.
 set -eu
 app=$1 clients=$2 dir=$3
 cd "$(dirname "$0")/../.."
@@ -49,8 +50,8 @@ prisma)
     ;;
 spring)
     cache=$(clients/java/install-needs.sh path)
-    # Like the released jars, the library is compiled against the oldest Spring Boot. The app runs without Spring
-    # Security.
+    # Compile the payonce library against the oldest supported Spring Boot, as for a release. The app itself runs on
+    # Spring Boot 4, without Spring Security.
     find "$clients"/java/*/src/main/java -name '*.java' >"$dir/sources"
     compile_java -cp "$(cat "$cache/library.classpath")" "@$dir/sources"
     path=$dir:$(tr : '\n' <"$cache/boot4-jpa.classpath" | grep -v 'security[^/]*$' | paste -sd : -)

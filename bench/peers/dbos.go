@@ -78,7 +78,7 @@ func runWorkflow(runtime dbos.Context, key string) error {
 	return nil
 }
 
-// ownerPool is a pool for a library that brings its own schema.
+// ownerPool connects as the superuser, for a library that needs to create its own tables.
 func ownerPool(ctx context.Context, db *benchdb.DB) (*pgxpool.Pool, error) {
 	at, err := url.Parse(db.URL)
 	if err != nil {

@@ -12,12 +12,12 @@ import (
 	"github.com/payonce/payonce/internal/database/postgres"
 )
 
-// openGuard calls the guard as payonce proxy does: in set-based batches, on the default pool.
+// openGuard returns a peer that calls the guard as payonce proxy does: in batches, on a pool of the default size.
 func openGuard(ctx context.Context, l *benchdb.Server) (*peer, error) {
 	return openGuardVia(ctx, l, "payonce: claim + complete", postgres.DefaultPoolSize(), guardops.Batched)
 }
 
-// openUnbatchedGuard commits each call, as the middleware and direct SQL do.
+// openUnbatchedGuard returns a peer that commits each call separately, as the packages and direct SQL callers do.
 func openUnbatchedGuard(ctx context.Context, l *benchdb.Server) (*peer, error) {
 	return openGuardVia(ctx, l, "payonce, batching off", poolSize, func(pool *pgxpool.Pool) guardops.Route { return guardops.Direct(pool) })
 }
@@ -44,7 +44,8 @@ func openGuardVia(ctx context.Context, l *benchdb.Server, name string, size int,
 	}, nil
 }
 
-// checkConcurrentKeys verifies that calls which queue up, and so share batches, store responses that can be replayed.
+// checkConcurrentKeys completes many keys concurrently, so that a batching route combines their calls. It then checks
+// that each key can be replayed.
 func checkConcurrentKeys(ctx context.Context, pool *pgxpool.Pool, route guardops.Route) error {
 	errs := make([]error, manyClients)
 	var clients sync.WaitGroup

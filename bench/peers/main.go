@@ -18,12 +18,12 @@ import (
 )
 
 const (
-	// poolSize is how many connections each peer has.
+	// poolSize is how many connections each peer has. Only openGuard uses another size.
 	poolSize    = 16
 	manyClients = 64
 )
 
-// peer is one way to do a piece of work once.
+// peer is one of the compared implementations of idempotency.
 type peer struct {
 	name string
 	// fresh does the work under a new key. replay repeats a request whose key is already completed.

@@ -26,7 +26,8 @@ func TestConformanceOnCitus(t *testing.T) {
 	})
 }
 
-// startCluster returns a target without an app. Its keys are on two workers, and the apps' tables are on the coordinator.
+// startCluster starts a Citus cluster, and returns a target that has this database but no app yet. The keys are
+// distributed over two workers, and the apps' tables stay on the coordinator.
 func startCluster(t *testing.T) *target {
 	nodes := pgtest.StartCitus(t, map[string]string{"synchronous_commit": "on"}).Nodes
 	const role = "payonce_test_app"

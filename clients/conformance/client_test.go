@@ -34,7 +34,7 @@ type request struct {
 	chunked        bool
 }
 
-// newRequest makes a request for a new order. fields are more members of its JSON.
+// newRequest makes a request for a new order. fields are added to its JSON body, such as `"padding":100`.
 func newRequest(path string, fields ...string) request {
 	id := uuid.NewString()
 	return request{
@@ -87,7 +87,7 @@ func (r response) expect(t *testing.T, summaries ...string) response {
 	return r
 }
 
-// chunkedTransport hides the length of a request's body.
+// chunkedTransport sends a request's body in chunks, without a Content-Length.
 type chunkedTransport struct{}
 
 func (chunkedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -112,7 +112,8 @@ func (s *target) sendOnce(ctx context.Context, r request) response {
 	return got
 }
 
-// send retries as a client should, because on a busy machine any claim may time out.
+// send sends a request, and retries while the key is in progress or the server or database is unavailable. On a busy
+// machine any claim may time out, and a real client would retry too.
 func (s *target) send(ctx context.Context, r request) response {
 	return s.sendWhile(ctx, r, "key_in_progress")
 }
@@ -128,7 +129,8 @@ func (s *target) sendWhile(ctx context.Context, r request, codes ...string) resp
 	}
 }
 
-// expect sends a request once for each summary and returns the last response.
+// expect sends the same request once for each summary, and checks that the responses have those summaries in order. It
+// returns the last response.
 func (s *target) expect(t *testing.T, r request, summaries ...string) (got response) {
 	t.Helper()
 	for _, summary := range summaries {
@@ -155,7 +157,8 @@ func (s *target) sendPaused(ctx context.Context, t *testing.T, r request) (finis
 	}
 }
 
-// sendRaw writes a request's head and then rest, which includes the empty line.
+// sendRaw opens a TCP connection, and writes the request line, the headers and then rest. rest must include the empty
+// line that ends the headers.
 func (s *target) sendRaw(t *testing.T, r request, rest string) net.Conn {
 	conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", s.Address)
 	require.NoError(t, err)

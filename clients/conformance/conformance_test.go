@@ -34,8 +34,8 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// runTargets runs four targets at once, because they mostly wait. Each gets its own PostgreSQL server, which it may
-// reconfigure and restart.
+// runTargets tests four targets in parallel, because they spend most of their time waiting. A target has a PostgreSQL
+// server to itself while it runs, so it may reconfigure and restart that server.
 func runTargets[Server any](t *testing.T, targets []*target, start func(*testing.T) *Server,
 	run func(t *testing.T, s *target, server *Server, build func(runtime string) []string),
 ) {
@@ -87,8 +87,8 @@ func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 	t.Run("two instances", func(t *testing.T) { runWithPeer(t, s) })
 }
 
-// runWithPeer runs the scenarios that need a second instance. They share one, because apps start slowly. The last
-// scenario kills s.
+// runWithPeer runs the scenarios that need a second instance of the app. They all use the same second instance,
+// because apps start slowly. The last scenario kills s.
 func runWithPeer(t *testing.T, s *target) {
 	var peer *target
 	if s.hasTransactions() {

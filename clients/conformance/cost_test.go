@@ -20,8 +20,9 @@ type tripBudget struct {
 // promisedTrips is the budget on a direct connection.
 var promisedTrips = &tripBudget{newKey: 2, replay: 1, transaction: 2}
 
-// measure repeats a request until five in a row cause the same acceptable traffic, and returns that traffic. Single
-// requests can have extra traffic from new connections, health checks and the first uses of a statement.
+// measure returns the database traffic of a typical request. It sends requests until five in a row cause identical
+// traffic and pass the accept check. A single request is not reliable, because a new connection, a health check or the
+// first use of a statement adds traffic.
 func (s *target) measure(t *testing.T, summary string, next func() request, accept func(traffic) bool) (last traffic) {
 	t.Helper()
 	for sent, streak := 0, 0; streak < 5; sent++ {
@@ -39,8 +40,8 @@ func (s *target) measure(t *testing.T, summary string, next func() request, acce
 
 func checkRoundTrips(t *testing.T, s *target) {
 	create := func(path string) func() request { return func() request { return newRequest(path) } }
-	// Behind a pooler, named statements are not allowed, because the next statement may reach a server that has not
-	// prepared them.
+	// After warm-up, a direct connection reuses its prepared statements, so it sends no Parse messages. Behind a
+	// pooler, statements must be unnamed and parsed each time, because each may reach a different PostgreSQL session.
 	within := func(trips int) func(traffic) bool {
 		return func(seen traffic) bool {
 			return seen.trips <= trips && seen.namedParses == 0 && (seen.parses > 0) == s.pooled
@@ -62,7 +63,7 @@ func checkRoundTrips(t *testing.T, s *target) {
 	t.Logf("new key %+v, replay %+v, own transaction %+v, one transaction %+v", first, replay, own, joined)
 }
 
-// checkAddedCost compares a transactional route with its unguarded twin.
+// checkAddedCost checks that guarding a transactional route adds at most one commit and three round trips.
 func checkAddedCost(t *testing.T, s *target) {
 	unguarded, guarded, summary := "/own-transaction", "/one-transaction", "204"
 	if s.tutorial {
@@ -82,7 +83,8 @@ func checkAddedCost(t *testing.T, s *target) {
 	}))
 }
 
-// checkConnections needs a new instance whose application has a pool of one connection.
+// checkConnections counts the database connections that an app has open during a request. s must be a newly started
+// instance whose application pool has one connection.
 func checkConnections(t *testing.T, s *target) {
 	s.expect(t, s.newOrder(t, "").request, "201", "201 replay")
 	p := s.newOrder(t, "")

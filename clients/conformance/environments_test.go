@@ -15,8 +15,8 @@ const (
 	readOnlySetting  = "default_transaction_read_only"
 )
 
-// runEnvironments repeats the transactional scenarios in other deployments. single is an instance whose pool has one
-// connection.
+// runEnvironments repeats the transactional scenarios with a pool of one connection, behind PgBouncer, at stricter
+// isolation levels, and alongside older releases. single is the instance whose pool has one connection.
 func runEnvironments(t *testing.T, s, single *target) {
 	t.Run("pool of one", func(t *testing.T) { runTransactionalScenarios(t, single, s) })
 
@@ -57,8 +57,8 @@ func startReleased(t *testing.T, s *target, release string) *target {
 	return released.start(t)
 }
 
-// expectIsolation checks that a purchase ran at the given isolation level, so the app has not overridden the server's
-// default.
+// expectIsolation checks that a purchase ran at the given isolation level. This shows that the app did not override
+// the default that the test configured.
 func (s *target) expectIsolation(t *testing.T, p purchase, level string) {
 	t.Helper()
 	table := "orders"
@@ -68,7 +68,8 @@ func (s *target) expectIsolation(t *testing.T, p purchase, level string) {
 	require.Equal(t, 1, s.count(t, table+" WHERE order_id = $1 AND isolation = $2", p.id, level), level)
 }
 
-// checkKillInEnvironments kills the instance behind PgBouncer once, while it has a request at each isolation level.
+// checkKillInEnvironments starts one request at each isolation level on victim, which runs behind PgBouncer. It then
+// kills victim, and retries each request on another instance.
 func checkKillInEnvironments(t *testing.T, s, victim, released *target) {
 	retries := map[string]*target{"read committed": released, "repeatable read": s, "serializable": s}
 	orders := map[string]purchase{}

@@ -14,7 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// sendFifty counts the summaries of fifty parallel copies of a request, spread over s and its peers.
+// sendFifty sends fifty copies of a request in parallel, spread over s and its peers. It returns how many responses
+// had each summary.
 func sendFifty(t *testing.T, s *target, r request, peers ...*target) map[string]int {
 	instances := append(peers, s)
 	results, counts := make(chan response), map[string]int{}
@@ -138,7 +139,8 @@ func checkLockedTable(t *testing.T, s *target) {
 	}
 }
 
-// checkLateClaim lets a claim commit after its request has timed out.
+// checkLateClaim blocks a claim until its request has timed out, and then lets it continue. The retry must still get
+// the key, and charge once.
 func checkLateClaim(t *testing.T, s *target) {
 	for _, path := range s.listClaimPaths() {
 		r := newRequest(path)
@@ -165,8 +167,8 @@ func checkPermanentError(t *testing.T, s *target) {
 	}
 }
 
-// If the database has the SQL of 0.5.0, the package cannot store a response. It must detect that before it runs the
-// handler.
+// checkOldSQL simulates a database that still has the SQL of 0.5.0, with which the package cannot store a response.
+// The request must fail before the handler runs.
 func checkOldSQL(t *testing.T, s *target) {
 	s.exec(t, "ALTER FUNCTION guard.require_version RENAME TO absent")
 	defer s.exec(t, "ALTER FUNCTION guard.absent RENAME TO require_version")
@@ -191,7 +193,8 @@ func checkStandby(t *testing.T, s *target) {
 }
 
 func checkStallAndKill(t *testing.T, s, victim *target) {
-	// stall freezes the victim past its lease while another instance gets the retry.
+	// stall freezes the victim in the middle of a request, and expires its lease. It checks the response to a retry on
+	// s, and then resumes the victim and returns the victim's response.
 	stall := func(r request, retry string) response {
 		finish := victim.sendPaused(t.Context(), t, r)
 		thaw := victim.freeze(t)
@@ -254,7 +257,8 @@ func checkKilledOrders(t *testing.T, s, victim *target) {
 	}
 }
 
-// checkLostCommits simulates a promoted replica, which lacks the most recent keys and the continuity row.
+// checkLostCommits simulates a failover that loses recent commits. It deletes the keys, and also the row in
+// guard.continuity, whose absence tells the guard that commits may have been lost.
 func checkLostCommits(t *testing.T, s *target) {
 	plain, recovering := newRequest("/charges"), newRequest("/recovering")
 	defer s.exec(t, "SELECT guard.mark_loss(NULL)")

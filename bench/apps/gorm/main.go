@@ -25,7 +25,8 @@ type order struct {
 }
 
 func main() {
-	// The guard installs hooks in the GORM handle that it joins, so the unguarded baseline uses a separate handle.
+	// guardgorm.Join installs hooks in the GORM handle that it is given. The unguarded routes use a separate handle,
+	// so that those hooks do not slow them down.
 	plain, guarded := connect(), connect()
 	g := guard.Must(guard.New(context.Background(), os.Getenv("DATABASE_URL")))
 	readUser := func(c *gin.Context) string { return c.GetHeader("Authorization") }

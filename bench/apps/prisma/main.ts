@@ -15,8 +15,8 @@ function connect (pool: ConstructorParameters<typeof PrismaPg>[0], options?: Con
   return new PrismaClient({ adapter: new PrismaPg(pool, options), transactionOptions: { maxWait: 60000, timeout: 60000 } })
 }
 
-// The guard wraps the methods of its client, so the unguarded baseline uses a separate client. Only named statements
-// are prepared.
+// The guard wraps the methods of the Prisma client that it is given, so the unguarded routes use a separate client.
+// The pg driver prepares only statements that have a name, so the statements on floor_keys are given names.
 const settings = { connectionString, idleTimeoutMillis: 0 }
 const guarded = connect(settings)
 const pool = new Pool(settings)

@@ -97,7 +97,7 @@ urlpatterns = [
     path("separate", guard.route(scope=read_user)(create_unguarded)),
 ]
 
-# There are two applications, so that the guard's middleware does not slow down the baseline.
+# Unguarded routes get a second WSGI application without the guard's middleware, which would slow them down.
 guarded_app = get_wsgi_application()
 with override_settings(MIDDLEWARE=[]):
     plain_app = get_wsgi_application()

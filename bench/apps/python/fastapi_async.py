@@ -46,7 +46,7 @@ async def create_unguarded(body: dict[str, Any], db: AsyncSession = Depends(get_
 async def execute_on_driver(db: AsyncSession, statement: str, *values: object) -> None:
     """Runs a statement directly on asyncpg.
 
-    It commits by itself, unless the session has already sent a statement in this transaction.
+    If the session has begun a transaction on the server, the statement joins it. Otherwise it commits immediately.
     """
     connection = await db.connection()
     driver: Any = (await connection.get_raw_connection()).driver_connection

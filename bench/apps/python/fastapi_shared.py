@@ -7,7 +7,7 @@ from fastapi import FastAPI, Header
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 from starlette.types import Receive, Scope, Send
 
-# There are several apps, so that a guard's middleware does not slow down the baseline.
+# Each idempotency middleware gets its own app, so that it does not slow down the routes that it is compared with.
 plain, guarded, peer = FastAPI(), FastAPI(), FastAPI()
 apps = {"/unguarded": plain, "/transaction-floor": plain, "/separate-floor": plain, "/peer": peer}
 guard = payonce.Guard(os.environ["DATABASE_URL"])

@@ -15,21 +15,22 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg"
 )
 
-// Each call of pg_backend_pid makes Callgrind write the backend's count to a file and start again from zero.
+// countingServer is a script that runs postgres under Callgrind. Each call of pg_backend_pid makes Callgrind write the
+// backend's instruction count to a file, and reset the count to zero.
 const countingServer = `#!/bin/sh
 server=$(dirname "$(readlink "$(dirname "$0")/initdb")")/postgres
 [ "$1" != --version ] || exec "$server" "$@"
 exec valgrind --quiet --tool=callgrind --dump-before=pg_backend_pid --callgrind-out-file=count.%p "$server" "$@"
 `
 
-// Counter is a server that counts the instructions of its backends.
+// Counter is a PostgreSQL server that counts the CPU instructions of its backends.
 type Counter struct {
 	*Server
 	// countDir is the server's working directory.
 	countDir string
 }
 
-// StartCounter starts a second server with the same programs, under Valgrind. The caller stops it.
+// StartCounter starts a second PostgreSQL server from the same binaries as l, under Valgrind. The caller must stop it.
 func (l *Server) StartCounter(ctx context.Context) (*Counter, error) {
 	if _, err := exec.LookPath("valgrind"); err != nil {
 		return nil, errors.New("valgrind is not installed (Debian: `apt-get install valgrind`)")
@@ -58,7 +59,7 @@ func (c *Counter) start(ctx context.Context, model *Server) error {
 	if err != nil {
 		return err
 	}
-	// Autovacuum would invalidate the backends' plans at random times.
+	// Turn autovacuum off. It would invalidate cached plans at random times, and replanning would change the counts.
 	options := localpg.Options{DataDir: c.dir, Database: "postgres", BinDir: bin, Settings: map[string]string{"autovacuum": "off"}}
 	if c.cluster, err = localpg.Start(ctx, options); err != nil {
 		return err

@@ -32,8 +32,8 @@ const (
 
 const createRoles = "CREATE ROLE payonce_app NOLOGIN; CREATE ROLE " + appRole + " LOGIN PASSWORD '" + appPassword + "' IN ROLE payonce_app"
 
-// settings returns the settings that differ from PostgreSQL's defaults. None of them affects durability, which the
-// function durable verifies.
+// settings returns the settings that differ from PostgreSQL's defaults. None of them weakens durability. The function
+// durable checks that at start-up.
 func settings() map[string]string {
 	return map[string]string{
 		"shared_preload_libraries": "pg_stat_statements",
@@ -47,8 +47,9 @@ func settings() map[string]string {
 	}
 }
 
-// recycleWAL makes PostgreSQL create WAL segments in advance, as a long-running server has them from recycling. A new
-// server creates each 16 MB segment on demand, which blocks all commits for tens of milliseconds.
+// recycleWAL makes PostgreSQL create WAL segments in advance. A new server creates each 16 MB segment on demand, which
+// blocks all commits for tens of milliseconds. A long-running server does not have those stalls, because it recycles
+// old segments.
 const recycleWAL = `SELECT pg_catalog.pg_logical_emit_message(false, 'bench', ''), pg_catalog.pg_switch_wal()
   FROM pg_catalog.generate_series(1, 60);
 CHECKPOINT`
@@ -58,14 +59,14 @@ var mustBe = map[string]string{
 	"fsync": "on", "synchronous_commit": "on", "full_page_writes": "on",
 }
 
-// Server is a running server.
+// Server is a running PostgreSQL server.
 type Server struct {
-	// Then is SQL that runs in each database after its migration, to measure a modified guard.
+	// Then holds optional SQL that runs in each database after the migrations. It lets a run measure a modified guard.
 	Then string
 
 	cluster, standby *localpg.Cluster
 	dir              string
-	// reading is the CPU time that the method Work has itself spent on taking readings.
+	// reading is the CPU time spent inside the Work method so far. Work subtracts it from this process's CPU time.
 	reading time.Duration
 }
 
@@ -199,7 +200,7 @@ func (l *Server) EmptyDatabase(ctx context.Context, name string) (*DB, error) {
 	}, nil
 }
 
-// Database makes a migrated database, with the unguarded handler's table too.
+// Database creates a migrated database, and adds the table that the unguarded handler writes to.
 func (l *Server) Database(ctx context.Context, name string) (*DB, error) {
 	db, err := l.EmptyDatabase(ctx, name)
 	if err != nil {

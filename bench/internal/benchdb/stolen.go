@@ -6,10 +6,11 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// CPUTime is the total and the stolen CPU time since boot, in seconds.
+// CPUTime holds the CPU time of all cores since boot, and the part of it that the hypervisor gave to other virtual
+// machines (steal time). Both are in seconds.
 type CPUTime struct{ all, stolen float64 }
 
-// ReadCPUTime is zero where there is no /proc/stat.
+// ReadCPUTime reads /proc/stat. It returns zero if that file is not available.
 func ReadCPUTime() CPUTime {
 	fs, err := procfs.NewDefaultFS()
 	if err != nil {

@@ -17,8 +17,8 @@ type Wire struct {
 	roundTrips *atomic.Int64
 }
 
-// RoundTrips counts how often a client has sent data after a response, or on a new connection.
-// Statements that are sent without waiting for each other count once.
+// RoundTrips returns the number of round trips so far. One begins when a client first sends data on a connection, or
+// sends data after a response. Pipelined statements therefore count as one.
 func (w Wire) RoundTrips() int64 { return w.roundTrips.Load() }
 
 // Close ends all connections.

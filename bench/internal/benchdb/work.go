@@ -11,9 +11,9 @@ import (
 	"github.com/payonce/payonce/bench/internal/load"
 )
 
-// Work returns the CPU time that PostgreSQL, the handlers and this process have used so far. Processes that have exited
-// are not counted, so the same connections must be open at two readings that are compared. It returns zero if there is
-// no /proc.
+// Work returns the CPU time that PostgreSQL, the servers under test and this process have used so far. A backend's
+// time drops out of the sum when it exits, so two readings are comparable only if the same connections were open for
+// both. Work returns zero if there is no /proc.
 func (l *Server) Work() load.Work {
 	before := readOwnTime()
 	defer func() { l.reading += readOwnTime() - before }()
@@ -43,12 +43,12 @@ func readOwnTime() time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// isServer reports whether the benchmark started the process and it is not PostgreSQL.
+// isServer reports whether a process is a server under test, which means any child of this process except PostgreSQL.
 func (l *Server) isServer(stat procfs.ProcStat) bool {
 	return stat.PPID == os.Getpid() && stat.PID != l.cluster.PID()
 }
 
-// ServerMemory is the resident memory of the servers under test, in bytes. Zero without /proc.
+// ServerMemory returns the resident memory of the servers under test, in bytes. It returns zero if there is no /proc.
 func (l *Server) ServerMemory() (resident int) {
 	processes, _ := procfs.AllProcs()
 	for _, process := range processes {
@@ -59,9 +59,9 @@ func (l *Server) ServerMemory() (resident int) {
 	return resident
 }
 
-// comesAndGoes reports whether a process is a PostgreSQL background process whose CPU time should not be counted.
-// Autovacuum workers exit at any time, which would remove their time from the sum, and the checkpointer writes the
-// pages of all operations together.
+// comesAndGoes reports whether a PostgreSQL process should be left out of the CPU time. Autovacuum workers are left
+// out because they can exit between two readings. The checkpointer is left out because its work cannot be attributed
+// to one operation.
 func comesAndGoes(process procfs.Proc) bool {
 	title, err := process.CmdLine()
 	if err != nil {

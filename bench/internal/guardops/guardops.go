@@ -56,10 +56,10 @@ func Claim(ctx context.Context, db guard.DB, request guard.Request) (guard.Holde
 // Route returns the database handles for a key's first call (the claim) and its second call (the completion).
 type Route func(key string) (start, finish guard.DB)
 
-// Direct commits each call by itself.
+// Direct returns a Route that sends each call straight to db, without batching.
 func Direct(db guard.DB) Route { return func(string) (guard.DB, guard.DB) { return db, db } }
 
-// Batched sends the calls through the servers' batcher, with its default size.
+// Batched returns a Route that batches the calls as payonce serve and payonce proxy do, with the default batch size.
 func Batched(pool *pgxpool.Pool) Route {
 	batcher := postgres.NewBatcher(pool, 0)
 	starts, finishes := batcher.Queue(postgres.Starting, time.Minute), batcher.Queue(postgres.Finishing, time.Minute)

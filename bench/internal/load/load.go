@@ -25,19 +25,20 @@ const (
 	digits  = 3
 )
 
-// primingCalls is more than the first five executions, for which a new PostgreSQL connection replans a prepared
-// statement.
+// primingCalls is the number of unmeasured calls that a client makes before a measurement (see Plan.Primed). It is
+// more than five, because PostgreSQL plans a prepared statement anew for its first five executions on a connection.
 const primingCalls = 6
 
-// Call is one measured call. client is the client's index, starting at 0, and only one goroutine at a time uses it.
-// number counts the calls of the whole operation. It returns an error if the response is wrong or missing.
+// Call makes one call, and returns an error if the response is wrong or missing. client is the client's index,
+// starting at 0; calls with the same index never overlap. number counts the operation's calls across all clients,
+// starting at 1.
 type Call func(ctx context.Context, client int, number int64) error
 
 // Op is an operation to measure.
 type Op struct {
 	Name string
 	Call Call
-	// Remote, if set, replaces Call: another process runs the whole slice.
+	// Remote, if set, is used instead of Call. It has another process make all the calls of a Plan.
 	Remote func(Plan) (Sample, error)
 	// calls numbers the calls of the operation across all its slices.
 	calls atomic.Int64
@@ -60,10 +61,10 @@ type Plan struct {
 	Pause time.Duration
 	// For is the duration of one slice, which is one uninterrupted measurement of the operation.
 	For time.Duration
-	// Primed is how many clients make unmeasured calls before the slice. That reopens
-	// the connections that were closed while the operation was idle.
+	// Primed is how many clients make unmeasured calls before the measurement starts. Those calls reopen any
+	// connections that were closed while other operations were being measured.
 	Primed int
-	// Seed selects the arrival schedule.
+	// Seed seeds the random start times of the calls. It matters only if Rate is set.
 	Seed int
 	// Work returns the CPU time used so far. If it is nil, CPU time is not measured.
 	Work func() Work
@@ -80,14 +81,14 @@ type Work struct {
 	Database, Waited, Server, Own time.Duration
 }
 
-// Since is the work done after an earlier reading.
+// Since returns the CPU time used between an earlier reading and w.
 func (w Work) Since(before Work) Work {
 	return Work{
 		w.Database - before.Database, w.Waited - before.Waited, w.Server - before.Server, w.Own - before.Own,
 	}
 }
 
-// Sample is what one slice measured.
+// Sample is the result of one slice (see Plan.For).
 type Sample struct {
 	Histogram *hdrhistogram.Histogram
 	Elapsed   time.Duration
@@ -210,8 +211,8 @@ func (p Plan) serve(
 	return nil
 }
 
-// schedule hands out the starts of calls, as offsets from the slice's start;
-// -1 means now.
+// schedule returns a function that gives the start time of the next call, as an offset from the start of the slice. An
+// offset of -1 means immediately. The function returns false when the slice is over.
 func (p Plan) schedule() func() (time.Duration, bool) {
 	if p.Rate <= 0 {
 		start := time.Now()

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Sleep waits until a time, on a timerfd. Go's timers are up to a millisecond late in an
-// idle process, and nanosleep would block a thread that has responses to read.
+// Sleep waits until the given time. It uses a timerfd, because Go's timers fire up to a millisecond late in an idle
+// process. nanosleep is not an option, because it would block a thread that is needed to read responses.
 func Sleep(until time.Time) {
 	defer func() { time.Sleep(time.Until(until)) }() // in case the timerfd fails
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)

@@ -14,13 +14,14 @@ const (
 	confidenceNote = "95 % confidence interval"
 )
 
-// AddedName names the figure of EstimateAdded.
+// AddedName returns the name of the figure that EstimateAdded produces.
 func AddedName(operation string, percentile float64) string {
 	return fmt.Sprintf("%s: added p%g", operation, percentile)
 }
 
-// EstimateAdded is the difference between two operations' percentiles over all their
-// calls, in milliseconds. The series must come from NewSeries, not from a file.
+// EstimateAdded returns how much slower the first series is than the second at a percentile, in milliseconds. The
+// percentile is taken over the calls of all rounds. Both series must come from NewSeries, because a stored run lacks
+// the histograms of the individual rounds.
 func EstimateAdded(of, to *Series, percentile float64) Figure {
 	a, b := of.sortBuckets(), to.sortBuckets()
 	f := bootstrap(len(of.rounds), func(weights []int) float64 {
@@ -30,8 +31,8 @@ func EstimateAdded(of, to *Series, percentile float64) Figure {
 	return f
 }
 
-// EstimateAddedRatio divides the p50 that one operation adds to its baseline by what another adds to its own. All four
-// series must cover the same rounds, and come from NewSeries.
+// EstimateAddedRatio returns (of - ofBaseline) / (to - toBaseline), using the p50 of each series. All four series must
+// cover the same rounds, and come from NewSeries.
 func EstimateAddedRatio(of, ofBaseline, to, toBaseline *Series) Figure {
 	a, aBase, b, bBase := of.sortBuckets(), ofBaseline.sortBuckets(), to.sortBuckets(), toBaseline.sortBuckets()
 	f := bootstrap(len(of.rounds), func(weights []int) float64 {
@@ -44,14 +45,14 @@ func EstimateAddedRatio(of, ofBaseline, to, toBaseline *Series) Figure {
 	return f
 }
 
-// EstimateRatio is Ratio with its confidence interval.
+// EstimateRatio returns the result of Ratio, with a confidence interval.
 func EstimateRatio(of, to *Series, value func(Repetition) float64) Figure {
 	f := estimateMedian(paired(of, to, value, func(a, b float64) float64 { return a / b }))
 	f.Experiment, f.Name, f.Unit = of.Experiment, of.Operation+" / "+to.Operation, "×"
 	return f
 }
 
-// EstimateTypicalTail is the median of the rounds' differences in p99, in milliseconds.
+// EstimateTypicalTail subtracts the two series' p99 in each round, and returns the median difference in milliseconds.
 // Unlike EstimateAdded, it ignores stalls that hit only a few rounds.
 func EstimateTypicalTail(of, to *Series) Figure {
 	f := estimateMedian(paired(of, to, P99, func(a, b float64) float64 { return (a - b) / 1e3 }))
@@ -69,8 +70,8 @@ func estimateMedian(values []float64) Figure {
 	})
 }
 
-// bootstrap resamples whole rounds, because one stall delays many neighboring calls.
-// The statistic gets the number of times that each round was drawn.
+// bootstrap returns a statistic with its 95 % confidence interval. It resamples whole rounds rather than single calls,
+// because one stall delays many neighboring calls. weights[i] is the number of times that round i was drawn.
 func bootstrap(rounds int, statistic func(weights []int) float64) Figure {
 	weights := slices.Repeat([]int{1}, rounds)
 	value := statistic(weights)

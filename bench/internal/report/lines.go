@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// LinesFile is the name of a run's Go benchmark lines in its folder.
+// LinesFile is the file in a run's folder that holds the results in Go's benchmark format.
 const LinesFile = "benchmark.txt"
 
 // writeLines writes each repetition as a line of a Go benchmark, for benchstat.

@@ -1,5 +1,5 @@
-// Package report keeps what a run of the benchmark measured, as one JSON file,
-// and writes it as tables and Go benchmark lines.
+// Package report stores the measurements of a benchmark run, as JSON and in Go's benchmark format. It also computes
+// differences and ratios between measurements, with confidence intervals.
 package report
 
 import (
@@ -32,7 +32,7 @@ type Result struct {
 	Settings map[string]string `json:"settings"`
 	Series   []Series          `json:"series"`
 	Figures  []Figure          `json:"figures"`
-	// Parts has an entry for each experiment. They may come from separate invocations.
+	// Parts has an entry for each experiment. The experiments may have been run at different times.
 	Parts map[string]Part `json:"parts"`
 }
 
@@ -41,7 +41,7 @@ type Part struct {
 	Commit string  `json:"commit"`
 	Took   string  `json:"took"`
 	Scale  float64 `json:"scale"`
-	// Stolen is the hypervisor's steal time.
+	// Stolen is the share of CPU time that the hypervisor gave to other virtual machines during the experiment.
 	Stolen string `json:"stolen"`
 	// Machine describes the machine on which this part ran. If it is empty, the run's machine applies.
 	Machine map[string]string `json:"machine,omitempty"`
@@ -49,10 +49,11 @@ type Part struct {
 
 // Series is one operation measured under one set of conditions.
 type Series struct {
-	// Experiment is the part of the suite: http, floor, peers, growth, purge, ceiling.
+	// Experiment is the experiment's name, such as http or floor.
 	Experiment string `json:"experiment"`
 	Operation  string `json:"operation"`
-	// Clients, RTT and Keys are the conditions, where they vary.
+	// Clients is the number of clients, RTT the delay added to each database round trip, and Keys the size of the
+	// table. RTT and Keys are set only in experiments that vary them.
 	Clients int    `json:"clients,omitempty"`
 	RTT     string `json:"rtt,omitempty"`
 	Keys    int64  `json:"keys,omitempty"`
@@ -60,8 +61,8 @@ type Series struct {
 	Pause time.Duration `json:"pause_ns,omitempty"`
 	// Load is the offered rate as a percentage of the maximum throughput. It is set only in experiments that vary it.
 	Load int `json:"load_percent,omitempty"`
-	// Rate equals Offered in experiments with fixed rates, where it is part of the series' identity. Otherwise it is
-	// zero.
+	// Rate equals Offered if the experiment uses fixed rates, and is zero otherwise. Lookup matches on Rate and
+	// ignores Offered, because some experiments derive Offered from the machine's speed.
 	Rate int `json:"rate,omitempty"`
 	// Offered is the number of calls scheduled per second. Zero means as fast as possible.
 	Offered     float64      `json:"offered_per_second,omitempty"`
@@ -75,7 +76,7 @@ type Series struct {
 	rounds []*hdrhistogram.Histogram
 }
 
-// Repetition sums up one slice. Latencies are in microseconds.
+// Repetition summarizes one uninterrupted measurement of an operation. Latencies are in microseconds.
 type Repetition struct {
 	Count     int64   `json:"count"`
 	PerSecond float64 `json:"per_second"`
@@ -91,15 +92,15 @@ type Repetition struct {
 	Own      float64 `json:"own_cpu_us,omitempty"`
 }
 
-// Figure is one number that is not a latency.
+// Figure is a single result, such as a ratio, a size or the difference between two latencies.
 type Figure struct {
 	Experiment string  `json:"experiment"`
 	Name       string  `json:"name"`
 	Value      float64 `json:"value"`
 	Unit       string  `json:"unit"`
-	// Column is the condition, for a figure that is measured under several.
+	// Column distinguishes figures of the same name that were measured under different conditions, such as "200/s".
 	Column string `json:"column,omitempty"`
-	// Interval is the lower and upper bound, if there are any. Note says of which kind.
+	// Interval optionally holds a lower and an upper bound. Note says what they are, such as a confidence interval.
 	Interval []float64 `json:"interval,omitempty"`
 	// Note explains how the number was obtained, if that is not obvious.
 	Note string `json:"note,omitempty"`
@@ -154,8 +155,7 @@ func (s *Series) Condition() Condition {
 	}
 }
 
-// Quantile is a latency over all repetitions, in microseconds; quantile is 0 to
-// 100.
+// Quantile returns a percentile (0 to 100) of the latencies of all repetitions, in microseconds.
 func (s *Series) Quantile(quantile float64) float64 { return micros(s.merged, quantile) }
 
 // Count is the number of calls.
@@ -253,7 +253,8 @@ func (r *Result) Figure(experiment, name, column string) (Figure, bool) {
 	return Figure{}, false
 }
 
-// Name names the run by its first day. Its parts may come from different machines, so it names none.
+// Name returns the date on which the run started. The name includes no machine, because the experiments may have run
+// on different machines.
 func (r *Result) Name() string { return r.Started.Format(time.DateOnly) }
 
 // Write stores the run in a folder, and creates the folder if necessary.

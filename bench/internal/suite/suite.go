@@ -1,5 +1,5 @@
-// Package suite is what the experiments of the benchmark share: the server,
-// how long to measure, and where the results go.
+// Package suite holds what the benchmark's experiments share: the PostgreSQL server, the options of the run, and its
+// results.
 package suite
 
 import (
@@ -22,9 +22,10 @@ type Suite struct {
 	Scale float64
 	// Quick leaves out the conditions that take long.
 	Quick bool
-	// MostKeys bounds the tables of the growth and fulltable experiments.
+	// MostKeys is the size of the largest table in the growth, fulltable and lists experiments.
 	MostKeys int64
-	// Capacity, in orders per second, makes the peak experiment use this value instead of searching for it.
+	// Capacity is the number of orders per second that the peak experiment treats as full load. If it is zero, the
+	// experiment searches for that rate.
 	Capacity float64
 	// Apps limits the frameworks and distant experiments to some apps. Empty means all.
 	Apps []string
@@ -53,7 +54,7 @@ func New(ctx context.Context, l *benchdb.Server, scale float64, quick bool, out 
 	}, nil
 }
 
-// Step announces a part of the run.
+// Step prints a progress message with the elapsed time.
 func (s *Suite) Step(format string, args ...any) {
 	s.print("[%4.0f s] %s\n", time.Since(s.started).Seconds(), fmt.Sprintf(format, args...))
 }
@@ -87,16 +88,16 @@ func (s *Suite) Rows(n int64) int64 {
 	return max(1000, int64(float64(n)*s.Scale))
 }
 
-// Compare measures operations against each other, interleaved, and keeps and
-// prints what it found. slice is how long each operation is measured in one
-// repetition.
+// Compare measures the operations in turn, and records and prints the results. slice is how long each operation is
+// measured in one repetition.
 func (s *Suite) Compare(
 	ctx context.Context, condition report.Condition, slice time.Duration, repetitions int, ops ...*load.Op,
 ) error {
 	return s.CompareAll(ctx, []Point{{Condition: condition, Slice: slice}}, repetitions, ops...)
 }
 
-// Point is a condition with the length of its slices.
+// Point is one condition under which CompareAll measures. Slice is how long each operation is measured in one
+// repetition.
 type Point struct {
 	report.Condition
 	Slice time.Duration
@@ -106,7 +107,7 @@ type Point struct {
 	WithoutCPU bool
 }
 
-// CompareAll is Compare under several conditions, which are interleaved too.
+// CompareAll is like Compare, but for several conditions. Every repetition goes through all the conditions.
 func (s *Suite) CompareAll(ctx context.Context, conditions []Point, repetitions int, ops ...*load.Op) error {
 	if s.Quick {
 		repetitions = min(repetitions, 3)
@@ -140,7 +141,7 @@ func (s *Suite) Keep(condition report.Condition, operation string, samples []loa
 	return nil
 }
 
-// ShowLast prints the series that were kept last.
+// ShowLast prints the last n series of the result.
 func (s *Suite) ShowLast(n int) error {
 	series := s.Result.Series[len(s.Result.Series)-n:]
 	table := tabwriter.NewWriter(s.Out, 0, 0, 2, ' ', tabwriter.AlignRight)
@@ -157,18 +158,19 @@ func (s *Suite) ShowLast(n int) error {
 	return table.Flush()
 }
 
-// Figure keeps and prints a number that is not a latency.
+// Figure builds a report.Figure from its arguments and passes it to Record.
 func (s *Suite) Figure(experiment, name string, value float64, unit, note string) {
 	s.Record(report.Figure{Experiment: experiment, Name: name, Value: value, Unit: unit, Note: note})
 }
 
-// Record keeps and prints a figure.
+// Record adds a figure to the result and prints it.
 func (s *Suite) Record(f report.Figure) {
 	s.Result.Figures = append(s.Result.Figures, f)
 	s.print("  %s: %s\n", f.Label(), f)
 }
 
-// RecordAdded keeps what an operation adds to the baseline's p50 and p99. Both must have been compared.
+// RecordAdded records how much slower an operation is than the baseline, at p50 and p99. Compare must already have
+// measured both.
 func (s *Suite) RecordAdded(condition report.Condition, column, operation, baseline string) {
 	for _, percentile := range []float64{50, 99} {
 		f := report.EstimateAdded(s.Result.Lookup(condition, operation), s.Result.Lookup(condition, baseline), percentile)
@@ -177,7 +179,7 @@ func (s *Suite) RecordAdded(condition report.Condition, column, operation, basel
 	}
 }
 
-// RecordRatio keeps the ratio of two operations that have been compared.
+// RecordRatio records an operation's value divided by the baseline's. Compare must already have measured both.
 func (s *Suite) RecordRatio(condition report.Condition, operation, baseline string, value func(report.Repetition) float64) {
 	s.Record(report.EstimateRatio(s.Result.Lookup(condition, operation), s.Result.Lookup(condition, baseline), value))
 }

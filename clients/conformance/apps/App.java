@@ -300,7 +300,8 @@ public class App {
         Function<HttpServletRequest, String> scope = request -> path.equals("/unscoped") ? null : request.getHeader("Authorization");
         IdempotencyGuard guard = LEGACY ? new IdempotencyGuard(pool, scope) : IdempotencyGuard.scoped(pool, scope);
         guard.schema = System.getenv("SCHEMA");
-        // Passing only doFilter skips the filter's init, which would open a second pool of the application.
+        // /one-connection has its own pool. Passing only doFilter skips the filter's init, which would open a
+        // connection in that pool and break the test that counts the app's connections.
         filter(path, path.equals("/one-connection") ? guard::doFilter : guard);
         serve(path, handler);
         return guard;
@@ -331,7 +332,9 @@ public class App {
         servlet.addMapping(path);
     }
 
-    /** The legacy target uses DBCP without a timeout, so the guard has to enforce its own. */
+    /**
+     * In legacy mode, returns a DBCP pool that waits forever for a connection, so the guard has to time out by itself.
+     */
     static DataSource newPool(int size, long timeoutMs, boolean forGuard) {
         URI database = URI.create(System.getenv("DATABASE_URL"));
         String[] account = database.getUserInfo().split(":");

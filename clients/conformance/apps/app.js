@@ -20,7 +20,7 @@ const authenticate = [lookUp, (req, res, next) => {
 }]
 const forwardErrors = (handler) => (req, res, next) => Promise.resolve(handler(req, res, next)).catch(next)
 
-// With Express 5 the guard sees a parsed body; otherwise it runs before the parser.
+// Test both middleware orders. With Express 5 the JSON parser runs before the guard, and in the other setups after it.
 if (!LEGACY && EXPRESS === 'express') app.use(['/charges', '/orders', '/capture', '/unguarded', '/own-transaction', '/one-transaction'], express.json())
 
 function post (path, handler, options = {}, parser = express.json()) {
@@ -84,7 +84,8 @@ post('/capture', capture)
 post('/unscoped', capture, { scope: () => null })
 post('/undefined', capture, { scope: (req) => req.account?.id })
 
-// Unguarded routes, which the benchmark compares with /capture.
+// These routes have no guard middleware. /unguarded and /own-transaction are baselines for /capture and
+// /one-transaction.
 const postUnguarded = (path, handler) => app.post(path, authenticate, lookUp, express.json(), forwardErrors(handler))
 async function insertInTransaction (req, res) {
   const client = await shop.connect()

@@ -40,7 +40,7 @@ async def open_pool() -> Any:
         import asyncpg
 
         async def keep_session(conn: Any) -> None:
-            """Replaces the reset query, which would add a round trip to the baselines."""
+            """Does nothing. asyncpg's default reset query would add a round trip to the unguarded routes."""
 
         options = {"reset": keep_session} if hasattr(asyncpg.Connection, "get_reset_query") else {}
         return await asyncpg.create_pool(PLAIN_URL, min_size=0, statement_cache_size=100 if IS_DIRECT else 0, **options)
@@ -67,8 +67,10 @@ async def begin_with_driver() -> AsyncIterator[Any]:
 
 @asynccontextmanager
 async def begin_and_reset() -> AsyncIterator[Any]:
-    """Runs a transaction and resets the connection in the same round trip as COMMIT. asyncpg's pools and the guard's also reset a
-    connection after use, and the relay counts that as a commit.
+    """Runs a transaction, and resets the connection in the same round trip as COMMIT.
+
+    The guard also resets an asyncpg connection after use, and the tests count that statement as a commit. The unguarded
+    route needs the same reset to be a fair baseline.
     """
     async with await connect() as conn:
         await conn.execute("BEGIN")

@@ -1,5 +1,6 @@
-// Package recipes tests the Go package and its pages with libraries that the package must not require.
-// The conformance suite runs it with the ADMIN_URL of a superuser, on a server without the role payonce_app.
+// Package recipes tests the Go package and the recipes in its documentation against third-party libraries. It is a
+// separate module, so that the Go package does not depend on those libraries.
+// The conformance suite runs it with ADMIN_URL set to a superuser's URL, on a server without the role payonce_app.
 package recipes
 
 // These imports pin the versions of the packages that the documented recipes use.

@@ -26,7 +26,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// project is a user's folder and database. The database's owner cannot create roles.
+// project simulates the project of a payonce user: a folder and a database. The database's owner cannot create roles.
 type project struct {
 	t        *testing.T
 	dir, url string
@@ -60,7 +60,7 @@ func writeFile(t *testing.T, dir, name, content string) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 }
 
-// readBlock returns the first code block of a page of the Go package that contains text.
+// readBlock reads a page in clients/go/docs, and returns the first code block that contains text.
 func readBlock(page, text string) string {
 	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(string(must(os.ReadFile("../../../go/docs/"+page))), -1) {
 		if strings.Contains(block[1], text) {

@@ -93,7 +93,8 @@ func TestNoSpanHoldsAResponse(t *testing.T) {
 	defer pool.Close()
 	g.SetClaimTimeout(time.Minute)
 	db := sql.OpenDB(stdlib.GetConnector(*config.ConnConfig))
-	// otelsql wraps the driver, so the guard cannot see pgx. It records statements, but no arguments.
+	// otelsql wraps the driver, so the guard cannot reach the pgx connection underneath. otelsql records the text of
+	// statements, but not their arguments.
 	wrapped := must(otelsql.Open("pgx", os.Getenv("DATABASE_URL"), otelsql.WithTracerProvider(provider), otelsql.WithSQLCommenter(true)))
 	defer func() { _, _ = db.Close(), wrapped.Close() }()
 	orm := must(gorm.Open(postgres.New(postgres.Config{Conn: db})))
@@ -136,7 +137,8 @@ func TestNoSpanHoldsAResponse(t *testing.T) {
 		}
 	}
 
-	// As a control, send an argument from the application, which every tracer must record.
+	// As a control, run an ordinary query. Every tracer must record its argument, or the search below would prove
+	// nothing.
 	control := rand.Text()
 	ctx, span := provider.Tracer("app").Start(t.Context(), "control")
 	must(pool.Exec(ctx, "SELECT $1::bytea", []byte(control)))

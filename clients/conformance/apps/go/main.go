@@ -1,5 +1,5 @@
 // Command app is the conformance app in Go, with chi. ../../README.md describes its routes.
-// With UPSTREAM set it has no guard, for `payonce proxy`.
+// If UPSTREAM is set, its handlers run without the guard middleware, as the service behind `payonce proxy`.
 package main
 
 import (

@@ -57,7 +57,10 @@ handler500 = handle_error
 
 
 def record_session(get_response: Any) -> Any:
-    """Writes a row with the session data that a new session's cookie refers to, so that the twin test can compare it."""
+    """If a response sets a session cookie, loads that session and writes a row for the order that it holds.
+
+    twin_test.go compares rows, so this shows whether the session was saved both with and without the guard.
+    """
 
     def call(request: HttpRequest) -> Any:
         response = get_response(request)
@@ -312,7 +315,7 @@ api = get_asgi_application()
 
 
 async def app(scope: Any, receive: Any, send: Any) -> None:
-    """The twin test sends only JSON. For the upload patterns, this wraps the JSON as a file in a multipart form."""
+    """twin_test.go sends only JSON. For the upload patterns, this wraps the JSON as a file in a multipart form."""
 
     async def receive_form() -> Any:
         message = await receive()
