@@ -31,7 +31,7 @@ var (
 	names  = regexp.MustCompile("`[^`\n]+`")
 )
 
-// Both languages show the same commands, and name the same settings and fields.
+// The English and Chinese pages of a provider show the same commands, and name the same settings and fields.
 func TestBothLanguagesSayTheSame(t *testing.T) {
 	t.Parallel()
 	pages, err := filepath.Glob("../../docs/psp/*.zh-CN.md")

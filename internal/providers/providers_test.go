@@ -144,8 +144,9 @@ func TestConfiguredNamesWhatIsMissing(t *testing.T) {
 	}
 }
 
-// A portal shows the merchant's own public key beside the provider's. With the wrong key
-// configured, money would move but every response would be in doubt.
+// A provider's portal shows the merchant's own public key next to the provider's, so the two are easy to confuse. The
+// merchant's key is rejected at startup. With that key, charges would move money but stay in doubt, because no
+// response could be verified.
 func TestTheMerchantsOwnPublicKeyIsRefused(t *testing.T) {
 	t.Parallel()
 	tried := 0

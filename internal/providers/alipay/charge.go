@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Charge implements psp.Provider. It returns Succeeded only for the method pay, or if the order was already
-// paid. The caller must compare Paid with the order's amount.
+// Charge implements psp.Provider. It returns Succeeded only if it debited a payment code (methodPay), or if the order
+// was already paid. The caller must compare Result.Paid with the order's amount.
 func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (result psp.Result) {
 	ctx, call := watchCall(ctx)
 	defer call.annotate(&result)
@@ -64,9 +64,9 @@ func (p *Provider) queryAfterRejection(ctx context.Context, request psp.ChargeRe
 	return status
 }
 
-// examineTakenReference handles a rejection which says that another trade already uses our merchant reference.
-// It queries that trade, and reports either its payment or that the charge needs a new reference. The query is
-// needed even for a closed trade, which may have been paid and refunded.
+// examineTakenReference handles a rejection which says that a trade with our merchant reference already exists. It
+// queries that trade, even a closed one, because a closed trade may have been paid and refunded. If the trade is
+// unpaid and belongs to another charge, the result says that our charge needs a new reference.
 func (p *Provider) examineTakenReference(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
 	status := p.queryAfterRejection(ctx, request, rejection)
 	switch {
@@ -79,7 +79,8 @@ func (p *Provider) examineTakenReference(ctx context.Context, request psp.Charge
 	return status
 }
 
-// subjectOf falls back to the merchant reference, because Alipay requires a subject.
+// subjectOf returns the request's subject in a form that Alipay accepts. Alipay requires a subject, so an empty one is
+// replaced with the merchant reference.
 func subjectOf(request psp.ChargeRequest) string {
 	if request.Subject == "" {
 		return request.Number
@@ -88,7 +89,8 @@ func subjectOf(request psp.ChargeRequest) string {
 	return strings.ToValidUTF8(subject[:min(len(subject), maxSubject)], "") // truncation may split a character
 }
 
-// createParams adds a field that the SDK lacks: the buyer in a mini program that is not the signing application.
+// createParams adds op_buyer_open_id, which the SDK lacks. That field identifies the buyer when the payment is made in
+// a mini program other than the application that signs the request.
 type createParams struct {
 	sdk.TradeCreate
 
@@ -133,7 +135,7 @@ func (p *Provider) pay(ctx context.Context, trade sdk.Trade, request psp.ChargeR
 	return result
 }
 
-// qrProducts are the product codes of 订单码支付 and of the older 当面付, which Alipay assumes by default
+// qrProducts are the codes of Alipay's two QR payment products: 订单码支付, and the older 当面付, which is Alipay's default
 // (opendocs.alipay.com/open/05osv9).
 var qrProducts = []string{"QR_CODE_OFFLINE", "FACE_TO_FACE_PAYMENT"}
 
@@ -178,8 +180,8 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) (result psp.Resul
 	return result
 }
 
-// closed distinguishes an unpaid trade from a fully refunded one, which has a payment
-// time (docs.open.alipay.com/api_1/alipay.trade.query).
+// closed returns the result for a trade with the status TRADE_CLOSED. Such a trade was either never paid or fully
+// refunded, and only a refunded one has a payment time (docs.open.alipay.com/api_1/alipay.trade.query).
 func closed(result psp.Result, response *sdk.TradeQueryRsp) psp.Result {
 	if response.SendPayDate == "" {
 		result.Verdict, result.Message, result.Ended, result.Spent = psp.Terminal, messageClosed, true, true

@@ -167,8 +167,7 @@ func TestDropAfterTheMoneyMoved(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// If Alipay rejects a charge as already paid, the result of the following query alone
-// decides the outcome.
+// If Alipay rejects a charge as already paid, the adapter queries the trade. Only that query decides the outcome.
 func TestPaidAlready(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -265,8 +264,8 @@ func TestHTTPErrorsAreInDoubt(t *testing.T) {
 	}
 }
 
-// Alipay can respond to a payment code with 10000 and still roll the debit back, so
-// the trade's status decides the charge's outcome.
+// Alipay can report success (code 10000) for a payment-code debit and then roll the debit back. The adapter therefore
+// takes the outcome from the trade's status.
 func TestDeductionThatIsRolledBack(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -301,8 +300,8 @@ func TestEmptyFieldsAreLeftOut(t *testing.T) {
 	}
 }
 
-// If the response to a precreate is lost, nobody has its QR code, so "no such trade"
-// is final at once. A successful response without a QR code leaves the charge in
+// If the response to a precreate call is lost, no buyer has the QR code, so no money can move. A query reports "not
+// found", and the retry may use the same reference. A successful response without a QR code leaves the charge in
 // doubt.
 func TestLostCode(t *testing.T) {
 	t.Parallel()
@@ -349,8 +348,8 @@ func TestCloseTrades(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// Alipay has no trade for a QR code that nobody has scanned, but a scan can still
-// create one for two hours.
+// Alipay creates the trade only when the buyer scans the QR code, which stays valid for two hours. Until the code has
+// expired, Close must not report the charge as closed.
 func TestCloseBeforeTheCodeWasScanned(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)
@@ -361,7 +360,7 @@ func TestCloseBeforeTheCodeWasScanned(t *testing.T) {
 	}
 }
 
-// A trade that was refunded in full is closed too, but its money did move.
+// Alipay reports a fully refunded trade as TRADE_CLOSED, like an unpaid one. The adapter must still report it as paid.
 func TestRefundedTradeWasPaid(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)

@@ -19,8 +19,8 @@ var _ psp.Checker = (*Provider)(nil)
 // platform is where a merchant finds the application's settings.
 const platform = "Alipay's open platform (open.alipay.com), the application's settings (开发设置)"
 
-// Check implements psp.Checker. It cannot check the methods page, wap and app: their links are signed locally, so
-// only a real payment shows whether the merchant has signed up for those products.
+// Check implements psp.Checker. It cannot check the payment methods "page", "wap" and "app", because their links are
+// signed locally, without a call to Alipay. Only a real payment shows whether the merchant has signed up for them.
 func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	unused, now := psp.NewProbeReference(), clock.Now().In(beijing)
 	if reported := p.Query(ctx, psp.Trade{Number: unused}); reported.Verdict != psp.NotFound {
@@ -107,7 +107,8 @@ func describeTrouble(reported psp.Result) psp.Trouble {
 	return trouble
 }
 
-// diagnose interprets the codes of opendocs.alipay.com/common/02km9f.
+// diagnose finds the configuration problem behind a failed call. Alipay lists its error codes at
+// opendocs.alipay.com/common/02km9f.
 func diagnose(reported psp.Result) psp.Trouble {
 	var network *url.Error
 	var unknown certificateError

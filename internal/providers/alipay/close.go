@@ -10,12 +10,12 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Close implements psp.Provider. It queries the trade first, because the trade under our reference may
-// belong to another system, and because a cancel would refund a trade that has been paid.
+// Close implements psp.Provider. It queries the trade first, because the trade under our reference may belong to
+// another system, and because a cancel would refund a trade that has been paid.
 //
-// A trade that waits for its buyer is closed rather than cancelled, even if it uses a payment code. A
-// cancel that Alipay applies late would refund a payment made in the meantime, whereas a close never moves
-// money.
+// Alipay has two calls that end a trade: close and cancel. A close never moves money, whereas a cancel that Alipay
+// applies late refunds any payment made in the meantime. Close therefore cancels only a payment-code trade, and only
+// if Alipay does not know the trade or refuses to close it.
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	status := p.Query(ctx, trade)
 	if (status.Verdict != psp.Pending && status.Verdict != psp.NotFound) || isForeign(status.Mark, trade.Mark) {
@@ -37,7 +37,7 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	return result
 }
 
-// closeRejections say that the trade's state does not allow a close.
+// closeRejections are the codes with which Alipay refuses to close a trade because of the trade's state.
 var closeRejections = []string{"ACQ.TRADE_STATUS_ERROR", "ACQ.REASON_TRADE_STATUS_INVALID", "ACQ.REASON_ILLEGAL_STATUS"}
 
 // cancelAndConfirm cancels a trade, and queries it if the cancel's result is unknown. If the query says
@@ -72,9 +72,9 @@ func (p *Provider) closeTrade(ctx context.Context, trade psp.Trade) (result psp.
 	return result
 }
 
-// cancelTrade ends a payment by payment code: Alipay closes the trade, or refunds it if
-// the buyer has just paid (opendocs.alipay.com/open/00f7nv). The call also succeeds for
-// an unknown trade, but no documentation says that this blocks a request still in flight.
+// cancelTrade cancels a payment-code trade: Alipay closes the trade, or refunds it if the buyer has just paid
+// (opendocs.alipay.com/open/00f7nv). The call also succeeds for a trade that Alipay does not know. The result is then
+// only NotFound, because Alipay does not promise to reject a debit that is still in flight.
 func (p *Provider) cancelTrade(ctx context.Context, trade psp.Trade) (result psp.Result) {
 	ctx, call := watchCall(ctx)
 	defer call.annotate(&result)
@@ -116,8 +116,8 @@ func parseMark(passback string) psp.Mark {
 	return mark
 }
 
-// isForeign reports whether passback metadata belongs to another system. It compares the owner digits at
-// the end of the two charge IDs.
+// isForeign reports whether passback metadata belongs to another system. It compares the last eight digits of the two
+// charge IDs. Those digits are a hash of the installation's reference prefix, the merchant and the order ID.
 func isForeign(reported, ours psp.Mark) bool {
 	const ownerDigits = 8
 	return !strings.HasSuffix(ours.ChargeID, reported.ChargeID[max(0, len(reported.ChargeID)-ownerDigits):])

@@ -21,14 +21,14 @@ import (
 var _ psp.EventLister = (*Provider)(nil)
 
 const (
-	// logPageSize is Alipay's smallest page.
+	// logPageSize is the number of entries on a page of the account log. Alipay allows no smaller page.
 	logPageSize = 1000
 	// logPageBytes allows 16 KiB for each entry, because several of its fields are free text.
 	logPageBytes = logPageSize << 14
-	// logSpan is how much of the account log is read and sorted at a time. Alipay does not document the order of
-	// the entries.
+	// logSpan is the period of the account log that is read at a time. Each period is sorted in memory, because Alipay
+	// does not document the order of the entries.
 	logSpan = 24 * time.Hour
-	// logCallTime bounds one page, or the queries for one entry.
+	// logCallTime is the timeout for reading one page, or for the queries that confirm one entry.
 	logCallTime = 30 * time.Second
 	// halfFen is half of the smallest amount, in yuan. It is the tolerance for comparing a floating-point sum with
 	// zero.
@@ -38,12 +38,12 @@ const (
 // logEntry is a change of balance that names a trade, and perhaps one of its refunds.
 type logEntry struct{ number, refundID string }
 
-// ListEvents implements psp.EventLister from the account log, which is selected by booking time and so
-// includes new refunds of old trades. The log has no passback metadata, and also lists fees and transfers, so
-// a query confirms each entry.
+// ListEvents implements psp.EventLister by reading Alipay's account log. The log is filtered by booking time, so it
+// includes new refunds of old trades. Each entry is confirmed by a query, because the log has no passback metadata and
+// also lists fees and transfers.
 func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
-	// Events that report only a refunded total are applied last, so that they add only the amount that the
-	// individually identified refunds do not cover.
+	// Some events report only a trade's refunded total, without a refund ID. They are applied last, so that they add
+	// only the amount that the refunds with an ID do not cover.
 	var totals []psp.Notification
 	for end := clock.Now().Add(time.Second); since.Before(end); since = since.Add(logSpan) {
 		entries, err := p.readAccountLog(ctx, since, since.Add(min(logSpan, end.Sub(since))))
@@ -78,9 +78,9 @@ func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(p
 // as for queries.
 func (p *Provider) ListLag() time.Duration { return queryLag }
 
-// readAccountLog lists the distinct entries of a half-open period, oldest first. It skips payments that the caller
-// has already recorded, except fully refunded ones, because such a refund may have no refund number and so no entry
-// of its own.
+// readAccountLog lists the distinct entries of the period [from, to), oldest first. It skips payments that the caller
+// has already recorded. A fully refunded payment is never skipped: its refund may have no refund number, and then only
+// a query of the payment reveals the refund.
 func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]logEntry, error) {
 	var items []sdk.AccountLogItem
 	for page := 1; len(items) == (page-1)*logPageSize; page++ {
@@ -128,7 +128,7 @@ func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]lo
 	return entries, nil
 }
 
-// reference matches what can be an out_trade_no. Alipay rejects a query for anything else.
+// reference matches a valid merchant reference (out_trade_no). Alipay rejects a query for any other text.
 var reference = regexp.MustCompile(`^[\w-]{1,64}$`)
 
 // confirmEntry queries the trade of an account log entry and builds its event. A fully refunded payment is reported

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// qrCodeTTL is how long the buyer can scan a precreate code, regardless of the requested expiry
-	// (opendocs.alipay.com/open/02ekfg). It is also the lifetime of a link whose order has no expiry.
+	// qrCodeTTL is the longest time for which a QR code can be scanned, even if a later expiry was requested
+	// (opendocs.alipay.com/open/02ekfg). It is also the default lifetime of a link whose order has no expiry.
 	qrCodeTTL = 2 * time.Hour
 	// A time_expire must be between one minute and 15 days in the future.
 	soonest, latest = time.Minute, 15 * 24 * time.Hour
@@ -23,11 +23,11 @@ const (
 	sandboxLatest, sandboxTimeout = 15 * time.Hour, "15h"
 )
 
-// setExpiry sets the trade's time limit and returns until when the buyer can pay.
+// setExpiry sets the trade's time limit and returns the time until which the buyer can pay.
 //
-// Links and QR codes need an absolute time_expire, because no API call can close a link or code that was
-// never opened. The other methods create their trade at once and must be identical when resent, so they get a
-// relative timeout, which Alipay turns into a time.
+// Links and QR codes get an absolute time_expire, because no API call can close a link or code that was never opened.
+// With the other methods, a resent request must be identical to the first, so the limit cannot be computed from the
+// current time. They get the order's own expiry or a relative timeout_express.
 func (p *Provider) setExpiry(trade *sdk.Trade, request psp.ChargeRequest) time.Time {
 	now, method := clock.Now(), methodOf(request)
 	longest, timeout := latest, request.Fields[fieldTimeout]
@@ -82,9 +82,9 @@ func payableUntil(request psp.ChargeRequest, now time.Time, longest time.Duratio
 	return last
 }
 
-// linkExpired reports whether the trade's QR code or link can no longer be opened. trade.ExpiresAt is normally the time
-// that Charge returned. If that response never arrived, it can be the order's expiry, which may be earlier than the
-// link's, because Alipay enforces a minimum lifetime. That minimum must therefore have passed too.
+// linkExpired reports whether the trade's QR code or link can no longer be opened. trade.ExpiresAt is normally the
+// link's expiry, as Charge returned it. If the result of Charge was lost, it can be the order's expiry instead. A link
+// lasts at least shortestLink even if its order expires sooner, so that much time must have passed too.
 func linkExpired(trade psp.Trade) bool {
 	if trade.ExpiresAt.IsZero() {
 		return clock.Now().Sub(trade.StartedAt) >= qrCodeTTL+psp.CloseGrace

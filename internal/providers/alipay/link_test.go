@@ -113,9 +113,9 @@ func TestLinkFields(t *testing.T) {
 	}
 }
 
-// Each order is sent with an expiry, because otherwise a link can be paid for days, and a
-// link that was never opened cannot be closed. For methods that create the trade at once,
-// repeating a charge sends an identical request.
+// A link that was never opened cannot be closed, and without an expiry it could be paid for days. Every link and QR
+// code is therefore sent with an absolute expiry. The method "create" gets no absolute expiry if its order has none,
+// so that a resent request is identical to the first.
 func TestEachOrderEnds(t *testing.T) {
 	t.Parallel()
 	g := newGateway(t, map[string]string{

@@ -8,9 +8,9 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// The limits of alipay.trade.create (docs.open.alipay.com/api_1/alipay.trade.create): 0.01 to 100000000 yuan, and a
-// subject without / = & whose length is at most 256. Alipay names no unit for the length, so it is counted in bytes,
-// which is the stricter reading.
+// These are the limits of alipay.trade.create (docs.open.alipay.com/api_1/alipay.trade.create). The amount must be
+// 0.01 to 100,000,000 yuan. The subject must not contain "/", "=" or "&", and its length must be at most 256. Alipay
+// names no unit for that length, so we count bytes, which is the stricter reading.
 const (
 	maxSubject = 256
 	maxAmount  = 100_000_000_00
@@ -41,8 +41,9 @@ const (
 	fieldQRWidth   = "qrcode_width"
 )
 
-// The payment methods: an order paid inside Alipay, a code that the buyer shows, a code that the buyer scans,
-// Alipay's desktop and mobile pages, and the wallet opened by the merchant's app.
+// These are the payment methods. With "create", a known buyer pays inside Alipay. With "pay", the buyer shows a
+// payment code, and with "precreate", the buyer scans a QR code. "page" and "wap" are Alipay's desktop and mobile
+// pages. With "app", the merchant's app opens the Alipay wallet.
 const (
 	methodCreate    = "create"
 	methodPay       = "pay"

@@ -169,7 +169,7 @@ func TestPublishedNotification(t *testing.T) {
 	}
 }
 
-// notification builds a webhook form as Alipay posts it, signed with the test key that the variable platform holds.
+// notification builds a webhook form as Alipay posts it, signed with the tests' platform key.
 func notification(t *testing.T, change map[string]string) []byte {
 	t.Helper()
 	made := psptest.Keys(t)
@@ -230,8 +230,8 @@ func TestEventOfEachStatus(t *testing.T) {
 		},
 		"closed unpaid": {with("trade_status", "TRADE_CLOSED"), psp.EventClosed, paidKey + ":TRADE_CLOSED", 0},
 		"finished":      {with("trade_status", "TRADE_FINISHED"), psp.EventFinished, paidKey + ":TRADE_FINISHED", 0},
-		// FF-24: TRADE_FINISHED arrives three months after the payment, here after a
-		// refund.
+		// TRADE_FINISHED arrives three months after the payment. It still carries the fields of an earlier refund, but
+		// must not count as a refund (FF-24 in docs/reference/fault-patterns.md).
 		"finished after a refund": {
 			with("trade_status", "TRADE_FINISHED", "refund_fee", "3.00", "out_biz_no", "r1", "gmt_refund", at["gmt_refund"]),
 			psp.EventFinished, paidKey + ":TRADE_FINISHED", 0,
@@ -274,9 +274,8 @@ func TestRefusedNotifications(t *testing.T) {
 	}
 }
 
-// A voucher's name may contain an &, which could hide a parameter: the signed text
-// stays the same when a parameter is moved into the preceding value. Such a webhook is
-// only a hint, and the result of a query decides.
+// Alipay signs the parameters joined with "&". If a value such as a voucher's name contains "&", the same signature
+// also fits a different set of parameters. The adapter therefore does not trust such a webhook, and queries Alipay.
 func TestAmbiguousNotification(t *testing.T) {
 	t.Parallel()
 	const query, refundQuery = "alipay.trade.query", "alipay.trade.fastpay.refund.query"

@@ -12,8 +12,8 @@ const (
 	// queryLag is also an assumption. Alipay documents a lag of 10 seconds for refund queries,
 	// and gives no figure for payment queries.
 	queryLag = 25 * time.Second
-	// passwordTime is how long a payment-code trade is polled while the buyer enters a
-	// password. After that it is cancelled (opendocs.alipay.com/open/00f7nv).
+	// passwordTime is how long a payment-code trade is polled while the buyer enters a password. After that, payonce
+	// ends the trade (opendocs.alipay.com/open/00f7nv).
 	passwordTime = time.Minute
 	// paymentCodeTimeout makes Alipay close a payment-code trade by itself if our cancel never
 	// arrives.

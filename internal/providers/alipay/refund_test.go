@@ -9,9 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// A response with fund_change N is not a success by itself. A query decides,
-// and if it finds nothing, the refund stays in doubt because it may still be in
-// progress.
+// A refund response with fund_change "N" means that this call moved no money, so the adapter queries the refund. If
+// the query finds nothing, the refund stays in doubt, because it may still be in progress.
 func TestRefundWithoutChangeOfFunds(t *testing.T) {
 	t.Parallel()
 	for query, verdict := range map[string]psp.Verdict{

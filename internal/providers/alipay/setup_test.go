@@ -63,7 +63,8 @@ func (g *gateway) requests() []url.Values {
 	return slices.Clone(g.asked)
 }
 
-// newGateway returns a gateway that responds to each method with its signed node.
+// newGateway returns a gateway with fixed responses. nodes maps each API method to the JSON object that the gateway
+// signs and returns.
 func newGateway(t *testing.T, nodes map[string]string) *gateway {
 	t.Helper()
 	answers := map[string]string{}
@@ -88,7 +89,7 @@ func newRawGateway(t *testing.T, answer func(method string) string) *gateway {
 	return g
 }
 
-// newForPlatform creates an adapter that trusts the test key that the variable platform holds.
+// newForPlatform creates an adapter that accepts the tests' platform key as Alipay's key.
 func newForPlatform(t *testing.T, address, sellerID string) *alipay.Provider {
 	t.Helper()
 	made := psptest.Keys(t)
@@ -105,7 +106,7 @@ func newForPlatform(t *testing.T, address, sellerID string) *alipay.Provider {
 	return provider
 }
 
-// signed returns the RSA2 signature of text under the test key that the variable platform holds.
+// signed returns the RSA2 signature of text, made with the tests' platform key.
 func signed(t *testing.T, text string) string {
 	t.Helper()
 	key, err := platform()

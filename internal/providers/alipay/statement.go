@@ -37,8 +37,8 @@ type billAnswer struct {
 	Address string `json:"bill_download_url"`
 }
 
-// billCodes are the sub_codes for a day without a bill. Alipay also returns BILL_NOT_EXIST while it is still
-// generating the bill.
+// billCodes gives the statement error for each sub_code that explains a missing bill. BILL_NOT_EXIST can mean that the
+// day has no bill, or that Alipay is still generating it.
 var billCodes = map[string]error{
 	"NO_BILL_DATA":                  psp.ErrStatementEmpty,
 	"BILL_NOT_EXIST":                psp.ErrStatementAbsent,

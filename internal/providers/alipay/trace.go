@@ -18,8 +18,8 @@ func watchCall(ctx context.Context) (context.Context, *watchedCall) {
 	return context.WithValue(ctx, watchedCallKey{}, call), call
 }
 
-// annotate adds Alipay's request ID to the result. It reads the same header as
-// Alipay's Node.js SDK.
+// annotate copies Alipay's request ID and Retry-After from the headers to the result. The request ID is in the header
+// trace_id, where Alipay's Node.js SDK reads it too.
 func (c *watchedCall) annotate(result *psp.Result) {
 	result.RequestID = cmp.Or(c.header.Get("trace_id"), result.RequestID)
 	result.RetryAfter = psp.RetryAfter(c.header)

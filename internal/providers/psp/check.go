@@ -35,8 +35,8 @@ type Trouble struct {
 	// Do describes the fix and where to make it in the provider's console. If it is empty, the kind's default
 	// advice applies.
 	Do string
-	// Affects is the only function that the problem breaks. It is zero if the problem breaks all functions, or if it
-	// breaks something that is not a Function.
+	// Affects is set if the problem breaks exactly one Function. It is zero if the problem breaks all of them, or
+	// breaks something for which there is no Function.
 	Affects Function
 	// Code and RequestID are the provider's, if it responded.
 	Code, RequestID string
@@ -88,11 +88,11 @@ const (
 	TroubleUnavailable
 )
 
-// MaxSkew is the tolerated difference between two clocks. WeChat Pay rejects signatures that are five minutes
-// off, and a response's Date header is accurate only to the second.
+// MaxSkew is the tolerated difference between our clock and a provider's. It is well below the five minutes at which
+// WeChat Pay rejects a signature, and well above the one-second precision of a response's Date header.
 const MaxSkew = time.Minute
 
-// RunCheck runs a provider's check and also compares the clocks.
+// RunCheck runs a provider's check, and also compares our clock with the provider's.
 func RunCheck(ctx context.Context, checker Checker) []Trouble {
 	ctx, last := WatchResponses(ctx)
 	troubles := checker.Check(ctx)
@@ -104,7 +104,7 @@ func RunCheck(ctx context.Context, checker Checker) []Trouble {
 	if ahead < 0 {
 		skew.What = fmt.Sprintf("this machine's clock is %s ahead of the provider's", -ahead)
 	}
-	// The clock skew explains why a signature was rejected, so it replaces those findings.
+	// A wrong clock explains a rejected timestamp or signature, so report the clock instead of those problems.
 	troubles = slices.DeleteFunc(troubles, func(t Trouble) bool { return t.Kind == TroubleClock || t.Kind == TroubleKey })
 	return append([]Trouble{skew}, troubles...)
 }
@@ -130,7 +130,8 @@ func CheckNotifyURL(provider, address string) []Trouble {
 	return []Trouble{trouble}
 }
 
-// NameSetting names a setting in advice, for the environment and for the merchants file.
+// NameSetting returns a setting's name for use in advice. It gives both the environment variable and the key in the
+// merchants file.
 func NameSetting(provider, key string) string {
 	return strings.ToUpper("payonce_"+provider+"_"+key) + " (" + key + " in a merchants file)"
 }

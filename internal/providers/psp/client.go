@@ -39,10 +39,11 @@ func IsAddress(text string) bool {
 	return err == nil && (address.Scheme == "https" || address.Scheme == "http") && address.Host != ""
 }
 
-// NewClient derives an adapter's HTTP client from base, or from http.DefaultClient if base is nil, without
-// modifying it. The client marks errors with ErrUnsent and limits response sizes. It follows no redirects: a
-// redirected request was sent, and must not count as unsent if the next host is unreachable. Nor should its
-// content go to another host.
+// NewClient returns an adapter's HTTP client, which is a copy of base, or of http.DefaultClient if base is nil. The
+// client limits response sizes, and adds ErrUnsent to the error of a request that was certainly not sent.
+//
+// It follows no redirects, for two reasons. If the next host were unreachable, a request that was sent would be
+// reported as unsent. A request's content should also not go to another host.
 func NewClient(base *http.Client) *http.Client {
 	if base == nil {
 		base = http.DefaultClient
@@ -57,9 +58,9 @@ func NewClient(base *http.Client) *http.Client {
 	return &client
 }
 
-// defaultConnectTimeout makes a connection attempt fail before the caller's deadline, because a request that
-// hits the deadline is in doubt. The timeout is long enough for a resolver to fall back to its second name
-// server.
+// defaultConnectTimeout ends a connection attempt before the caller's deadline. The request then counts as unsent,
+// whereas a request that hits the deadline is in doubt. The timeout is long enough for a resolver to fall back to its
+// second name server.
 const defaultConnectTimeout = 10 * time.Second
 
 type connectTimeoutKey struct{}
@@ -108,7 +109,7 @@ func (m unsentMarker) RoundTrip(request *http.Request) (*http.Response, error) {
 	return nil, err
 }
 
-// releasingBody releases the request's context, which has to last while the body is read.
+// releasingBody cancels the request's context when the body is closed. Cancelling it earlier would abort the read.
 type releasingBody struct {
 	io.ReadCloser
 	release context.CancelCauseFunc

@@ -19,7 +19,8 @@ type Descriptor struct {
 	// PortalURL is the merchant portal's address. It is empty if merchants do not all use the same
 	// one.
 	PortalURL string
-	// Zone is the time zone of its statement days. PostgreSQL must know its name.
+	// Zone is the time zone in which the provider's statement days begin and end. PostgreSQL must know the zone's
+	// name.
 	Zone *time.Location
 	// StatementFormats are tried in this order.
 	StatementFormats []*statements.Format
@@ -33,8 +34,8 @@ type Descriptor struct {
 	// Declines and RefundFailures list the provider's failure codes by their meaning.
 	Declines       map[DeclineReason][]string
 	RefundFailures map[RefundFailure][]string
-	// FinalRefundCodes lists the refund failure codes that no retry can overcome, although other codes with the same
-	// RefundFailure can be retried.
+	// FinalRefundCodes lists individual codes after which retrying a refund is pointless, even though their
+	// RefundFailure usually allows a retry.
 	FinalRefundCodes []string
 	// RefundArrival says when a buyer receives a refund. It is optional.
 	RefundArrival i18n.Text

@@ -125,7 +125,8 @@ func LookUpEach[Entry, Found any](ctx context.Context, entries []Entry, lookUp f
 	return found, nil
 }
 
-// AwaitListTurn delays a look-up for a provider whose adapter has no rate limit of its own. It returns false if ctx ends first.
+// AwaitListTurn waits until the account's rate limit allows another look-up. It is for adapters that have no rate
+// limiter of their own. It returns false if ctx ends first.
 func AwaitListTurn(ctx context.Context) bool {
 	progress := progressOf(ctx)
 	return progress.AwaitTurn == nil || progress.AwaitTurn(ctx)

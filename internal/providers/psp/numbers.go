@@ -12,11 +12,12 @@ type Numbers struct {
 	Min, Max int
 	// Also lists the characters that are allowed besides letters and digits.
 	Also string
-	// Separator precedes the suffix of a derived reference.
+	// Separator goes between the order ID and the suffix in a derived reference. payonce derives a reference when it
+	// cannot use the plain order ID, for example for an order's second charge.
 	Separator string
-	// DerivedDebits gives every direct debit a derived reference instead of the order ID. Another system may use the
-	// same order ID, and if the provider returns passback metadata only for paid trades, payonce could reverse that
-	// system's debit by mistake.
+	// DerivedDebits gives every direct debit a derived reference instead of the order ID. It is for a provider that
+	// returns passback metadata only for paid trades. There, payonce could not tell its own unpaid debit from another
+	// system's debit with the same order ID, and might reverse the wrong one.
 	DerivedDebits bool
 }
 
@@ -67,7 +68,8 @@ const maxMark = 128
 
 var marks = regexp.MustCompile(`^(ch_[0-9a-f]{32})(?:\.([A-Za-z0-9_-]+))?$`)
 
-// String encodes the metadata in characters that no encoding changes. It omits an order ID that is too long.
+// String encodes the metadata in URL-safe ASCII, so that escaping and charset conversion leave it unchanged. It omits
+// an order ID that is too long.
 func (m Mark) String() string {
 	with := m.ChargeID + "." + base64.RawURLEncoding.EncodeToString([]byte(m.OrderID))
 	if m.OrderID == "" || len(with) > maxMark {

@@ -16,9 +16,9 @@ type Policy struct {
 	// ChargeWindow and RefundWindow are the in-flight windows. During this time, a direct debit or a refund with an
 	// unknown result may still take effect, and "not found" proves nothing.
 	ChargeWindow, RefundWindow time.Duration
-	// LostRefundWait applies after the database has lost commits. It is how long a refund request whose row was lost
-	// may still take to reach the provider. It can be shorter than RefundWindow, which also allows for a provider that
-	// completes a failed request later.
+	// LostRefundWait is how long a refund request may take to reach the provider. It matters after the database has
+	// lost commits, when a refund may be in flight although its row is gone. It can be shorter than RefundWindow,
+	// which must also cover a provider that completes a failed request later.
 	LostRefundWait time.Duration
 	// ResendCharge and ResendRefund say that the provider de-duplicates a request by its
 	// reference, so that it may be sent again within the window.
@@ -32,20 +32,22 @@ type Policy struct {
 	// BankDebits says that a buyer can use a payment page to start a bank debit, whose money takes days to arrive. No
 	// direct debit is sent for an order with such a page until the provider has confirmed that the page is closed.
 	BankDebits bool
-	// CancelRefunds means that a cancel refunds any payment that exists under its reference when the cancel arrives.
-	// ReportsCancelRefunds means that a webhook reports this as a full refund. `make generate` copies both into the SQL
-	// function list_providers.
+	// CancelRefunds means that cancelling a charge refunds it if the buyer has paid by the time the cancel arrives.
+	// ReportsCancelRefunds means that the provider then sends a webhook for a full refund. `make generate` copies both
+	// fields into the SQL function list_providers.
 	CancelRefunds, ReportsCancelRefunds bool
 	// RefundGap is the least time between two refunds of one payment.
 	RefundGap time.Duration
-	// FailedRefundsPerSecond limits refund calls while they fail. Zero: no limit.
+	// FailedRefundsPerSecond is how many refund calls may fail per second before payonce pauses its refund calls. Zero
+	// means no limit.
 	FailedRefundsPerSecond int
-	// QueriesPerSecond limits the reconciler's calls, per server. Zero: the provider publishes none.
+	// QueriesPerSecond limits each server's background calls to one account, such as those of the reconciler and of
+	// recovery. Zero means that the provider publishes no limit, so a default applies.
 	QueriesPerSecond int
-	// Currencies are the only ones that the provider accepts. It is empty if the provider accepts many.
+	// Currencies lists every currency that the provider accepts. It is left empty if the provider accepts many.
 	Currencies []string
-	// ReferenceMethods lists the payment methods whose merchant references have another format than the default
-	// method's, with one method for each format.
+	// ReferenceMethods is for a provider whose reference format depends on the payment method. It names one method for
+	// each format other than the default, so that recovery can search for a lost charge in every format.
 	ReferenceMethods []string
 }
 

@@ -55,7 +55,8 @@ var finalRefundFailures = []RefundFailure{
 	RefundExpiredCard, RefundLostCard, RefundTooLate, RefundAlreadyMade, RefundTooLarge, RefundFullOnly, RefundDisputed,
 }
 
-// MayBeRepaid reports whether a refund failed because the buyer may have this money already.
+// MayBeRepaid reports whether the failure suggests that the buyer already has the money back, through an earlier
+// refund or a dispute.
 func (f RefundFailure) MayBeRepaid() bool {
 	return f == RefundAlreadyMade || f == RefundTooLarge || f == RefundDisputed
 }

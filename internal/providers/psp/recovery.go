@@ -8,8 +8,9 @@ import (
 // EventLister is a Provider that can list what happened on its account, for recovery after
 // the database lost commits.
 type EventLister interface {
-	// ListEvents calls apply for each payment, refund and dispute since a time, oldest first. Each event has the same
-	// form and Key as its webhook. It stops at the first error. Its calls go through RetryListCall or ReadListEntry.
+	// ListEvents calls apply for each payment, refund and dispute since a time, oldest first, and stops at the first
+	// error. Each event has the same form as its webhook, and normally the same Key. An implementation must make its
+	// provider calls through RetryListCall or ReadListEntry.
 	ListEvents(ctx context.Context, since time.Time, apply func(Notification) error) error
 	// ListLag is how long an event may take to appear in the list.
 	ListLag() time.Duration
@@ -18,8 +19,8 @@ type EventLister interface {
 // DebitLister is a Provider that creates an object for each direct debit before it can move money. Closing
 // that object stops a debit whose request is still in flight.
 type DebitLister interface {
-	// ListDebits returns the direct debits with passback metadata that were created since a time, and that
-	// are paid or can still be paid, oldest first. Unlike the event list, this list must not lag.
+	// ListDebits returns the direct debits created since a time, oldest first. It includes only those that have
+	// passback metadata and are paid or can still be paid. Unlike the event list, this list must not lag.
 	ListDebits(ctx context.Context, since time.Time) ([]Trade, error)
 }
 

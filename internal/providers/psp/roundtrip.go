@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Verifiable is a provider that payonce verify can test. Every adapter implements it.
+// Verifiable is a provider that the command `payonce verify` can test. Every adapter implements it.
 type Verifiable interface {
 	Provider
 	Checker
@@ -14,28 +14,29 @@ type Verifiable interface {
 	PlanRoundTrip(ctx context.Context, method string) RoundTrip
 }
 
-// RoundTrip is what differs between the providers in a test payment.
+// RoundTrip holds the provider-specific details of the test payment that `payonce verify` makes.
 type RoundTrip struct {
 	// Live means that real money may move. It is false only if the settings are certainly those of a sandbox.
 	Live bool
-	// Paid has the amount, method and fields of the payment. Its currency is empty if no default suits all
-	// accounts. Unpaid has the method and fields of a charge that waits for its buyer.
+	// Paid is the test charge that gets paid. Its currency is empty if no default suits all accounts. Unpaid has the
+	// method and fields of a second test charge, which nobody pays.
 	Paid, Unpaid ChargeRequest
-	// NeedsShop means that Paid gives no QR code or link: only the shop's own app or page can complete it.
+	// NeedsShop means that the Paid charge returns no QR code or link, so only the shop's own app or page can complete
+	// it.
 	NeedsShop bool
 	// PaymentCode is set if the buyer pays by showing a payment code. Paid then has a placeholder for the code.
 	PaymentCode *PaymentCodeTest
 	// WebhookURLs are where the provider is known to send its webhooks.
 	WebhookURLs []string
-	// WebhookAdvice says what to change if the server rejects them.
+	// WebhookAdvice says what to change if the payonce server rejects the provider's webhooks.
 	WebhookAdvice string
 	// Advice says what to change after a charge or refund was rejected with one of these codes.
 	Advice map[string]string
 	// NoClose and NoRefundWebhook explain why the close step or the refund webhook step does not apply to the provider.
 	// NoStatement explains why this account cannot download a statement.
 	NoClose, NoRefundWebhook, NoStatement string
-	// DoubtfulList explains why this account's event list may fail or lack a payment even though the account is set up
-	// correctly.
+	// DoubtfulList is set if this account's event list may fail or miss a payment despite correct settings. It gives
+	// the reason.
 	DoubtfulList string
 	// StatementAge is the age in days of the newest statement that can be requested.
 	StatementAge int
@@ -44,7 +45,8 @@ type RoundTrip struct {
 	Assumptions    []Assumption
 }
 
-// PaymentCodeTest describes a method that debits a payment code, sends no payment webhook, and ends a charge by a reversal.
+// PaymentCodeTest describes a payment method that debits the buyer's payment code. Such a method sends no payment
+// webhook, and its charges are ended by a reversal.
 type PaymentCodeTest struct {
 	// Field is the request field that takes the code.
 	Field string
@@ -61,7 +63,8 @@ type RefundedPayment struct {
 	From, Until time.Time
 }
 
-// Assumption is provider behavior that an adapter relies on, and that a refunded payment can confirm.
+// Assumption is provider behavior that an adapter relies on. `payonce verify` tests it after refunding the test
+// payment.
 type Assumption struct {
 	Name, Claim string
 	// Do is the advice to show if the assumption turns out to be false and a setting can be the cause.

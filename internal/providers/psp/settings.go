@@ -31,7 +31,7 @@ func (s Setting) Keys() []string {
 // Settings reads the configuration of one provider account from any source. It collects
 // errors, so that the user sees all of them at once.
 type Settings struct {
-	// Name translates a key into its name in the source, which errors use too.
+	// Name translates a key into its name in the source, such as an environment variable. Errors use that name.
 	Name func(key string) string
 	// Lookup returns the value of a name, or "" if it is not set.
 	Lookup func(name string) string

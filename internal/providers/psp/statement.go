@@ -16,8 +16,8 @@ type Statements interface {
 	// StatementReports names the files that the provider has for a day. The first
 	// one lists the payments.
 	StatementReports() []string
-	// Statement writes the provider's file for a day, of which only the date is used. After an error, the
-	// output must be discarded.
+	// Statement writes the provider's file for a day. The time of day in the argument day is ignored. After an error,
+	// the output must be discarded.
 	Statement(ctx context.Context, report string, day time.Time, into io.Writer) error
 }
 
@@ -31,11 +31,11 @@ var (
 	// ErrStatementLater means that the statement is not available yet and may never be. The download should
 	// be retried.
 	ErrStatementLater = errors.New("the provider has not published it yet")
-	// ErrStatementAbsent is an ErrStatementLater that may be permanent, because the provider also responds this way
-	// for a day without transactions.
+	// ErrStatementAbsent wraps ErrStatementLater. It means that the provider's response is ambiguous: either the
+	// statement is not ready, or the day had no transactions and will never have a statement.
 	ErrStatementAbsent = fmt.Errorf("%w, or the day had no transactions", ErrStatementLater)
-	// ErrStatementBusy is an ErrStatementLater that says nothing about the day: the provider is overloaded or limits
-	// our rate, so a request for another day should wait too.
+	// ErrStatementBusy wraps ErrStatementLater. It means that the provider is overloaded or limits our rate, so
+	// requests for other days should wait too.
 	ErrStatementBusy error = statementBusyError{}
 	// ErrStatementEmpty means that the account had no transactions on that day.
 	ErrStatementEmpty = errors.New("the provider moved nothing on that day")

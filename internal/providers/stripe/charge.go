@@ -47,13 +47,16 @@ func (p *Provider) offer(ctx context.Context, request psp.ChargeRequest) psp.Res
 	})
 }
 
-// repeatTime is how long after its first request a charge may be repeated.
+// repeatTime is how long after its first request a charge may be resent. createOrFind searches this far back for an
+// object that an earlier request created.
 const repeatTime = time.Hour
 
-// createOrFind creates the intent or Checkout Session that the buyer pays on a page. The object may exist even though
-// the call fails: its idempotency key may have a stored 500 response, may have been used with other parameters, or may
-// be held by a hanging request. Stripe's list is therefore searched before the next key is used. A duplicate object
-// moves no money, because no buyer ever receives it.
+// createOrFind creates the intent or Checkout Session that the buyer pays on a page.
+//
+// An idempotency key can be unusable: Stripe has stored a 500 for it, it was used with other parameters, or a hanging
+// request holds it. In each case an earlier request may have created the object, so createOrFind searches for the
+// object before it tries the next key. If it still creates a duplicate, the buyer receives only one of the two, so the
+// other moves no money.
 func (p *Provider) createOrFind(
 	ctx context.Context, request psp.ChargeRequest, create func(key *string) (psp.Result, error),
 ) psp.Result {
@@ -120,8 +123,8 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 		next := limitOf(intent.PaymentIntent).other()
 		p.prefersAllowedTypes.Store(next == allowedTypes)
 		if request.Fallback == "" {
-			// No money has moved. An intent's parameters cannot be changed, so a new charge must create an intent with
-			// the other cardLimit.
+			// The confirmation token does not match the intent's cardLimit, and no money has moved. An intent's
+			// cardLimit cannot be changed, so ask the caller for a new charge with the other cardLimit.
 			result.Verdict, result.Invalid, result.Repeated, result.Fallback = psp.Transient, nil, true, string(next)
 			return result
 		}
@@ -158,10 +161,12 @@ const (
 	describeTime = 5 * time.Second
 )
 
-// describe adds the request's details to the intent, for the receipt, the dashboard and Stripe's fraud rules. This is a
-// separate call because recovery must repeat the create call with identical parameters, and knows only the psp.Trade.
-// If the description cannot be set, the payment goes ahead. If the customer is unknown, the payment fails before any
-// money moves.
+// describe adds the request's details to the intent, for the receipt, the dashboard and Stripe's fraud rules. They are
+// not part of the create call, because recovery must repeat that call with identical parameters and knows only the
+// psp.Trade.
+//
+// If the call fails and had only a description to set, the payment goes ahead. If it had a customer, receipt email or
+// shipping address, describe returns the failure, and the charge stops before any money moves.
 func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRequest) *psp.Result {
 	params := sdk.PaymentIntentUpdateParams{
 		Description: optional(cut(request.Subject, maxDescription)), ReceiptEmail: receiptEmail(request.Fields),

@@ -242,8 +242,8 @@ func TestIdempotencyKeys(t *testing.T) {
 	require.Equal(t, "pm_card_visa", s.requests()[1].form.Get("payment_method"))
 }
 
-// A charge that began under schema version 3 is found and reported by the idempotency key and
-// metadata that payonce used then.
+// An older payonce (schema version 3) used different idempotency keys and metadata. The adapter still finds and
+// reports a charge that such a version began.
 func TestChargeOfAnOlderProgram(t *testing.T) {
 	t.Parallel()
 	old := strings.Replace(intentJSON("pi_1", "succeeded"), metadata, `{"order_id":"order-1","attempt":"1"}`, 1)
@@ -309,8 +309,8 @@ func TestKeptFailures(t *testing.T) {
 	require.Len(t, s.requests(), 8, "and no further")
 }
 
-// A status query never cancels an intent, because the buyer may be typing or looking for
-// another card.
+// A status query does not cancel an intent that the buyer can still pay, because the buyer may be typing or looking
+// for another card.
 func TestInquiriesCancelNothing(t *testing.T) {
 	t.Parallel()
 	provider, simulator, server := setup(t, func(_ *stripe.Config, o *pspsim.Options) { o.ManualBuyer = true })
@@ -377,8 +377,8 @@ func TestIntentStatuses(t *testing.T) {
 	}
 }
 
-// Only a cancelled intent can never be paid. If the cancel fails, Close reports that the
-// intent was paid or is still payable.
+// An unpaid intent stays payable until it is cancelled. If the cancel call fails, Close reads the intent again, and
+// reports it as closed only if it is cancelled.
 func TestCloseIntents(t *testing.T) {
 	t.Parallel()
 	refused := problem(http.StatusBadRequest, "invalid_request_error", "payment_intent_unexpected_state")

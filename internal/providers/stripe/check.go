@@ -36,7 +36,8 @@ const (
 // every settlement currency.
 var probeAmount = money.Money{Amount: 1000, Currency: "USD"}
 
-// Check implements psp.Checker. It uses each permission that a restricted key needs.
+// Check implements psp.Checker. It tests each permission that payonce needs, because a restricted API key may lack
+// some.
 func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	var troubles []psp.Trouble
 	for _, probe := range []struct {
@@ -91,7 +92,7 @@ func ignoreMissing[T any](_ T, err error) error {
 	return err
 }
 
-// probeIntents creates and cancels an intent. It has no metadata, so servers ignore its events.
+// probeIntents creates and cancels an intent. The intent has no metadata, so payonce ignores its webhooks.
 func (p *Provider) probeIntents(ctx context.Context) error {
 	intent, err := p.client.V1PaymentIntents.Create(ctx, &sdk.PaymentIntentCreateParams{
 		Amount: sdk.Int64(probeAmount.Amount), Currency: sdk.String(strings.ToLower(probeAmount.Currency)),
@@ -152,8 +153,8 @@ func (p *Provider) listEndpoints(ctx context.Context) (ours []*sdk.WebhookEndpoi
 	return ours, nil
 }
 
-// checkEndpoints inspects the webhook endpoints. A restricted key may lack that permission, which is not
-// reported, because a server does not need it.
+// checkEndpoints inspects the account's webhook endpoints. A restricted key may lack the permission to list them. That
+// is not reported as a problem, because payonce does not need the permission to take payments.
 func (p *Provider) checkEndpoints(ctx context.Context) []psp.Trouble {
 	endpoints, err := p.listEndpoints(ctx)
 	if err == nil && len(endpoints) == 0 {

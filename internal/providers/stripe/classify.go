@@ -19,7 +19,7 @@ const (
 	codeUnauthenticated = string(sdk.ErrorCodePaymentIntentAuthenticationFailure)
 )
 
-// verdicts are the outcomes of a charge and of a refund. Zero is in doubt.
+// verdicts says what an error means for a charge and for a refund. A field that is not set means psp.InDoubt.
 type verdicts struct{ charge, refund psp.Verdict }
 
 var (
@@ -27,8 +27,8 @@ var (
 	notProcessed = verdicts{charge: psp.Transient, refund: psp.Transient}
 )
 
-// statuses classify an error by its HTTP status (docs.stripe.com/error-low-level), so that an error code that
-// Stripe adds later needs no entry in codes. Any other status is in doubt.
+// statuses classifies an error by its HTTP status (docs.stripe.com/error-low-level), which also covers error codes
+// that Stripe adds later. A status that is not listed leaves the result in doubt.
 var statuses = map[int]verdicts{
 	http.StatusBadRequest:      rejected,
 	http.StatusPaymentRequired: rejected,
@@ -38,7 +38,7 @@ var statuses = map[int]verdicts{
 	http.StatusTooManyRequests: notProcessed,
 }
 
-// codes are the exceptions to statuses (docs.stripe.com/error-codes).
+// codes lists the error codes whose meaning overrides that of the HTTP status (docs.stripe.com/error-codes).
 var codes = map[sdk.ErrorCode]verdicts{
 	// Another request holds the key or the object.
 	sdk.ErrorCodeIdempotencyKeyInUse: {},

@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// maxUnits is the largest card amount, twelve digits. Lower card limits and the account's minimum are left to
-// Stripe, which rejects such a charge without moving money
+// maxUnits is the largest amount that Stripe accepts for any card: twelve digits. Some cards have a lower limit, and
+// each account has a minimum. payonce checks neither, because Stripe rejects such a charge without moving money
 // (docs.stripe.com/currencies#minimum-and-maximum-charge-amounts).
 const maxUnits = 999_999_999_999
 
@@ -79,7 +79,7 @@ func units(m money.Money) (int64, error) {
 	return scaled(m.Amount, times, by)
 }
 
-// minor converts from Stripe's units and spelling of the currency.
+// minor converts an amount in Stripe's units to our minor units, and Stripe's lower-case currency code to upper case.
 func minor(amount int64, stripeCurrency string) (money.Money, error) {
 	currency := strings.ToUpper(stripeCurrency)
 	times, by, err := ratio(currency)

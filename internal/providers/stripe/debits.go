@@ -58,7 +58,7 @@ func (p *Provider) belongsToPage(ctx context.Context, intentID string) (found bo
 		found = true
 		return page[len(page)-1].ID, nil
 	})
-	if hasStatus(err, http.StatusForbidden) { // a key that may not read sessions has created none
+	if hasStatus(err, http.StatusForbidden) { // a key without access to sessions cannot have created any
 		return false, nil
 	}
 	return found, err

@@ -15,9 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// disputeEvents maps each dispute status to an event
-// (docs.stripe.com/api/disputes/object). The statuses of an inquiry mean that no
-// money was withdrawn.
+// disputeEvents maps each dispute status to an event (docs.stripe.com/api/disputes/object). The warning_* statuses
+// belong to a bank's inquiry, which withdraws no money.
 var disputeEvents = map[sdk.DisputeStatus]psp.Event{
 	sdk.DisputeStatusWarningNeedsResponse: psp.EventBankInquiry,
 	sdk.DisputeStatusWarningUnderReview:   psp.EventBankInquiry,
@@ -28,9 +27,8 @@ var disputeEvents = map[sdk.DisputeStatus]psp.Event{
 	sdk.DisputeStatusLost:                 psp.EventDisputeLost,
 }
 
-// parseDispute reports a dispute's present state, because events arrive in any order.
-// A restricted key may not read disputes; in that case the state in the event is
-// reported, with the event's time.
+// parseDispute fetches a dispute and reports its present state, because events arrive in any order. If the API key
+// lacks the permission to read disputes, it reports the state in the event, with the event's time.
 func (p *Provider) parseDispute(ctx context.Context, ignored psp.Notification, event sdk.Event) (psp.Notification, error) {
 	dispute := &sdk.Dispute{}
 	if err := json.Unmarshal(event.Data.Raw, dispute); err != nil {

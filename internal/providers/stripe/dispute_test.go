@@ -44,8 +44,7 @@ func TestDisputes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			// The API key may not read disputes, so the state in the event is
-			// used.
+			// The API key lacks the permission to read disputes, so the state in the event is used.
 			s := newServer(t, map[string][]told{
 				reads: {intent("succeeded")}, "GET /v1/disputes/du_1": {problem(http.StatusForbidden, "invalid_request_error", "")},
 			})

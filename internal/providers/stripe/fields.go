@@ -121,7 +121,8 @@ func isEmailAddress(text string) bool {
 	return err == nil && parsed.Address == text
 }
 
-// receiptEmail removes the spaces that a phone's keyboard or copying adds. It returns nil if there is no address.
+// receiptEmail returns the receipt's email address, or nil if there is none. It trims spaces, which phone keyboards
+// and pasting often add.
 func receiptEmail(fields map[string]string) *string {
 	return optional(strings.TrimSpace(fields[fieldReceipt]))
 }

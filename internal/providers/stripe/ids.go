@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// chargeIDs are what the dashboard, a receipt and a payout report show for a charge. A receipt has its number only
-// once it has been sent (docs.stripe.com/api/charges/object).
+// chargeIDs returns the IDs by which a person may search for a Stripe charge: those that the dashboard, a receipt and
+// a payout report show. A receipt has no number until it has been sent (docs.stripe.com/api/charges/object).
 func chargeIDs(charge *sdk.Charge) []string {
 	if charge == nil {
 		return nil

@@ -27,7 +27,7 @@ const (
 )
 
 const (
-	// keyTTL is how long an idempotency key is certainly stored. Stripe keeps it for at least 24 hours
+	// keyTTL is how long we rely on Stripe to remember an idempotency key. Stripe keeps it for at least 24 hours
 	// (docs.stripe.com/api/idempotent_requests).
 	keyTTL = 23 * time.Hour
 	// clockLeeway is how far Stripe's clock may be off ours.
@@ -52,8 +52,8 @@ func key(number string, generation int, step string) *string {
 	return sdk.String("payonce/" + number + "-" + step)
 }
 
-// isLegacyReference recognizes a charge of schema version 3, which had no merchant reference and used
-// ORDER/ATTEMPT instead.
+// isLegacyReference reports whether a reference has the form ORDER/ATTEMPT. An older payonce (schema version 3)
+// identified its charges in that form.
 func isLegacyReference(number string) bool { return strings.Contains(number, "/") }
 
 // metadata returns the metadata that links an intent to its charge.
@@ -65,7 +65,8 @@ func metadata(trade psp.Trade) map[string]string {
 	return map[string]string{metaOrder: trade.Mark.OrderID, metaCharge: trade.Number}
 }
 
-// readOwner parses what metadata wrote. It returns false for an object of another system on the account.
+// readOwner returns the charge that a Stripe object's metadata names. ours is false if the object belongs to another
+// system that shares the Stripe account.
 func readOwner(metadata map[string]string) (number string, mark psp.Mark, ours bool) {
 	mark = psp.Mark{OrderID: metadata[metaOrder], ChargeID: metadata[metaCharge]}
 	if mark.ChargeID != "" {
@@ -77,7 +78,7 @@ func readOwner(metadata map[string]string) (number string, mark psp.Mark, ours b
 // found is a PaymentIntent that belongs to a charge.
 type found struct {
 	*sdk.PaymentIntent
-	// generation is the intent's position among the charge's intents, counted from 1.
+	// generation says which of the charge's idempotency keys created the intent, counted from 1.
 	generation int
 }
 
@@ -90,9 +91,11 @@ func intentParams(trade psp.Trade) (*sdk.PaymentIntentCreateParams, error) {
 	}, err
 }
 
-// open creates the intent of a card charge, or finds the existing one: the same key returns the same intent. A replayed
-// response is stale, so the intent is then read again. The argument limit applies only to a new intent. All other
-// parameters depend only on the psp.Trade, so that recovery can repeat the call after a lost response.
+// open creates the intent of a card charge. If the intent exists, the same idempotency key makes Stripe replay its
+// first response. That response is stale, so open then reads the intent again.
+//
+// The argument limit applies only to a new intent. All other parameters depend only on the psp.Trade, so that recovery
+// can repeat the call after a lost response.
 func (p *Provider) open(ctx context.Context, trade psp.Trade, limit cardLimit) (found, error) {
 	params, err := intentParams(trade)
 	if err != nil {
@@ -126,7 +129,7 @@ func (p *Provider) retrieve(ctx context.Context, id string) (*sdk.PaymentIntent,
 		return nil, errors.New("stripe: the response names no payment intent")
 	}
 	intent, err := p.client.V1PaymentIntents.Retrieve(ctx, id, &sdk.PaymentIntentRetrieveParams{Expand: []*string{sdk.String("latest_charge")}})
-	if hasStatus(err, http.StatusForbidden) { // a restricted key may not read charges
+	if hasStatus(err, http.StatusForbidden) { // a restricted key may lack the permission to read charges
 		return p.client.V1PaymentIntents.Retrieve(ctx, id, nil)
 	}
 	return intent, err

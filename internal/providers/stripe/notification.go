@@ -136,10 +136,12 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 	}
 	n.Event, n.Number, n.Mark, n.TradeNo, n.Money = psp.EventPaid, number, mark, intent.ID, received
 	n.PaidAt, n.SavedMethod = eventTime(event), savedMethod(&intent)
-	// A bank debit succeeds days after the buyer submitted it, and only Stripe's charge object has the submission time.
-	// If looking that object up fails, the payment is still reported, without a time. The exception is a payment that
-	// saved its payment method. Only the charge object shows whether order_confirmation can name that method, so a
-	// failed look-up makes Stripe redeliver the webhook.
+	// A bank debit succeeds days after the buyer submitted it. Only Stripe's charge object has the submission time, so
+	// that object is fetched. If the fetch fails, the payment is normally reported without a time.
+	//
+	// The exception is a payment that saved its payment method. The merchant webhook order_confirmation names a saved
+	// method only if it is a card, and only the charge object shows that. For such a payment, a temporary failure is
+	// returned as an error, so that Stripe redelivers the webhook.
 	if !allowsOnlyCards(&intent) {
 		n.PaidAt = time.Time{}
 		if !psp.IsRecorded(ctx, number) {
@@ -163,10 +165,11 @@ func eventTime(event sdk.Event) time.Time {
 	return time.Unix(event.Created, 0)
 }
 
-// parseUnpaidIntent closes the charge of a cancelled intent. Any other status may be out of date, and so only triggers
-// a query. Two kinds of cancelled intent also trigger only a query. The first is an intent from schema version 3, whose
-// attempt may have continued with another intent. The second is a declined off-session intent, whose event lacks the
-// decline's code and advice.
+// parseUnpaidIntent handles an event about an intent that has not been paid. A cancelled intent closes its charge. Any
+// other status may be out of date, so at most it makes payonce query the charge.
+//
+// Two kinds of cancelled intent also lead to a query instead. An attempt from schema version 3 may have continued with
+// another intent. For a declined off-session intent, the event lacks the decline's code and advice.
 func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	var intent sdk.PaymentIntent
 	if err := json.Unmarshal(object, &intent); err != nil {

@@ -113,8 +113,7 @@ func TestRefundEvents(t *testing.T) {
 		"failed":    {"refund.failed", refundJSON("r1", "failed"), psp.EventRefundFailed},
 		"cancelled": {"refund.updated", refundJSON("r1", "canceled"), psp.EventRefundFailed},
 		"under way": {"refund.created", refundJSON("r1", "pending"), psp.EventRefundPending},
-		// This is the only event that an endpoint with an API version before
-		// 2024-10-28 gets.
+		// An endpoint with an API version before 2024-10-28 gets charge.refund.updated instead of the refund.* events.
 		"failed, an older endpoint": {"charge.refund.updated", refundJSON("r1", "failed"), psp.EventRefundFailed},
 		"later, an older endpoint":  {"charge.refund.updated", refundJSON("r1", "succeeded"), psp.EventRefundPartial},
 	} {

@@ -27,7 +27,8 @@ func TestCloseLeavesBankDebitAlone(t *testing.T) {
 		require.True(t, result.Debiting)
 
 		require.NoError(t, simulator.Act("stripe", method, "debit_fails"))
-		// Released versions stored the intent's id once a session was complete.
+		// For a complete session, earlier versions of payonce stored the intent's ID instead of the session's. Query
+		// must work with both.
 		trades := simulator.Trades()
 		for _, known.TradeNo = range []string{known.TradeNo, trades[len(trades)-1].TradeNo} {
 			result = provider.Query(t.Context(), known)

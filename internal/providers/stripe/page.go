@@ -43,7 +43,8 @@ func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.
 	})
 }
 
-// maxProductName is in characters. Stripe's specification allows more, but integrations report this limit.
+// maxProductName limits a product name, in characters. Stripe's specification allows more, but other integrations
+// report that Stripe enforces this limit.
 const maxProductName = 250
 
 // productNames returns each product name that the charge's session may have been created with. Earlier versions of
@@ -93,7 +94,7 @@ func (p *Provider) readPage(ctx context.Context, id string) psp.Result {
 	params := &sdk.CheckoutSessionRetrieveParams{}
 	params.AddExpand("payment_intent.latest_charge")
 	page, err := p.client.V1CheckoutSessions.Retrieve(ctx, id, params)
-	if hasStatus(err, http.StatusForbidden) { // a restricted key may not read charges
+	if hasStatus(err, http.StatusForbidden) { // a restricted key may lack the permission to read charges
 		params.Expand = []*string{sdk.String("payment_intent")}
 		page, err = p.client.V1CheckoutSessions.Retrieve(ctx, id, params)
 	}

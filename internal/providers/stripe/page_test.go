@@ -66,8 +66,8 @@ func TestCheckoutPage(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 4)
 }
 
-// If the buyer goes back and chooses another method, the page can no longer be paid,
-// even if the session's ID was lost.
+// Close expires the Checkout page, for example when the buyer goes back and chooses another method. This works even if
+// the session's ID was lost.
 func TestReplacedPageIsExpired(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, func(_ *stripe.Config, o *pspsim.Options) { o.ManualBuyer = true })

@@ -9,9 +9,9 @@ import (
 // chargeWindow is how long a create or confirm with an unknown result may still take effect.
 const chargeWindow = 10 * time.Minute
 
-// Policy implements psp.Provider. Stripe may complete a request after a 500 and states no limit
-// (docs.stripe.com/error-low-level). For a charge, cancelling the intent settles the outcome. A refund stays in doubt
-// for as long as Stripe stores its idempotency key.
+// Policy implements psp.Provider. Stripe may still complete a request after responding with 500, and states no time
+// limit for that (docs.stripe.com/error-low-level). payonce can end the doubt about a charge by cancelling its intent.
+// A refund stays in doubt for the 24 hours that Stripe stores its idempotency key.
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
 		ChargeWindow: chargeWindow, RefundWindow: 24 * time.Hour, ResendCharge: true, ResendRefund: true,

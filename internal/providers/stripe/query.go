@@ -84,8 +84,8 @@ func creationRange(trade psp.Trade) *sdk.RangeQueryParams {
 	return created
 }
 
-// belongsTo compares an intent's metadata with the charge. In schema version 3, an attempt
-// could continue with the intent of an earlier one, so only the order is compared there.
+// belongsTo reports whether an intent's metadata names the charge. If the metadata has no charge ID, only the order ID
+// is compared. Such an intent is from schema version 3, in which an attempt could reuse an earlier attempt's intent.
 func belongsTo(trade psp.Trade, intent *sdk.PaymentIntent) bool {
 	if trade.Mark.OrderID == "" && !isLegacyReference(trade.Number) { // a look-up by Stripe's ID; the caller checks the metadata
 		return true

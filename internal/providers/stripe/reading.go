@@ -20,7 +20,8 @@ func startReading(ctx context.Context) context.Context {
 	return context.WithValue(ctx, readingKey{}, &reading{limiter: rate.NewLimiter(listRate, listRate)})
 }
 
-// waitForRateLimit delays the calls of a reading, including the look-ups for its entries.
+// waitForRateLimit applies the rate limit to a call that is made while a list is being read, whether it fetches a page
+// or looks up an entry. Other calls do not wait.
 func waitForRateLimit(ctx context.Context) error {
 	if r, ok := ctx.Value(readingKey{}).(*reading); ok {
 		return r.limiter.Wait(ctx)

@@ -21,7 +21,8 @@ var (
 
 const (
 	listCallTime = 30 * time.Second
-	// listRate is in calls per second. One endpoint allows 25, and the rest are left for charges.
+	// listRate limits the calls per second while a list is read. Stripe allows 25 per API endpoint, so 10 remain for
+	// charges.
 	listRate = 15
 	// listLag is an assumption: Stripe states no limit, and integrators report some seconds.
 	listLag = 30 * time.Second
@@ -34,8 +35,8 @@ var moneyEvents = []sdk.EventType{
 	sdk.EventTypeChargeDisputeFundsWithdrawn, sdk.EventTypeChargeDisputeFundsReinstated, sdk.EventTypeRadarEarlyFraudWarningCreated,
 }
 
-// ListEvents implements psp.EventLister. Stripe keeps events for 30 days, and a restricted key may not read them. If
-// the events are unavailable, it lists the payments and refunds themselves.
+// ListEvents implements psp.EventLister. Stripe keeps events for only 30 days, and a restricted key may lack the
+// permission to read them. In either case, ListEvents falls back to listing the payments and refunds themselves.
 func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
 	ctx = startReading(ctx)
 	created := &sdk.RangeQueryParams{GreaterThanOrEqual: max(1, since.Unix())}
@@ -78,9 +79,9 @@ func (p *Provider) listObjects(ctx context.Context, created *sdk.RangeQueryParam
 	})
 }
 
-// parseListed parses an event from Stripe's list, and skips an event that would be rejected with 400 as a webhook. One
-// unreadable event must not stop the list, because card payments wait until it has been read. The skipped event's money
-// still appears in the statement.
+// parseListed parses an event from Stripe's list. It skips an invalid event, which as a webhook would get 400. One
+// such event must not stop recovery, because card payments are held until the whole list has been read. The skipped
+// event's money still appears in the statement.
 func (p *Provider) parseListed(ctx context.Context, event *sdk.Event) (psp.Notification, error) {
 	if event == nil {
 		return psp.Notification{Event: psp.EventOther}, nil
@@ -96,9 +97,9 @@ func (p *Provider) parseListed(ctx context.Context, event *sdk.Event) (psp.Notif
 	})
 }
 
-// applyOldestFirst applies the events of a Stripe list, which comes newest first, in reverse order. It keeps only one
-// page in memory, plus the parsed notifications, which are much smaller. describe returns an item's ID, and its event
-// if it has one.
+// applyOldestFirst applies the events of a Stripe list, oldest first. Stripe lists the newest first, so all pages must
+// be read before any event is applied. To save memory, only the parsed notifications are kept, not the pages. describe
+// returns an item's ID, and its event if it has one.
 func applyOldestFirst[T any](
 	ctx context.Context, p *Provider, apply func(psp.Notification) error,
 	list func(context.Context, sdk.ListParams) *sdk.V1List[T], describe func(T) (string, *sdk.Event),
@@ -124,7 +125,8 @@ func applyOldestFirst[T any](
 	return nil
 }
 
-// readPages passes each page of a list to read, newest first. read never gets an empty page, and returns the ID of its last item.
+// readPages calls read for each non-empty page of a list, newest first. read must return the ID of the page's last
+// item.
 func readPages[T any](ctx context.Context, list func(context.Context, sdk.ListParams) *sdk.V1List[T], read func([]T) (string, error)) error {
 	for next, more := (sdk.ListParams{Limit: sdk.Int64(pageSize)}), true; more; {
 		var page *sdk.V1List[T]

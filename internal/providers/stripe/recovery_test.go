@@ -60,7 +60,8 @@ func TestListRepeatsOnlyItsFailedCalls(t *testing.T) {
 		return simulator.Requests()["stripe/query"] - before
 	}
 	usual, progress := countCalls(new(psp.ListProgress)), &psp.ListProgress{Retries: 2}
-	// The page fails once and is then read, after which the refund's look-up fails once.
+	// The faults apply to three calls in turn: the list call fails, its retry succeeds, and the refund's look-up
+	// fails.
 	for _, fault := range []string{"error_before", "delay", "error_before"} {
 		require.NoError(t, simulator.Arm(pspsim.Fault{Provider: "stripe", Op: "query", Fault: fault, DelayMS: 1}))
 	}
@@ -68,7 +69,8 @@ func TestListRepeatsOnlyItsFailedCalls(t *testing.T) {
 	require.Equal(t, 1, countCalls(progress), "a second reading needs only the page")
 }
 
-// Each look-up is held until all of them have arrived, which never happens if they are made one at a time.
+// A relay holds each look-up of an intent until all of them have arrived. The test therefore fails if the adapter
+// makes them one at a time.
 func TestListLooksUpConcurrentlyAndReadsEachObjectOnce(t *testing.T) {
 	t.Parallel()
 	const orders = 4

@@ -56,9 +56,9 @@ func (p *Provider) resolveRefundError(ctx context.Context, request psp.RefundReq
 	return failure
 }
 
-// refundParams builds a refund's parameters. Its idempotency key marks where the order ID ends, because
-// both IDs may contain slashes and two refunds must not share a key. Released versions sent the same key
-// and parameters, so neither may change.
+// refundParams builds a refund's parameters. The idempotency key includes the order ID's length. Without it, two
+// refunds could get the same key, because order IDs and refund IDs may contain slashes. The key and parameters must
+// never change, because a retry must match what an earlier version of payonce sent.
 func refundParams(request psp.RefundRequest, amount int64) *sdk.RefundCreateParams {
 	step := fmt.Sprintf("payonce-refund/1/%d/%s/%s", len(request.Trade.Mark.OrderID), request.Trade.Mark.OrderID, request.RefundID)
 	metadata := map[string]string{metaOrder: request.Trade.Mark.OrderID, metaRefund: request.RefundID}
@@ -94,9 +94,9 @@ func (p *Provider) findPaidIntent(ctx context.Context, trade psp.Trade) (string,
 	}
 }
 
-// QueryRefund implements psp.Provider. It finds the refund by Stripe's ID if that is known, and otherwise
-// by our reference. Released versions reused references, so among several matches it prefers a refund
-// that has not failed.
+// QueryRefund implements psp.Provider. It finds the refund by Stripe's ID if that is known, and otherwise by our
+// reference. Several refunds can match, because earlier versions of payonce reused references. In that case it prefers
+// a refund that has not failed.
 func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	intentID, failure := p.findPaidIntent(ctx, request.Trade)
 	if failure != nil {

@@ -13,9 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// parseRefund reports the state of a refund. The payment intent decides whether the refund
-// is ours, because any program on the account may use the same names in a refund's
-// metadata.
+// parseRefund reports the state of a refund. Whether the refund is ours is decided by its intent's metadata. The
+// refund's own metadata proves nothing, because other systems on the account may use the same keys.
 func (p *Provider) parseRefund(ctx context.Context, ignored psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	refund := &sdk.Refund{}
 	if err := json.Unmarshal(object, refund); err != nil {
@@ -92,15 +91,15 @@ func isOpenRefund(refund *sdk.Refund) bool {
 	return refund.Status == sdk.RefundStatusPending || refund.Status == sdk.RefundStatusRequiresAction
 }
 
-// reportRefund adds a refund to an event of its charge. A refund made in the dashboard has
-// no merchant reference, so Stripe's ID identifies it.
+// reportRefund fills in n, which already identifies the charge, with a refund's details. A refund made in the
+// dashboard has no merchant reference, so Stripe's ID identifies it.
 func reportRefund(n psp.Notification, refund *sdk.Refund) (psp.Notification, error) {
 	switch refund.Status {
 	case sdk.RefundStatusSucceeded:
 		n.Event = psp.EventRefundPartial
 	case sdk.RefundStatusPending, sdk.RefundStatusRequiresAction:
-		// This uses a separate key, because a released version ignored such events but may
-		// have stored the event's own key.
+		// A pending refund gets a de-duplication key of its own. An earlier version of payonce ignored such events but
+		// may have stored their usual key, which would make this event look like a duplicate.
 		n.Event, n.Key = psp.EventRefundPending, "webhook:stripe:"+refund.ID+":pending"
 	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
 		n.Event, n.Code = psp.EventRefundFailed, cmp.Or(string(refund.FailureReason), string(refund.Status))

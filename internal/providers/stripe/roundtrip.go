@@ -17,8 +17,8 @@ var advice = map[string]string{
 	"balance_insufficient":  "add funds to the Stripe balance",
 }
 
-// PlanRoundTrip implements psp.Verifiable. The amount is above Stripe's minimum in every settlement currency,
-// which US$0.50 is not (docs.stripe.com/currencies).
+// PlanRoundTrip implements psp.Verifiable. The test payment is US$1.00, because US$0.50 is below Stripe's minimum in
+// some settlement currencies (docs.stripe.com/currencies).
 func (p *Provider) PlanRoundTrip(ctx context.Context, method string) psp.RoundTrip {
 	page := psp.ChargeRequest{Method: methodCheckout, Fields: map[string]string{fieldReturnURL: dashboardURL}}
 	trip := psp.RoundTrip{

@@ -43,8 +43,9 @@ func allowsOnlyCards(intent *sdk.PaymentIntent) bool {
 	return !slices.ContainsFunc(intent.PaymentMethodTypes, func(method string) bool { return method != methodCard })
 }
 
-// savedMethod returns the ID of the card that an intent has saved, or "". A renewal can charge only a card. If the
-// buyer could choose among payment method types, only the expanded charge shows the type.
+// savedMethod returns the ID of the card that an intent has saved, or "". Other saved methods are ignored, because a
+// renewal can charge only a card. If the intent allowed several method types, only its expanded charge object shows
+// which type the buyer used.
 func savedMethod(intent *sdk.PaymentIntent) string {
 	charge := intent.LatestCharge
 	isCard := allowsOnlyCards(intent) || charge != nil && charge.PaymentMethodDetails != nil && charge.PaymentMethodDetails.Type == methodCard
@@ -54,31 +55,32 @@ func savedMethod(intent *sdk.PaymentIntent) string {
 	return intent.PaymentMethod.ID
 }
 
-// passingDeclines are the error and decline codes after which the same card may work later
-// (docs.stripe.com/declines/codes). After any other code, the buyer must act first, because a needless email costs less
-// than debiting a card whose holder has revoked consent.
+// passingDeclines are the temporary error and decline codes: the same card may work later
+// (docs.stripe.com/declines/codes). After any other code, even an unknown one, the buyer must act first. Contacting a
+// buyer needlessly does less harm than debiting a card whose holder has revoked consent.
 var passingDeclines = []string{
 	"approve_with_id", "call_issuer", "card_decline_rate_limit_exceeded", "card_declined", "card_velocity_exceeded", "do_not_honor",
 	"duplicate_transaction", "generic_decline", "insufficient_funds", "issuer_not_available", "no_action_taken", "processing_error",
 	"reenter_transaction", "try_again_later", "withdrawal_count_limit_exceeded",
 }
 
-// mayPass reports whether a decline may be temporary: it has at least one code, and none of its codes rules out a
-// retry.
+// mayPass reports whether a decline may be temporary. The decline must have at least one code, and each of its codes
+// must be in passingDeclines.
 func mayPass(code, declineCode string) bool {
 	return slices.Contains(passingDeclines, cmp.Or(code, declineCode)) && slices.Contains(passingDeclines, cmp.Or(declineCode, code))
 }
 
-// isPassingError is mayPass for an error. A rejection by Stripe itself, for example of a detached card, is never
-// temporary.
+// isPassingError reports whether an error is a card decline that may be temporary. A rejection by Stripe itself, for
+// example of a detached card, is never temporary.
 func isPassingError(problem *sdk.Error) bool {
 	return problem != nil && problem.Type == sdk.ErrorTypeCard && mayPass(string(problem.Code), string(problem.DeclineCode))
 }
 
-// explainRefusal completes the result of a failed confirm call. If the buyer is present and Stripe rejects the request
-// without a code or a parameter, no bank was involved, so the result blames a request field. One such cause, a
-// confirmation token whose Stripe Elements had a different setupFutureUsage, can be recognized only by the error
-// message.
+// explainRefusal adds Stripe's advice or the invalid request field to the result of a failed confirm call.
+//
+// Stripe rejects some requests without naming a code or a parameter. No bank was involved in such a rejection, so if
+// the buyer is present, the result blames a request field. It blames setup_future_usage if the error message mentions
+// that field. This happens when the confirmation token came from Stripe Elements with a different setupFutureUsage.
 func explainRefusal(result psp.Result, err error, fields map[string]string) psp.Result {
 	var problem *sdk.Error
 	if !errors.As(err, &problem) {
@@ -96,10 +98,10 @@ func explainRefusal(result psp.Result, err error, fields map[string]string) psp.
 	return result.Blame(fieldMethod)
 }
 
-// addAdvice adds Stripe's advice to a decline (docs.stripe.com/declines/card#retrying-issuer-declines). Only an
-// off-session charge can end with NeedsBuyer, because a buyer who is present can simply enter another card. Stripe does
-// not always send advice, so an off-session charge may be retried only if its decline code is temporary and no advice
-// forbids a retry.
+// addAdvice adds Stripe's advice to a decline (docs.stripe.com/declines/card#retrying-issuer-declines). For an
+// off-session charge, it also sets NeedsBuyer unless the card may be retried. A retry needs a temporary decline code
+// (isPassing), and advice that is absent or try_again_later. An on-session charge never gets NeedsBuyer, because its
+// buyer can simply enter another card.
 func addAdvice(result psp.Result, advice string, offSession, isPassing bool) psp.Result {
 	if result.Verdict != psp.Terminal {
 		return result
@@ -124,9 +126,9 @@ func readAdvice(response *sdk.APIResponse) string {
 	return cmp.Or(body.Error.Advice, body.LastError.Advice)
 }
 
-// restoreDecline reads why a cancelled off-session intent was declined. payonce cancels a declined intent, which clears
-// the intent's last error. After a crash, only the intent's expanded charge still says whether the card may be tried
-// again.
+// restoreDecline adds the reason why a cancelled off-session intent was declined. payonce cancels a declined intent,
+// which clears the intent's last error. If payonce crashes before it stores the decline, only the intent's expanded
+// charge object still says whether the card may be tried again.
 func restoreDecline(result psp.Result, intent *sdk.PaymentIntent) psp.Result {
 	charge := intent.LatestCharge
 	if !wasOffSession(intent) || charge == nil || charge.Status != sdk.ChargeStatusFailed || charge.Outcome == nil {

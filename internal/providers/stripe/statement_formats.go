@@ -57,7 +57,8 @@ var statementFormats = []*statements.Format{
 	},
 }
 
-// newReportFormat describes a list of balance transactions, with its special columns.
+// newReportFormat returns the format of a report that lists balance transactions. special adds to or overrides the
+// columns that such reports share.
 func newReportFormat(
 	name string, coverage statements.Coverage, read func(statements.Row, *statements.Entry, *statements.Tally) error,
 	special map[statements.Field][]string, required ...statements.Field,
@@ -76,7 +77,7 @@ func newReportFormat(
 // feeTaxColumn is the tax within the fee. Only the files that Statement writes have it.
 const feeTaxColumn = "fee_details[tax]"
 
-// transactionKinds has both reporting categories and types
+// transactionKinds maps a row's reporting category or type, whichever the report has, to the kind of its entry
 // (docs.stripe.com/reports/balance-transaction-types).
 var transactionKinds = map[string]statements.Kind{
 	"charge": statements.Payment, "payment": statements.Payment,
@@ -88,8 +89,8 @@ var transactionKinds = map[string]statements.Kind{
 	"payout_failure": statements.Payout, "payout_cancel": statements.Payout,
 }
 
-// transactionSigns has the direction of payments and refunds. Stripe reverses them under
-// another category, so a row with the opposite sign must not count as a reversal.
+// transactionSigns gives the sign that an amount must have in each payment and refund category. Stripe lists a
+// reversal under a category of its own, so a row with the opposite sign was altered and is rejected.
 var transactionSigns = map[string]int{
 	"charge": 1, "payment": 1, "refund_failure": 1,
 	"refund": -1, "payment_refund": -1, "charge_failure": -1, "payment_failure_refund": -1,
@@ -123,8 +124,8 @@ func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally)
 		}
 	}
 	e.ZoneUnknown = !r.HasColumn("created_utc") // the file does not say which time zone the column "created" is in
-	// Detail gets one bit for each kind of information that the file has. The most important kind is the
-	// highest bit.
+	// If several reports list the same transaction, the entry with the highest Detail counts as the most exact. Each
+	// kind of information in the file sets one bit, and the most important kind sets the highest.
 	e.Detail = 1
 	for _, present := range []bool{!e.ZoneUnknown, r.Has(statements.PaidField), e.HasMark, r.Has(statements.TradeField), r.Has(statements.TaxField)} {
 		if e.Detail *= 2; present {

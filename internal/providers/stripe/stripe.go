@@ -66,8 +66,8 @@ type Provider struct {
 	// unclaimed means that the key belongs to a sandbox that Stripe's CLI created. Until somebody claims that sandbox,
 	// it has no dashboard in which the key can be edited.
 	unclaimed bool
-	// prefersAllowedTypes tells chooseLimit which cardLimit to use. It is learned from the last confirmation token that
-	// Stripe rejected.
+	// prefersAllowedTypes makes chooseLimit pick allowedTypes for a confirmation token. It is true if the last token
+	// that did not match its intent was used with namedTypes.
 	prefersAllowedTypes atomic.Bool
 }
 
@@ -109,9 +109,9 @@ const idempotencyKey = "Idempotency-Key"
 
 // wire is the SDK's transport. It adds the base URL's path, which the SDK does not support.
 //
-// It also stops net/http from retrying on a broken connection, which net/http does for requests with an
-// Idempotency-Key. Only the caller may decide to retry, within its deadline. net/http looks only for the
-// canonical spelling of the header, whereas servers ignore its case.
+// It also keeps net/http from resending a request when the connection breaks, because only the caller may decide to
+// retry. net/http resends requests that have an Idempotency-Key, but looks only for that exact spelling. wire
+// therefore writes the header's name in lower case, which makes no difference to Stripe.
 type wire struct {
 	next   http.RoundTripper
 	prefix string

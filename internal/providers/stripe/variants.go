@@ -10,10 +10,12 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// createWithVariants makes a create call with each variant of its parameters in turn, until Stripe accepts one under
-// the idempotency key. An unused key accepts the first variant. A used key accepts only the variant of its first
-// request, which an earlier version of payonce may have sent. A retry therefore always ends up with the charge's
-// original parameters, although they are not stored.
+// createWithVariants tries a create call with each variant of its parameters, all under the same idempotency key. It
+// stops at the first response that is not an idempotency error.
+//
+// If the key is new, Stripe accepts the first variant. If an earlier request used the key, perhaps from an earlier
+// version of payonce, Stripe accepts only that request's variant. A retry thus finds the charge's original parameters,
+// although payonce does not store them.
 func createWithVariants[Variant, Object any](create func(Variant) (Object, error), variants ...Variant) (object Object, err error) {
 	for _, variant := range variants {
 		object, err = create(variant)
@@ -25,17 +27,17 @@ func createWithVariants[Variant, Object any](create func(Variant) (Object, error
 	return object, err
 }
 
-// cardLimit is the parameter that limits an intent to cards. There are two such parameters. A confirmation token comes
-// from Stripe Elements, which were configured with one of two corresponding options. Stripe accepts the token only if
-// the intent's parameter matches that option, and the token does not show which option it was.
+// cardLimit says which of Stripe's two parameters restricts an intent to cards. The shop's page configures Stripe
+// Elements with one of two corresponding options. Stripe accepts the page's confirmation token only if the intent's
+// parameter matches the page's option. The token does not reveal that option, so payonce has to guess.
 type cardLimit string
 
 const (
-	// namedTypes is payment_method_types. It matches paymentMethodTypes, which Stripe.js accepts up to its release
-	// Dahlia.
+	// namedTypes is the parameter payment_method_types. It matches the Elements option paymentMethodTypes, which
+	// Stripe.js accepts up to the release named Dahlia.
 	namedTypes cardLimit = "named"
-	// allowedTypes is allowed_payment_method_types. It matches allowedPaymentMethodTypes, which Stripe.js requires from
-	// its release Endive on.
+	// allowedTypes is the parameter allowed_payment_method_types. It matches the Elements option
+	// allowedPaymentMethodTypes, which Stripe.js requires starting with the release named Endive.
 	allowedTypes cardLimit = "allowed"
 )
 
@@ -83,7 +85,8 @@ func limitOf(intent *sdk.PaymentIntent) cardLimit {
 	return namedTypes
 }
 
-// isTokenMismatch recognizes Stripe's refusal of a token whose Elements do not match the intent. The error has no code.
+// isTokenMismatch reports whether Stripe rejected a confirmation token because it does not match the intent's
+// cardLimit. That error has no code, so it is recognized by its message.
 func isTokenMismatch(err error) bool {
 	var problem *sdk.Error
 	return errors.As(err, &problem) && problem.HTTPStatusCode == http.StatusBadRequest && problem.Type == sdk.ErrorTypeInvalidRequest &&

@@ -40,8 +40,9 @@ func orderAmount(m money.Money) (string, error) {
 
 const noDecimals = "IDR"
 
-// actionAmount formats an amount for payment maintenance, which expects two decimals even if the currency has
-// none (payment-maintenance-refund). A third decimal is undocumented, so it is sent only if it is not 0.
+// actionAmount formats an amount for 2C2P's payment maintenance API (refunds and voids). That API expects two decimals
+// even if the currency has none (payment-maintenance-refund). A third decimal is undocumented, so it is sent only if
+// it is not 0.
 func actionAmount(m money.Money) (string, error) {
 	text, err := m.Decimal()
 	whole, decimals, _ := strings.Cut(text, ".")
@@ -57,7 +58,7 @@ const actionDecimals = 2
 // (api-payment-token-request-parameter).
 var documentedDecimal = regexp.MustCompile(`^[0-9]{1,12}(\.[0-9]{1,5})?$`)
 
-// money reads the amount. Decimals past the currency's must be zeros.
+// money parses the amount. If it has more decimals than the currency does, the extra ones must be zeros.
 func (d decimal) money(currency string) (money.Money, error) {
 	text := string(d)
 	if !documentedDecimal.MatchString(text) {

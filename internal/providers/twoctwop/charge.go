@@ -35,9 +35,9 @@ var (
 	knownFields = map[string]int{"frontendReturnUrl": maxReturnAddress, "return_url": maxReturnAddress, "locale": maxLocale}
 )
 
-// Numbers implements psp.Provider. An invoiceNo has up to 50 alphanumeric characters, but only 20 for QR
-// payments (api-payment-token-request-parameter). The buyer may choose QR whenever the page offers all
-// channels.
+// Numbers implements psp.Provider. An invoiceNo has up to 50 alphanumeric characters, but only 20 for QR payments
+// (api-payment-token-request-parameter). The shorter limit also applies if no method is given, because the page then
+// offers all channels, including QR.
 func (p *Provider) Numbers(method string) psp.Numbers {
 	if method == "" || strings.Contains(method, channelQR) {
 		return psp.Numbers{Min: 1, Max: 20}
@@ -136,9 +136,11 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 }
 
 const (
-	// tokenTTL is how long a buyer can begin to pay (api-payment-token-response-parameter).
+	// tokenTTL is how long a payment token is valid: the buyer must begin to pay within this time
+	// (api-payment-token-response-parameter).
 	tokenTTL = 30 * time.Minute
-	// defaultPageLife applies without a paymentExpiry (api-payment-token-request-parameter).
+	// defaultPageLife is how long the page can be paid if the request has no paymentExpiry
+	// (api-payment-token-request-parameter).
 	defaultPageLife = 20 * time.Minute
 )
 
@@ -153,7 +155,7 @@ func payableUntil(end time.Time, expirySent bool) time.Time {
 	return until
 }
 
-// claimExpiry is until when the buyer can pay, by the merchant's clock
+// claimExpiry names the JWT claim that holds the payment deadline, in the merchant's time zone
 // (api-payment-token-request-parameter).
 const claimExpiry = "paymentExpiry"
 
