@@ -71,8 +71,8 @@ func (p *Proxy) rewrite(pr *httputil.ProxyRequest) {
 	forwardKey(in.Header, out.Header)
 }
 
-// dropLookalikes removes client headers that spell one of the proxy's headers with underscores. WSGI, Rack and CGI
-// would merge the two.
+// dropLookalikes removes client headers such as X_Forwarded_For, which spell one of the proxy's headers with
+// underscores. WSGI, Rack and CGI treat both spellings as one header, so a client could otherwise forge its value.
 func dropLookalikes(header http.Header) {
 	for name := range header {
 		if !strings.Contains(name, "_") {
@@ -85,9 +85,9 @@ func dropLookalikes(header http.Header) {
 	}
 }
 
-// forwardKey forwards the key unchanged, even if the Connection header lists it. The name is sent in lower case,
-// because net/http resends a request on a broken connection if it finds the exact spelling Idempotency-Key or
-// X-Idempotency-Key. Header names are case-insensitive for the upstream.
+// forwardKey passes the idempotency key to the upstream, even if the Connection header lists it as hop-by-hop. It
+// writes the header's name in lower case, which makes no difference to the upstream. With the exact spelling
+// Idempotency-Key or X-Idempotency-Key, net/http would resend the request by itself when a connection breaks.
 func forwardKey(in, out http.Header) {
 	for _, name := range []string{keyHeader, "X-Idempotency-Key"} {
 		out.Del(name)

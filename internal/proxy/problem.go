@@ -13,7 +13,8 @@ var (
 	upstreamUnavailable = httpserver.NewKind("upstream_unavailable", http.StatusServiceUnavailable, "The service cannot be reached, so nothing was done", httpserver.RetrySameKey).
 				Says("Retry with the same key in a moment.")
 	upstreamBroke = httpserver.NewKind("upstream_broke", http.StatusBadGateway, "The service did not answer to the end", httpserver.RetryNever)
-	// The first caller gets 502 or 504, and later callers get 409.
+	// These three report an unknown outcome. The request that was forwarded gets 502 or 504, and its retries get
+	// 409.
 	outcomeUnknownBroke   = httpserver.NewKind(codeOutcomeUnknown, http.StatusBadGateway, titleOutcomeUnknown, httpserver.RetrySameKey)
 	outcomeUnknownTimeout = httpserver.NewKind(codeOutcomeUnknown, http.StatusGatewayTimeout, titleOutcomeUnknown, httpserver.RetrySameKey)
 	outcomeUnknown        = httpserver.NewKind(codeOutcomeUnknown, http.StatusConflict, titleOutcomeUnknown, httpserver.RetrySameKey)

@@ -27,20 +27,20 @@ import (
 // The upstream gets these headers in addition to the client's.
 const (
 	keyHeader = "Idempotency-Key"
-	// recoveredHeader means that an earlier attempt may have done the work.
+	// recoveredHeader tells the upstream that an earlier request with this key may have done the work.
 	recoveredHeader = "Idempotency-Recovered"
-	// downstreamHeader is an idempotency key for the upstream's own calls.
+	// downstreamHeader carries an idempotency key that the upstream can use when it calls other services.
 	downstreamHeader = "Idempotency-Downstream-Key"
 )
 
 const (
 	// claimWithin bounds how long a client waits for a claim.
 	claimWithin = 5 * time.Second
-	// busyWait bounds the wait for a free connection before anything has begun.
+	// busyWait bounds how long a new claim or a readiness probe waits for a free database connection.
 	busyWait = time.Second
-	// bodyWithin bounds how long a client may take to send a guarded body.
+	// bodyWithin bounds how long a client may take to send the body of a guarded request.
 	bodyWithin = 30 * time.Second
-	// closeWithin bounds what Close waits for.
+	// closeWithin bounds how long Close waits for the database calls in the background.
 	closeWithin = 10 * time.Second
 	// resolveAfter is the Retry-After for a key that an operator must resolve.
 	resolveAfter = time.Minute
@@ -54,11 +54,11 @@ type Options struct {
 	Connections Connections
 	Pool        *pgxpool.Pool
 	Log         *slog.Logger
-	// BatchSize is the size for postgres.NewBatcher.
+	// BatchSize is the most database calls that are sent in one batch; see postgres.NewBatcher.
 	BatchSize int
 	// MaxRequests bounds the guarded requests that run at once; 0: no bound.
 	MaxRequests int
-	// Tracing is nil when there is none.
+	// Tracing is nil if tracing is off.
 	Tracing *tracing.Tracing
 }
 
@@ -66,8 +66,8 @@ type Options struct {
 type Proxy struct {
 	upstream *url.URL
 	config   Config
-	// claims is the queue for new claims, which fail early if every connection is in use. ends is for the
-	// results of started work, which wait longer.
+	// claims and ends are queues of database calls. claims takes new claims, which give up after busyWait if every
+	// connection is in use. ends takes the calls that record a request's result, which may wait longer.
 	claims, ends postgres.Queue
 	probes       *postgres.Bounded
 	metrics      *metrics.Metrics
@@ -80,7 +80,7 @@ type Proxy struct {
 	buffers      buffers
 	admission    httpserver.Admission
 	draining     atomic.Bool
-	// waiters has one element for each duplicate that waits.
+	// waiters has one element for each duplicate request that is waiting for the first request to finish.
 	waiters chan struct{}
 	// retries are the database calls that are being repeated in the background.
 	retries sync.WaitGroup

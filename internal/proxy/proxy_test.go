@@ -53,7 +53,7 @@ func TestConnectionRefusedReleases(t *testing.T) {
 	t.Cleanup(func() { _ = service.Close() })
 	s.run(t, "refused", conformance{
 		upstream: []reaction{made}, runs: 1,
-		// A different body is accepted, which shows that the refused request left nothing behind.
+		// The key is accepted with a different body, which shows that the failed requests did not use up the key.
 		steps: []step{{body: "other", want: isMade}, {body: "other", want: isReplay}},
 	})
 }
@@ -71,9 +71,9 @@ func TestFailedHandshakeReleases(t *testing.T) {
 	require.Empty(t, s.upstream.requests("tls"))
 }
 
-// The upstream may close a reused connection just as the next request arrives. It is unknown whether that
-// request was read, so it must not be resent, which net/http would do for a request with an
-// Idempotency-Key.
+// The upstream may close a reused connection just as the next request arrives. The proxy cannot tell whether the
+// upstream read that request, so it must not resend it. By default, net/http does resend a request that has an
+// Idempotency-Key header.
 func TestNothingIsSentTwiceOnAKeptConnection(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
@@ -146,8 +146,8 @@ func TestFiftyAtOnceRunOnce(t *testing.T) {
 	require.Len(t, s.upstream.requests("fifty"), 1)
 }
 
-// FF-18: a response beyond the limit is streamed to the caller as it arrives, and the claim has already
-// ended by then.
+// FF-18: a response that is too large to store is streamed to the caller as it arrives. The key is completed before
+// the stream ends, so a retry during the stream already gets answer_not_stored.
 func TestLargeAnswerStreams(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
@@ -347,8 +347,8 @@ func bookLog(book *logBook) *slog.Logger {
 	return slog.New(httpserver.LogHandler(slog.NewJSONHandler(book, &slog.HandlerOptions{Level: slog.LevelDebug})))
 }
 
-// Callers that are identified by a header other than Authorization never get each other's responses, even
-// if they use the same key.
+// The default scope is the Authorization header. Callers that identify themselves only by another header are
+// refused, because they would otherwise share a scope and could get each other's responses.
 func TestCallersAreNotMixedUp(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, "")
@@ -360,7 +360,8 @@ func TestCallersAreNotMixedUp(t *testing.T) {
 	}
 }
 
-// No credential, key or body is logged, nor stored anywhere but as a hash.
+// The log contains no credential, idempotency key or request body. The table of keys contains no credential or
+// request body either.
 func TestAccessLog(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
@@ -432,7 +433,7 @@ func TestDatabaseAway(t *testing.T) {
 	require.Equal(t, http.StatusServiceUnavailable, s.probe("/readyz"))
 }
 
-// The caller still gets a response that could not be stored, and its retry does not reach the upstream.
+// If the upstream's response cannot be stored, the caller still gets it, and a retry does not reach the upstream.
 func TestAnswerThatCannotBeStored(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, routes)
@@ -456,7 +457,8 @@ func TestAnswerThatCannotBeStored(t *testing.T) {
 	require.Len(t, s.upstream.requests("lost"), 1)
 }
 
-// FF-35: the upstream times out while the lease is being extended.
+// FF-35: the upstream times out while a call to extend the lease is on its way. That call must not keep the key in
+// progress: a retry gets outcome_unknown without waiting for the lease to expire.
 func TestRetryAfterATimeoutDoesNotWaitForTheLease(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
@@ -473,13 +475,14 @@ func TestRetryAfterATimeoutDoesNotWaitForTheLease(t *testing.T) {
 	require.NotEmpty(t, slow.Waiting)
 }
 
-// forgetful is a database connection that breaks when a response is due. It loses nothing while it is being
-// opened, because the pool may open connections at any time.
+// forgetful is a database connection that loses responses: it breaks after the database has executed a call. It
+// never breaks while it is being opened, because the pool opens connections at times that the test cannot control.
 type forgetful struct {
 	net.Conn
 	made atomic.Bool
 	lose *atomic.Int64
-	// Only the response to a call that contains target is lost, so that no background call takes its place.
+	// A response is lost only if its call contains target. Otherwise a background call could use up the count in
+	// lose before the call under test does.
 	target string
 	hit    atomic.Bool
 }
@@ -498,7 +501,8 @@ func (f *forgetful) Read(into []byte) (int, error) {
 	return n, err
 }
 
-// newForgetful is like newSetup, but also returns a counter of the database responses to lose.
+// newForgetful is like newSetup, but also returns a counter. The test sets it to the number of database responses
+// to lose.
 func newForgetful(t *testing.T, target string) (*setup, *atomic.Int64) {
 	t.Helper()
 	s := newService(t)
@@ -548,7 +552,8 @@ func TestEndThatTheDatabaseHearsLate(t *testing.T) {
 	}
 }
 
-// FF-36: the response to a claim is lost, and nothing was sent to the upstream.
+// FF-36: the database's response to a claim is lost, so the proxy does not call the upstream. The retry must be
+// handled as if that claim had never been made.
 func TestRetryAfterALostClaimRuns(t *testing.T) {
 	t.Parallel()
 	s, lose := newForgetful(t, "POST /") // only a claim has the path
@@ -598,8 +603,8 @@ func TestProbes(t *testing.T) {
 	isMade.check(t, 0, got)
 }
 
-// After a package upgrade, PostgreSQL may respond but be unable to load PL/pgSQL, so that every claim
-// fails.
+// After an upgrade of its operating system package, a running PostgreSQL may be unable to load PL/pgSQL. It still
+// responds, but every claim fails, so /readyz must fail too.
 func TestUnreadyWithoutPLpgSQL(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
@@ -666,8 +671,8 @@ func traced(t *testing.T, s *setup) *tracetest.InMemoryExporter {
 	return memory
 }
 
-// A client's trace continues through the claim to the upstream, and contains nothing that the log may not
-// contain.
+// A client's trace continues through the claim to the upstream. Like the log, its spans contain no credential,
+// idempotency key, query string or body.
 func TestTrace(t *testing.T) {
 	t.Parallel()
 	s := newService(t)

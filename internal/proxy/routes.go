@@ -13,7 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/httpserver"
 )
 
-// matcher matches a route's path. A guarded route ignores case and a trailing slash, because many servers do.
+// matcher returns a function that matches requests against a route's path. For a guarded route it ignores case and
+// a trailing slash. Many upstreams ignore them too, so /Pay/ must not bypass the guard of /pay.
 func matcher(route *Route) (mux.MatcherFunc, error) {
 	pattern, err := pathPattern(route.Path)
 	if err != nil {
@@ -37,7 +38,8 @@ func (p *Proxy) route(w http.ResponseWriter, r *http.Request) {
 	case isSafeMethod(r.Method):
 		p.forward(w, r)
 	case !isUnambiguousPath(r.URL):
-		// The upstream may normalize this path to a guarded one, so a weaker rule must not apply.
+		// The upstream may normalize a path such as /open/../pay to a guarded one. So the guard is required,
+		// whichever route the path seems to match.
 		strict := p.config.Defaults
 		strict.Guard = Required
 		p.newRuleHandler("default", &strict).ServeHTTP(w, r)
@@ -55,9 +57,8 @@ func isSafeMethod(method string) bool {
 	return false
 }
 
-// isUnambiguousPath reports whether servers agree on what a path means: it has no empty or
-// dot segments, no path parameters, no backslash, and no slash, dot or
-// backslash that is percent-encoded.
+// isUnambiguousPath reports whether all HTTP servers read a path in the same way. A path is ambiguous if it has an
+// empty segment, a "." or ".." segment, a semicolon, a backslash, or a percent-encoded slash or dot.
 func isUnambiguousPath(u *url.URL) bool {
 	cleaned := path.Clean(u.Path)
 	if cleaned != "/" && strings.HasSuffix(u.Path, "/") {
@@ -70,7 +71,8 @@ func isUnambiguousPath(u *url.URL) bool {
 	return !strings.Contains(escaped, "%2f") && !strings.Contains(escaped, "%2e")
 }
 
-// newRuleHandler returns the handler for one rule. The path is its label in the metrics.
+// newRuleHandler returns the handler for one rule. path is the route label under which its requests appear in the
+// metrics.
 func (p *Proxy) newRuleHandler(path string, rule *Rule) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		httpserver.InfoOf(r.Context()).Route = path
@@ -82,8 +84,8 @@ func (p *Proxy) newRuleHandler(path string, rule *Rule) http.Handler {
 	})
 }
 
-// hasKeyAndScope reports whether a request has both a key and a scope, which an optional guard needs. A key alone is
-// not enough, because browsers add an idempotency key of their own to some requests.
+// hasKeyAndScope reports whether a request has both a key and a scope. A route whose guard is optional guards only
+// such requests. A key alone is not enough, because browsers add an idempotency key of their own to some requests.
 func (r *Rule) hasKeyAndScope(header http.Header) bool {
 	_, err := r.scope("", header)
 	return len(header[keyHeader]) > 0 && !errors.Is(err, errNoScope)

@@ -21,13 +21,13 @@ import (
 type ScopeSource string
 
 const (
-	// FromHeader takes the hash of a header's value.
+	// FromHeader uses the hash of a header's value as the scope.
 	FromHeader ScopeSource = "header"
-	// FromOptionalHeader is like FromHeader, but requests without the header count as one more caller.
+	// FromOptionalHeader is like FromHeader, but the header may be missing. The other sources then form the scope.
 	FromOptionalHeader ScopeSource = "optional-header"
-	// FromJWT takes the hash of the issuer and subject of a JWT that a gateway has verified.
+	// FromJWT uses the hash of a JWT's issuer and subject as the scope. A gateway must have verified the JWT.
 	FromJWT ScopeSource = "jwt"
-	// FromFixed takes one scope for all requests.
+	// FromFixed uses the same scope for all requests.
 	FromFixed ScopeSource = "fixed"
 )
 
@@ -35,7 +35,7 @@ const (
 // stored only as hashes.
 type Source struct {
 	From ScopeSource
-	// Name is the header, or the fixed scope itself.
+	// Name is the header's name or, for FromFixed, the scope itself.
 	Name string
 }
 
@@ -121,8 +121,8 @@ func (s Source) extract(header http.Header, anonymous bool) (string, error) {
 	case s.From == FromOptionalHeader:
 		return "", nil
 	case len(header.Values("Cookie")) > 0:
-		// The upstream may identify this caller by its cookie. The caller must not share the anonymous scope,
-		// where it would get other callers' responses.
+		// The header is missing, but the upstream may identify this caller by its cookie. In the shared anonymous
+		// scope, such a caller could get another caller's responses, so the request has no scope.
 		return "", fmt.Errorf("%w: the header %s is missing, and a cookie does not count", errNoScope, s.Name)
 	case anonymous:
 		return "anonymous", nil

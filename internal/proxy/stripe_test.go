@@ -23,7 +23,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
-// chance is a seeded source that goroutines share.
+// chance is a seeded source of random numbers that is safe for concurrent use.
 type chance struct {
 	mu     sync.Mutex
 	source *rand.Rand
@@ -81,15 +81,14 @@ func badNetwork(t *testing.T, target string, chance *chance) (address string, lo
 	return network.Address(), lost
 }
 
-// Stripe's unmodified client talks to Stripe's unmodified mock through the
-// proxy, on a network that loses requests and responses. Whatever the client
-// retries, each operation is done once.
+// Stripe's unmodified client talks to Stripe's unmodified mock through the proxy, on a network that loses requests
+// and responses. However often the client retries, each operation reaches the mock once.
 func TestStripeClientThroughTheProxy(t *testing.T) {
 	t.Parallel()
 	const seed = 20261207
 	random := &chance{source: rand.New(rand.NewPCG(seed, 0))}
 	toMock := httputil.NewSingleHostReverseProxy(psptest.StartStripeMock(t, "../.."))
-	toMock.Transport = &http.Transport{} // a new transport has no connections to an earlier user of the port
+	toMock.Transport = &http.Transport{} // the shared one may have stale connections to this port
 	service := &counted{service: toMock, chance: random, work: map[string]int{}}
 	upstream := httptest.NewServer(service)
 	t.Cleanup(upstream.Close)

@@ -15,7 +15,7 @@ import (
 
 // Connections are the limits of the connections to the upstream.
 type Connections struct {
-	// Dial bounds connecting.
+	// Dial is the timeout for opening a connection.
 	Dial time.Duration
 	// Idle is how long an unused connection is kept. It must be shorter than the upstream's limit, or the upstream may
 	// close a connection just as a request is sent.
@@ -28,8 +28,9 @@ func DefaultConnections() Connections {
 	return Connections{Dial: 5 * time.Second, Idle: time.Second}
 }
 
-// newTransport uses HTTP/1.1 and does not decompress bodies. With HTTP/2, net/http resends requests by itself, and
-// a shared connection hides whether a given request was sent.
+// newTransport returns a transport that uses HTTP/1.1 and does not decompress bodies. It avoids HTTP/2 for two
+// reasons: net/http would resend requests by itself, and on a connection that several requests share, the proxy
+// could not tell whether a given request was sent.
 func newTransport(limits Connections) *http.Transport {
 	dialer := &net.Dialer{Timeout: limits.Dial, KeepAlive: 30 * time.Second}
 	return &http.Transport{
@@ -50,8 +51,8 @@ func newTransport(limits Connections) *http.Transport {
 	}
 }
 
-// newGRPCTransport uses HTTP/2, which gRPC needs, with prior knowledge if there is no TLS. It carries no guarded
-// requests.
+// newGRPCTransport returns a transport that uses HTTP/2, which gRPC needs. Without TLS, it speaks HTTP/2 from the
+// first byte ("prior knowledge"). Guarded requests never use this transport.
 func newGRPCTransport(limits Connections) *http.Transport {
 	transport := newTransport(limits)
 	transport.Protocols = new(http.Protocols)
@@ -106,7 +107,7 @@ type sentWatch struct {
 	uses []use
 }
 
-// use is a connection that the request was given, with its byte count at that time.
+// use records a connection that was assigned to the request, and how many bytes had been written to it before.
 type use struct {
 	conn   *countedConn
 	before int64
@@ -128,9 +129,9 @@ func (s *sentWatch) watch(ctx context.Context) context.Context {
 	}})
 }
 
-// isUnsent reports that no byte of the request was written. ended means that the transport gave up by itself and will
-// write no more. Without ended, a request that has a connection counts as sent, because a cancelled transport may still
-// write to it.
+// isUnsent reports whether it is certain that no byte of the request was written. ended is true if the transport
+// failed by itself, so that it will write no more. ended is false if the request was cancelled. The transport may
+// then still be writing, so the request counts as sent if it ever got a connection.
 func (s *sentWatch) isUnsent(ended bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,7 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The packages test their JSON fingerprints against the same file.
+// The middleware packages in clients/ are tested against the same file, so they and the proxy put a JSON body into
+// the same canonical form.
 func TestJSONFingerprintVectors(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../clients/testdata/fingerprints.json")

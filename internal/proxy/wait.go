@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	// maxWaiters bounds the duplicates that wait in one process.
+	// maxWaiters bounds how many duplicate requests may wait for their first request, in one process.
 	maxWaiters = 256
-	// The pause between a waiting request's tries to claim the key grows by half each time, from firstPause to
-	// longestPause.
+	// A waiting request pauses between its tries to claim the key. The pause starts at firstPause and grows by half
+	// each time, up to longestPause.
 	firstPause   = 20 * time.Millisecond
 	longestPause = 500 * time.Millisecond
 )
@@ -26,8 +26,8 @@ func countWaiters(maxRequests int) int {
 	return min(maxWaiters, maxRequests/2)
 }
 
-// claimOrWait repeats a claim while another request holds the key, for at most wait.
-// It holds no database connection between two claims.
+// claimOrWait claims the key. If another request holds the key, it keeps trying until the duration wait has passed.
+// It holds no database connection between two tries.
 func (p *Proxy) claimOrWait(r *http.Request, wait time.Duration, claim func() (guard.Result, error)) (guard.Result, error) {
 	result, err := claim()
 	if wait == 0 || result.Outcome != guard.Conflict {

@@ -19,7 +19,7 @@ routes:
   - {path: /open, guard: "off"}
 `
 
-// post sends the request of a case in the background. Its key is the case's name.
+// post sends a request in the background, with name as its idempotency key.
 func (s *setup) post(ctx context.Context, name, path string) <-chan answer {
 	result := make(chan answer, 1)
 	go func() {
@@ -32,7 +32,8 @@ func (s *setup) post(ctx context.Context, name, path string) <-chan answer {
 	return result
 }
 
-// hold returns once the upstream has the first request of a case, to which it responds with status after letGo.
+// hold sends the first request with the key name, and returns once the upstream has received it. The upstream holds
+// that request until the test calls letGo, and then responds with status.
 func (s *setup) hold(name, path string, status int) <-chan answer {
 	s.upstream.plan(name, []reaction{{raw: http11(status, "", "first"), hold: true}, {raw: http11(201, "", "second")}})
 	first := s.post(s.t.Context(), name, path)

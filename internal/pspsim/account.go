@@ -16,22 +16,23 @@ type Account struct {
 	// ManagedPayments makes Stripe the merchant of record of each Checkout Session that does not opt out
 	// (docs.stripe.com/changelog/dahlia/2026-04-22/managed-payments).
 	ManagedPayments bool
-	// AlipayQRProduct is the only product_code that precreate accepts (opendocs.alipay.com/open/05osv9).
+	// AlipayQRProduct, if set, is the only product_code that precreate accepts (opendocs.alipay.com/open/05osv9).
 	AlipayQRProduct string
 	// AlipaySandbox limits the lifetime of a trade to 15 hours, and allows only a full refund.
 	AlipaySandbox bool
 	// AlipayRegisteredAt is when the merchant registered. Requests for the bills of earlier days are rejected.
 	AlipayRegisteredAt time.Time
-	// AlipayBillCode is the sub_code with which every request for a bill is rejected, such as TYPE_NOT_SUPPORTED.
+	// AlipayBillCode, if set, rejects every request for a bill with this sub_code, such as TYPE_NOT_SUPPORTED.
 	AlipayBillCode string
 	// AlipayGBK encodes Alipay's errors in GBK although UTF-8 was requested (github.com/smartwalle/alipay/pull/257).
 	AlipayGBK bool
-	// OmitAlipayRefundStatus reports a refund by its amount alone, as Alipay did until about 2020.
+	// OmitAlipayRefundStatus leaves refund_status out of the response to a refund query, as Alipay did until about
+	// 2020. Only refund_amount then shows that the refund was made.
 	OmitAlipayRefundStatus bool
 }
 
-// unseenSubject is the subject of payonce's probe charges. They are never shown to a buyer, so no simulated buyer pays
-// them.
+// unseenSubject is the subject of the charges that payonce makes to check an account (psp.ProbeSubject). They are
+// never shown to a buyer, so no simulated buyer pays them.
 const unseenSubject = "payonce check, not for payment"
 
 func (a Account) forbids(provider, call string) bool {
@@ -42,7 +43,8 @@ func (a Account) forbidsRequest(provider string, r *http.Request) bool {
 	return a.forbids(provider, r.Method+" "+strings.TrimPrefix(r.URL.Path, "/"+provider))
 }
 
-// checkAlipayTerms rejects a trade that the account cannot make. Alipay does not document the codes for this.
+// checkAlipayTerms rejects a trade that the account's settings do not allow. Alipay does not document its error
+// codes for these rejections, so the ones here are assumed.
 func (a Account) checkAlipayTerms(method string, c alipayContent, now time.Time) alipayNode {
 	const sandboxLongest = 15 * time.Hour
 	switch {

@@ -17,9 +17,8 @@ import (
 	"time"
 )
 
-// AlipayCertificates are the certificate files that Alipay's platform issues to an
-// application that uses certificates instead of a plain key pair. They certify the keys of
-// a Keys value.
+// AlipayCertificates are the certificate files that Alipay issues to an application that uses certificates instead
+// of a plain key pair. They certify the Alipay keys in Keys.
 type AlipayCertificates struct {
 	// App, Alipay and Root are appCertPublicKey_….crt, alipayCertPublicKey_RSA2.crt and
 	// alipayRootCert.crt.
@@ -29,8 +28,8 @@ type AlipayCertificates struct {
 	seller                 string
 
 	mu sync.Mutex
-	// current is the SN of the certificate that Alipay signs with. all has every
-	// downloadable certificate by its SN.
+	// current is the SN (see alipayNumber) of the certificate that Alipay signs with. all maps each SN to a
+	// certificate that can be downloaded.
 	current string
 	all     map[string]string
 	keys    map[string]*rsa.PrivateKey
@@ -74,8 +73,8 @@ func NewAlipayCertificates(keys *Keys) (*AlipayCertificates, error) {
 // Renewal is a way in which Alipay's certificate can be replaced.
 type Renewal int
 
-// SameKey is how Alipay really renews its certificate. AnotherKey is valid too, because it
-// chains to the root. A client must reject all the others.
+// These are the kinds of renewal. SameKey keeps the key, as the real Alipay does. AnotherKey has a new key, and is
+// valid too because its certificate chains to the root. A client must reject the other three.
 const (
 	SameKey Renewal = iota
 	AnotherKey
@@ -176,7 +175,8 @@ func (a authority) issue(name string, key *rsa.PublicKey) (made authority, numbe
 	return made, alipayNumber(made.certificate), nil
 }
 
-// alipayNumber is the SN of a certificate: docs.open.alipay.com/291/twngcd.
+// alipayNumber returns the SN by which Alipay identifies a certificate: the MD5 hash of its issuer and serial
+// number (docs.open.alipay.com/291/twngcd).
 func alipayNumber(certificate *x509.Certificate) string {
 	name := certificate.Issuer
 	text := "CN=" + name.CommonName + ",OU=" + name.OrganizationalUnit[0] + ",O=" + name.Organization[0] + ",C=" + name.Country[0]

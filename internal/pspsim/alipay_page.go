@@ -20,20 +20,21 @@ type alipayPage struct {
 	// begins is true if the trade is created when the buyer logs in, and false if it is
 	// created only when the buyer enters the password (opendocs.alipay.com/open/028r8t).
 	begins bool
-	// unknown reports whether a request has fields that belong to other methods, which this
-	// method may reject.
+	// unknown reports whether a request has fields that belong to another payment method. The real Alipay may
+	// reject such a request, and the simulator always does.
 	unknown func(alipayContent) bool
 }
 
-// The models of alipay-sdk-java-all (AlipayTradePagePayModel, …) list the fields.
+// alipayPages are the payment methods that use a signed link. The fields of each come from the models in
+// alipay-sdk-java-all, such as AlipayTradePagePayModel.
 var alipayPages = map[string]alipayPage{
 	"alipay.trade.page.pay": {"FAST_INSTANT_TRADE_PAY", true, func(c alipayContent) bool { return c.SellerID != "" || c.QuitURL != "" }},
 	"alipay.trade.wap.pay":  {"QUICK_WAP_WAY", false, func(c alipayContent) bool { return c.QRPayMode != "" }},
 	"alipay.trade.app.pay":  {"QUICK_MSECURITY_PAY", false, func(c alipayContent) bool { return c.QRPayMode != "" || c.QuitURL != "" }},
 }
 
-// openPage responds to a browser that opens a payment link. It handles an app's order
-// string, which would really go to the wallet, in the same way.
+// openPage responds to a browser that opens a payment link. It also accepts the order string of an in-app payment,
+// which a real app would pass to the wallet app.
 func (g *alipayGateway) openPage(w http.ResponseWriter, r *http.Request, page alipayPage) {
 	g.count(alipayName, opCharge)
 	refused := g.check(r.Form, true)
@@ -68,8 +69,8 @@ func (g *alipayGateway) pageOf(c alipayContent, form url.Values, page alipayPage
 	if refused != nil {
 		return "", refused
 	}
-	// The link contains its own expiry. It may have been signed before the simulated clock
-	// was advanced, so that time counts too.
+	// The link's expiry is in real time. If the simulated clock has been advanced since the link was signed, the
+	// link expires that much earlier.
 	signedAt, _ := time.ParseInLocation(time.DateTime, form.Get("timestamp"), alipayZone)
 	ends, passed := c.ends(alipayLongest), g.passedSince(signedAt)
 	if clock.Now().Add(passed).After(ends) {

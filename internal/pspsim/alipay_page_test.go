@@ -40,8 +40,8 @@ func (f *fixture) wapLink(t *testing.T, number string, ends time.Time) string {
 	return link.String()
 }
 
-// A buyer who gives up is sent to another URL than a buyer who pays. No trade exists
-// before the payment.
+// A buyer who declines is sent to the quit URL, and a buyer who pays is sent to the return URL. Alipay has no trade
+// until the buyer pays.
 func TestAlipayPageOfAPhone(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{Buyer: pspsim.BuyerWaits})

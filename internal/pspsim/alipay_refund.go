@@ -64,7 +64,8 @@ func (g *alipayGateway) queryRefund(c alipayContent, _ url.Values) alipayNode {
 		return alipayRefusal("ACQ.INVALID_PARAMETER", "参数无效")
 	}
 	made, ok := t.findRefund(c.OutRequestNo)
-	// The partial refund that POST /notify invents can be queried like a real one.
+	// POST /notify can send a webhook for a partial refund that was never made. A query finds that refund as if it
+	// were real.
 	if invented, err := g.requestedEvent(t, eventRefundPartial); !ok && err == nil && invented.refund.number == c.OutRequestNo {
 		made, ok = invented.refund, true
 	}

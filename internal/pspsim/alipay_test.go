@@ -18,7 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// alipayClient returns a client of an independent Alipay library.
+// alipayClient returns a client of a third-party Alipay library.
 func (f *fixture) alipayClient(t *testing.T, change func(*pspsim.Keys)) *sdk.Client {
 	t.Helper()
 	keys := *f.keys
@@ -112,7 +112,7 @@ func TestAlipayCodeIsNoTradeUntilItIsScanned(t *testing.T) {
 	require.Equal(t, []string{"charge 100 CNY"}, f.moved("alipay", "order-1"))
 }
 
-// Alipay answers a create that names no buyer with ACQ.INVALID_PARAMETER.
+// Alipay rejects an alipay.trade.create request that names no buyer, with ACQ.INVALID_PARAMETER.
 func TestAlipayCreateNeedsTheBuyer(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})

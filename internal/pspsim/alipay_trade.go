@@ -52,8 +52,8 @@ type alipayContent struct {
 }
 
 var (
-	// The documentation allows letters, digits and underscores, and shows an
-	// out_trade_no with a hyphen (opendocs.alipay.com/open/270/105902).
+	// Alipay's documentation allows only letters, digits and underscores. Hyphens are accepted too, because one of
+	// its own examples has one (opendocs.alipay.com/open/270/105902).
 	alipayOutTradeNo = regexp.MustCompile(`^[A-Za-z0-9_\-]{1,64}$`)
 	// alipayCode matches a buyer's payment code: 16 to 24 digits that begin with 25 to 30
 	// (AlipayTradePayModel, auth_code).
@@ -72,7 +72,8 @@ const (
 	// face-to-face payment, and after 15 days otherwise.
 	alipayFaceToFace = 3 * time.Hour
 	alipayLongest    = 15 * 24 * time.Hour
-	// alipayCancelTime is how long a trade can be cancelled: opendocs.alipay.com/open/02ekfi.
+	// alipayCancelTime is for how long after its creation a trade can be cancelled
+	// (opendocs.alipay.com/open/02ekfi).
 	alipayCancelTime = 24 * time.Hour
 )
 
@@ -137,7 +138,8 @@ func (g *alipayGateway) create(c alipayContent, form url.Values) alipayNode {
 	if c.BuyerID == "" && c.BuyerOpenID == "" && (c.OpBuyerOpenID == "" || c.OpAppID == "") {
 		return alipayRefusal("ACQ.INVALID_PARAMETER", "参数无效：买家不能为空")
 	}
-	// The default product does not cover mini programs (opendocs.alipay.com/open/00f7nr).
+	// A mini program must name the product JSAPI_PAY, because the default product does not cover it
+	// (opendocs.alipay.com/open/00f7nr).
 	if c.OpAppID != "" && c.ProductCode != "JSAPI_PAY" {
 		return alipayRefusal("ACQ.PRODUCT_NOT_SUPPORT_IN_TINY_APP", "小程序内不支持该产品")
 	}
@@ -182,9 +184,9 @@ func (g *alipayGateway) precreate(c alipayContent, form url.Values) alipayNode {
 // by the buyer.
 const AlipayCodeNoPassword = "29"
 
-// payCode debits the payment code that the buyer shows. It responds with code 10003 if the
-// buyer has yet to enter a password. Code 10000 is not final either: the debit can still be
-// rolled back, and only a trade_status proves the payment (opendocs.alipay.com/open/00f7ns).
+// payCode debits the payment code that the buyer shows. It responds with status code 10003 if the buyer has yet to
+// enter a password, and otherwise with 10000 (success). Even then the debit can still be rolled back: only a
+// trade_status proves the payment (opendocs.alipay.com/open/00f7ns).
 func (g *alipayGateway) payCode(c alipayContent, form url.Values) alipayNode {
 	switch {
 	case c.Scene != "bar_code" && c.Scene != "wave_code":
@@ -237,9 +239,9 @@ func (g *alipayGateway) charge(c alipayContent, form url.Values, life time.Durat
 	return t, refused
 }
 
-// offer returns the trade that an identical request created before, or builds a new trade
-// without recording it. docs.open.alipay.com/api_1/alipay.trade.create lists the codes for a
-// request that conflicts with an existing trade.
+// offer returns the trade that an identical request created before, or builds a new trade without recording it. It
+// rejects a request that conflicts with an existing trade, with the error codes from
+// docs.open.alipay.com/api_1/alipay.trade.create.
 func (g *alipayGateway) offer(c alipayContent, form url.Values) (*trade, alipayNode) {
 	if refused := c.checkOffer(); refused != nil {
 		return nil, refused

@@ -7,8 +7,8 @@ type answer struct {
 	status int
 	header http.Header
 	body   []byte
-	// isList marks a list response, which may include objects that the caller is not
-	// looking for.
+	// isList is true for a page of a list. A list may contain the code of a payment that the shop is not looking
+	// for, which writeResponse must not always treat as delivered.
 	isList bool
 }
 

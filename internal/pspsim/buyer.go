@@ -14,8 +14,8 @@ import (
 // Buyer is how the simulated buyer behaves.
 type Buyer string
 
-// These are the buyer behaviors. All except BuyerEager act only on a code or link whose response reached the
-// shop.
+// These are the buyer behaviors. A buyer who acts by itself waits until the QR code or link has reached the shop in
+// a response. Only BuyerEager does not wait for that.
 const (
 	// BuyerAtOnce pays while the response is on its way, so the webhook may arrive first.
 	BuyerAtOnce Buyer = "at-once"
@@ -30,10 +30,11 @@ const (
 	BuyerTwice Buyer = "twice"
 	// BuyerLate pays just as the shop's request to close the trade arrives.
 	BuyerLate Buyer = "late"
-	// BuyerDriven acts only through Act. Unlike BuyerWaits, it lets a card be debited at once.
+	// BuyerDriven acts only through Simulator.Act. A Stripe card is debited immediately, whereas with BuyerWaits
+	// the payment first waits for authentication.
 	BuyerDriven Buyer = "driven"
-	// BuyerEager pays even a code whose response is lost, which no person can do. It lets a test treat every
-	// method as a direct debit: the money has moved, and the shop does not know.
+	// BuyerEager pays a QR code or link even if the response that contains it is lost, which no person could do. It
+	// lets a test treat every method as a direct debit: the money has moved, and the shop does not know.
 	BuyerEager Buyer = "eager"
 )
 
@@ -138,9 +139,9 @@ func (s *Simulator) after(d time.Duration, do func()) {
 	})
 }
 
-// givenUp lets a BuyerLate pay at the last moment. It is called just before the shop's request to close a
-// trade is applied, or after that request was rejected because the code had not been scanned. The caller holds
-// mu.
+// givenUp lets a BuyerLate pay when the shop tries to close the trade. It is called just before the close is
+// applied. It is also called when Alipay rejects the close because the QR code has not been scanned. The caller
+// holds mu.
 func (s *Simulator) givenUp(t *trade) {
 	if s.buyerOf(t) == BuyerLate && t.payable() && !s.isUnseen(t) {
 		_ = s.buyerPays(t)
@@ -185,15 +186,15 @@ func (s *Simulator) buyerCancels(t *trade) error {
 	return nil
 }
 
-// ownActions is implemented by a provider that has more buyer actions than paying and cancelling. act applies
-// an action to a trade in any state, under the simulator's lock, and sends its webhook. kind is the status
-// that POST /buyer returns, and ok is false for an unknown action.
+// ownActions is implemented by a provider that has more buyer actions than paying and cancelling. act applies an
+// action to a trade and sends its webhook, under the simulator's lock. kind is the status that POST /buyer returns.
+// ok is false if the action is unknown, or if the trade's state does not allow it.
 type ownActions interface {
 	act(t *trade, action string) (kind string, ok bool)
 }
 
-// declines makes the buyer refuse to pay. At Alipay and WeChat Pay, the trade then keeps waiting until it is
-// closed or expires. At the other providers, it fails.
+// declines makes the buyer refuse to pay. Stripe and 2C2P report a failed try. Alipay and WeChat Pay report
+// nothing, and the trade keeps waiting until it is closed or expires.
 func (s *Simulator) declines(t *trade) {
 	if own, ok := s.providers[t.provider].(ownActions); ok && t.payable() {
 		_, _ = own.act(t, "decline")

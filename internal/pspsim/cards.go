@@ -17,7 +17,7 @@ const (
 	actDebitFails    = "debit_fails"
 )
 
-// CardRules select behavior that integrations have recorded and 2C2P does not document.
+// CardRules switch on 2C2P behavior that is undocumented, but that other integrations have observed.
 type CardRules struct {
 	// NullInvoiceNo leaves invoiceNo null in a "transaction not found" response. It is
 	// on in a new simulator.
@@ -31,8 +31,8 @@ func (s *Simulator) SetCardRules(rules CardRules) {
 	s.providers[twoctwopName].(*twoctwopAPI).rules.Store(&rules)
 }
 
-// CardRejections lists documented codes with which Stripe or 2C2P definitely rejects
-// an operation, for Fault.Code.
+// CardRejections lists values for Fault.Code: documented error codes with which Stripe or 2C2P definitely rejects
+// the operation.
 func CardRejections(provider, op string) []string {
 	return map[[2]string][]string{
 		{stripeName, opCharge}:   {"charge_exceeds_transaction_limit", "amount_too_large"},
@@ -48,7 +48,8 @@ func (s *Simulator) RefundInCardDashboard(provider, id string, amount int64) err
 	return s.refundInCardDashboard(provider, id, amount, false)
 }
 
-// StartRefundInCardDashboard is like RefundInCardDashboard, but the refund stays pending until an action ends it.
+// StartRefundInCardDashboard is like RefundInCardDashboard, but the refund stays pending until the action
+// refund_succeeds or refund_fails ends it.
 func (s *Simulator) StartRefundInCardDashboard(provider, id string, amount int64) error {
 	return s.refundInCardDashboard(provider, id, amount, true)
 }

@@ -10,8 +10,8 @@ import (
 type undeliveredCode struct {
 	trade *trade
 	buyer Buyer
-	// code is a byte sequence that identifies every response that contains the code: the first response, a replay or a
-	// status query.
+	// code is the text that writeResponse searches each response for. It may appear in the first response, in a
+	// replay or in the response to a status query.
 	code []byte
 }
 
@@ -38,16 +38,16 @@ func (s *Simulator) isUnseen(t *trade) bool {
 	return slices.ContainsFunc(s.unseen, func(u undeliveredCode) bool { return u.trade == t })
 }
 
-// isReplaced reports whether the buyer has received another code from this provider for the same order, which is still
-// payable or was paid. The caller holds mu.
+// isReplaced reports whether the same order has another trade at this provider whose code has reached the shop.
+// That trade must be payable or paid. The caller holds mu.
 func (s *Simulator) isReplaced(t *trade) bool {
 	return slices.ContainsFunc(s.trades, func(other *trade) bool {
 		return other.provider == t.provider && other.outTradeNo == t.outTradeNo && !s.isUnseen(other) && (other.payable() || other.status == paid)
 	})
 }
 
-// writeResponse sends a response, or drops the connection if cut is set. Codes in the response reach their buyers only
-// if the client is still waiting for it.
+// writeResponse sends a response, or drops the connection if cut is set. If the client is still connected, the QR
+// codes and links in the response count as delivered, and their buyers can pay.
 func (s *Simulator) writeResponse(w http.ResponseWriter, r *http.Request, response answer, cut bool) {
 	if cut {
 		cutConnection(w)
@@ -57,8 +57,8 @@ func (s *Simulator) writeResponse(w http.ResponseWriter, r *http.Request, respon
 	if r.Context().Err() == nil {
 		s.unseen = slices.DeleteFunc(s.unseen, func(u undeliveredCode) bool { return !u.trade.payable() })
 		for _, u := range slices.Clone(s.unseen) {
-			// A list response may contain a code whose own response was lost. If the buyer already has another code for
-			// that order, the shop is reading the list for some other order and does not show this code to the buyer.
+			// A code whose own response was lost can still appear in a list. If its order already has another
+			// delivered code, the shop has no reason to show the lost one to the buyer, so it stays undelivered.
 			if bytes.Contains(response.body, u.code) && s.isUnseen(u.trade) && (!response.isList || !s.isReplaced(u.trade)) {
 				s.forgetCodes(u.trade)
 				s.offerTo(u.buyer, u.trade)

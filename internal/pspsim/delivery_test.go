@@ -135,8 +135,8 @@ func TestPaymentCodeNeedsNoResponse(t *testing.T) {
 	require.Len(t, sim.Ledger(), 1)
 }
 
-// The trade must record a declined refund, because the chaos checker excuses the resulting case only with that
-// record.
+// If the refund of a second payment is declined, payonce opens a case. The chaos tests' checker accepts that case
+// only if the simulator's trade records the decline.
 func TestTradeRecordsADeclinedRefund(t *testing.T) {
 	t.Parallel()
 	for name, method := range map[string]string{"alipay": "precreate", "wechat": "native", "stripe": "element", "2c2p": "CC"} {

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// These are the operations into which faults can be injected. Requests are counted by these operations, and by
-// provider-specific ones such as void.
+// These are the operations into which faults can be injected. Simulator.Requests counts the calls of each, and also
+// those of provider-specific operations such as void.
 const (
 	opCharge = "charge"
 	opQuery  = "query"
@@ -26,17 +26,26 @@ type Fault struct {
 	Provider string `json:"provider"`
 	// Op is charge, query, refund or close; 2C2P has no close.
 	Op string `json:"op"`
-	// Fault is the kind of failure: error_before, error_after, drop_after, delay, decline or rate_limit.
-	// error_then_apply responds with a system error and applies the request DelayMS later, and drop_then_apply
-	// does the same without a response. For a query, stale hides the changes of the last DelayMS. For a charge,
-	// rolled_back responds as paid although the buyer keeps the money. For a refund, low_balance rejects it,
-	// pending only accepts it, and undelivered takes the merchant's money without delivering it to the buyer.
+	// Fault is the kind of failure:
+	//   - error_before responds with a system error and does not apply the request.
+	//   - error_after applies the request and responds with a system error.
+	//   - drop_after applies the request and drops the connection.
+	//   - error_then_apply responds with a system error and applies the request DelayMS later.
+	//   - drop_then_apply drops the connection and applies the request DelayMS later.
+	//   - delay waits for DelayMS before it applies the request.
+	//   - decline rejects a charge or refund permanently.
+	//   - rate_limit rejects the request before processing it.
+	//   - stale makes a query miss the changes of the last DelayMS.
+	//   - rolled_back reports a charge as paid, although the buyer keeps the money.
+	//   - low_balance treats a refund as if the merchant's balance were too low.
+	//   - pending accepts a refund without completing it.
+	//   - undelivered takes a refund from the merchant without delivering it to the buyer.
 	Fault string `json:"fault"`
 	// Code is the provider's error code for a decline. If it is empty, the provider's usual code is used.
 	Code string `json:"code,omitempty"`
 	// Times is the number of calls that the fault affects. Zero means one.
 	Times int `json:"times"`
-	// DelayMS is how long a delay takes, in milliseconds.
+	// DelayMS is the duration, in milliseconds, for the kinds of failure that have one.
 	DelayMS int `json:"delay_ms,omitempty"`
 	// RetryAfter is the pause that Stripe asks for with rate_limit, in seconds. Zero means 30.
 	RetryAfter uint16 `json:"retry_after,omitempty"`

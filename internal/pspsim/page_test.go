@@ -93,8 +93,8 @@ func TestPageKeepsTextText(t *testing.T) {
 	require.Contains(t, f.page(made.QRCode+"?redirect_url=https%3A%2F%2Fshop.example%2Fthanks").body, `href="https://shop.example/thanks"`)
 }
 
-// Alipay's QR codes are valid for at most two hours. A scanned trade expires three
-// hours after the scan, unless the shop set another expiry.
+// An Alipay QR code expires after at most two hours. A trade with a timeout_express is closed when that time has
+// passed.
 func TestAlipayTradesEnd(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{Buyer: pspsim.BuyerWaits})

@@ -37,7 +37,7 @@ func (f *fixture) arm(provider, op, fault string) {
 	require.NoError(f.t, f.sim.Arm(pspsim.Fault{Provider: provider, Op: op, Fault: fault}))
 }
 
-// moved lists the ledger as "charge 1000 CNY", one line a movement.
+// moved returns an order's entries in the simulator's ledger, each in the form "charge 1000 CNY".
 func (f *fixture) moved(provider, outTradeNo string) []string {
 	var lines []string
 	for _, e := range f.sim.Ledger() {

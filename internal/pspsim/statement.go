@@ -101,8 +101,8 @@ func (s *Simulator) bookings(provider string) []booking {
 	return all
 }
 
-// bookingsOf returns the bookings of a payment and of its refunds and disputes,
-// with any planted discrepancy applied.
+// bookingsOf returns the bookings of a payment and of its refunds and disputes. They include any discrepancy that a
+// test has planted with Differ.
 func (s *Simulator) bookingsOf(t *trade) []booking {
 	payment := booking{trade: t, kind: bookedPayment, at: t.paidAt, amount: t.amount, fee: simulatedFee(t.provider, t.amount)}
 	var all []booking
@@ -150,7 +150,7 @@ func simulatedFee(provider string, amount int64) int64 {
 	return (amount*3 + 50) / 100
 }
 
-// major writes an amount in its currency's major unit.
+// major formats an amount of minor units as a decimal, such as 1050 CNY as "10.50".
 func major(amount int64, currency string) string {
 	text, _ := money.Money{Amount: max(amount, -amount), Currency: currency}.Decimal()
 	if amount < 0 {

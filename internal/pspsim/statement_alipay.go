@@ -23,8 +23,8 @@ const alipayAccount = "20880000000000020156"
 const (
 	alipayBillMethod = "alipay.data.dataservice.bill.downloadurl.query"
 	alipayBillPath   = "/alipay/downloadBillFile.resource"
-	// alipayAskedHost is an internal form field in which the simulator passes on the
-	// request's host.
+	// alipayAskedHost is a form field that the simulator itself adds to a request. It holds the request's host,
+	// from which bill builds the download URL.
 	alipayAskedHost = "simulator host"
 )
 

@@ -14,17 +14,23 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// Difference plants a discrepancy: either a provider's statements report a payment
-// differently from the ledger, or something happens to the payment without a webhook.
+// Difference is a discrepancy that a test plants. Either the provider's statements report a payment differently
+// from the simulator's ledger, or something happens to the payment without a webhook.
 type Difference struct {
 	Provider   string `json:"provider"`
 	OutTradeNo string `json:"out_trade_no"`
-	// Difference is one of these discrepancies: missing (the payment is left out), amount or
-	// fee (the value is too high), late (the payment is booked on the next day),
-	// refund_missing, disputed, or refunded (half is refunded, as if in the provider's
-	// dashboard). Three more values are ordinary business: coupon (the merchant funds a
-	// tenth, at Alipay and WeChat Pay), converted (Stripe settles the payment in EUR) and
-	// debit_failed (Stripe reverses it a day later).
+	// Difference is one of these discrepancies:
+	//   - missing leaves the payment out.
+	//   - refund_missing leaves its refunds out.
+	//   - amount or fee reports too high an amount or fee.
+	//   - late books the payment on the next day.
+	//   - disputed books a chargeback.
+	//   - refunded refunds half of the payment, as if in the provider's dashboard.
+	//
+	// Three more values stand for events that are normal at a provider:
+	//   - coupon makes the merchant fund a tenth of the payment, at Alipay and WeChat Pay.
+	//   - converted makes Stripe settle the payment in EUR.
+	//   - debit_failed makes Stripe reverse the payment a day later.
 	Difference string `json:"difference"`
 }
 
@@ -47,8 +53,7 @@ var differences = []string{
 	differsCoupon, differsConverted, differsDebitFailed,
 }
 
-// differenceProviders lists the providers that support a discrepancy, for the discrepancies
-// that only some providers support.
+// differenceProviders restricts some discrepancies to certain providers. The others work at every provider.
 var differenceProviders = map[string][]string{
 	differsDisputed: {stripeName, twoctwopName}, differsCoupon: {alipayName, wechatName},
 	differsConverted: {stripeName}, differsDebitFailed: {stripeName},
@@ -120,15 +125,14 @@ func (s *Simulator) giveBackUntold(t *trade, number string, amount int64) error 
 	return nil
 }
 
-// Payment is a payment that is booked without a request to the simulator's API. It represents
-// another program's payment on the same merchant account, or a payment of a server whose
-// database was lost.
+// Payment is a payment that is booked without a request to the simulator's API. It stands for a payment that
+// payonce has no record of: another program made it on the same merchant account, or payonce lost its database.
 type Payment struct {
 	Provider   string `json:"provider"`
 	OutTradeNo string `json:"out_trade_no"`
 	Amount     int64  `json:"amount"`
 	Currency   string `json:"currency"`
-	// Mark is the payment's passback metadata.
+	// Mark is the metadata that the provider passes back with the payment. payonce puts its charge ID there.
 	Mark string `json:"mark"`
 	// At is the payment time. Zero means now.
 	At time.Time `json:"at"`
@@ -164,8 +168,8 @@ func (s *Simulator) Pay(p Payment) (tradeNo string, err error) {
 	return t.tradeNo, nil
 }
 
-// statements registers the control routes for statements. They also offer the files that a
-// provider does not deliver through its API, so that a person can download them.
+// statements registers the control routes for statements. One of them serves 2C2P's settlement file, which the real
+// 2C2P does not offer through its API.
 func (s *Simulator) statements(mux *http.ServeMux) {
 	mux.HandleFunc("POST /differences", serveControl(s.Differ))
 	mux.HandleFunc("POST /refunds", serveControl(s.GiveBack))

@@ -11,8 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// Third-party clients can download and parse the simulated statements of Alipay
-// and WeChat Pay.
+// Third-party clients can download the simulated statements of Alipay and WeChat Pay, and can parse WeChat Pay's.
 func TestStatementsForNode(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{Quiet: true})

@@ -9,8 +9,8 @@ import (
 // stripeDisputeFee is what a dispute costs: docs.stripe.com/disputes/how-disputes-work.
 const stripeDisputeFee = 1500
 
-// books adds the bookings that only Stripe has: the reversal of a failed refund, and
-// the disputes that some test cards raise for every payment.
+// books adds Stripe's own bookings to those of a payment: its pending and failed refunds, the reversal of each
+// failed refund, and its dispute with the fee.
 func (a *stripeAPI) books(t *trade, booked []booking) []booking {
 	for _, r := range a.refunds {
 		if r.trade != t {

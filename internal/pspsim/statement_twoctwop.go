@@ -7,8 +7,8 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// books omits a payment that was voided before settlement, and adds a chargeback that has
-// not been rejected.
+// books adjusts a payment's bookings for 2C2P. A payment that was voided before settlement has none. A chargeback
+// adds a booking, unless the chargeback has been rejected.
 func (a *twoctwopAPI) books(t *trade, booked []booking) []booking {
 	if a.invoices[t].voided {
 		return nil
@@ -29,11 +29,11 @@ func (a *twoctwopAPI) paidElsewhere(t *trade) {
 	a.invoices[t] = &twoctwopInvoice{asked: twoctwopClaims{"userDefined2": t.attach}}
 }
 
-// twoctwopWidth is how many columns version 2.4 of the file has.
+// twoctwopWidth is the number of columns in version 2.4 of the settlement file.
 const twoctwopWidth = 67
 
-// twoctwopTypes are the transaction types of bookings
-// (batch-services-reconcile-report-non-ipp).
+// twoctwopTypes maps each kind of booking to its transaction type in the settlement file
+// (developer.2c2p.com/docs/batch-services-reconcile-report-non-ipp).
 var twoctwopTypes = map[string]string{bookedPayment: "001", bookedRefund: "005", bookedDispute: "008"}
 
 // settlement writes the settlement file of a day and a currency, which 2C2P puts on an SFTP

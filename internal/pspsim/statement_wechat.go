@@ -34,7 +34,7 @@ func (a *wechatAPI) billRoutes() map[string]func(wechatRequest) answer {
 	return routes
 }
 
-// bill returns the download URL of a day's bill (pages 4012084430 and 4013071254).
+// bill returns the download URL of a day's bill (WeChat Pay's documentation, pages 4012084430 and 4013071254).
 func (a *wechatAPI) bill(kind string, query url.Values) answer {
 	bill, day := wechatBills[kind], query.Get("bill_date")
 	if _, err := time.Parse(time.DateOnly, day); err != nil {

@@ -62,7 +62,7 @@ func (p stripeParams) group(name string) map[string]string {
 	return found
 }
 
-// list is a parameter that is sent as name[], or as name[0], name[1].
+// list returns the values of an array parameter, which is sent as name[] or as name[0], name[1] and so on.
 func (p stripeParams) list(name string) []string {
 	var found []string
 	for _, key := range slices.Sorted(maps.Keys(p.Values)) {
@@ -78,7 +78,8 @@ func (p stripeParams) types() []string {
 	return append(p.list("payment_method_types"), p.list("allowed_payment_method_types")...)
 }
 
-// typesParameter names the parameter that sets the types. It is empty for automatic payment methods.
+// typesParameter returns the name of the parameter in which the request lists its payment method types. It returns
+// "" if there is none, which means automatic payment methods.
 func (p stripeParams) typesParameter() string {
 	for _, name := range []string{"payment_method_types", "allowed_payment_method_types"} {
 		if len(p.list(name)) > 0 {
@@ -111,9 +112,9 @@ type stripeEndpoint struct {
 
 func stripeOp(op string) func(stripeParams) string { return func(stripeParams) string { return op } }
 
-// stripeCreateOp returns the operation that a request to create an intent counts as. It is a charge
-// if the request confirms the intent, or if the buyer will pay it with its client_secret. An intent
-// that the server still has to confirm is only a create.
+// stripeCreateOp returns the operation under which the creation of an intent is counted and gets its faults. It is
+// "charge" if the request also confirms the intent, or if the buyer will pay it with its client_secret. It is
+// "create" if the merchant's server still has to confirm the intent.
 func stripeCreateOp(p stripeParams) string {
 	if p.confirms() || p.forBuyer() {
 		return opCharge
@@ -121,10 +122,10 @@ func stripeCreateOp(p stripeParams) string {
 	return "create"
 }
 
-// forBuyer reports whether the simulated buyer pays the intent with its client_secret. No Stripe
-// parameter says so, so the simulator assumes the Payment Element, for which an intent names no
-// payment method types (docs.stripe.com/payments/accept-a-payment). An intent that names types or a
-// payment method waits for the server to confirm it.
+// forBuyer reports whether the intent is meant for the buyer to pay in the browser, with its client_secret. No
+// Stripe parameter says so, so the simulator infers it: an intent for the Payment Element names neither a payment
+// method nor payment method types (docs.stripe.com/payments/accept-a-payment). Any other intent, and one with
+// manual confirmation, waits for the merchant's server to confirm it.
 func (p stripeParams) forBuyer() bool {
 	return p.Get("payment_method") == "" && p.Get("confirmation_method") != "manual" &&
 		len(p.types()) == 0
@@ -243,8 +244,8 @@ func (a *stripeAPI) serve(endpoint stripeEndpoint) http.HandlerFunc {
 	}
 }
 
-// once executes a request, or replays the stored response for its idempotency key. GET requests have
-// no idempotency key. If the connection is cut, the key stays in use until the execution calls
+// once executes a request, or replays the response that is stored for its idempotency key. Only POST requests use
+// the key. If a fault cuts the connection, the key stays in progress until the request is applied and execute calls
 // store.
 func (a *stripeAPI) once(r *http.Request, id string, execute func(store func(answer)) (answer, bool)) (answer, bool) {
 	key := r.Header.Get("Idempotency-Key")

@@ -17,7 +17,7 @@ const (
 // eventNeedsFunds reports a voucher or a bank transfer that waits for its buyer's money.
 const eventNeedsFunds = "needs_funds"
 
-// act implements ownActions for the buyer, the banks and Stripe itself.
+// act implements ownActions. Besides the buyer's actions, it has those of the banks and of Stripe itself.
 func (a *stripeAPI) act(t *trade, name string) (kind string, ok bool) {
 	i := a.intents[t.number]
 	switch name {
@@ -55,7 +55,8 @@ func (i *stripeIntent) awaitsBuyer() bool {
 	return i.status == waiting && i.phase == stripeNeedsMethod && (i.session != nil || i.forBuyer())
 }
 
-// declineBuyer fails the buyer's authentication, or the card entered on a page.
+// declineBuyer makes the buyer's current step fail: either the authentication fails, or the card that the buyer
+// entered is declined.
 func (a *stripeAPI) declineBuyer(i *stripeIntent) bool {
 	switch {
 	case i.intentStatus() == stripeNeedsAction && i.submittedAt.IsZero():
@@ -97,8 +98,8 @@ func (a *stripeAPI) submitDelayed(i *stripeIntent, phase string) bool {
 	return true
 }
 
-// endDelayed delivers the bank's result. After a failure, a Payment Element accepts
-// another method; a Checkout Session does not.
+// endDelayed makes a submitted bank debit, transfer or voucher succeed or fail. After a failure, the buyer can try
+// another method in a Payment Element, but not in a Checkout Session.
 func (a *stripeAPI) endDelayed(i *stripeIntent, succeeds bool) bool {
 	if i.status != waiting || i.submittedAt.IsZero() {
 		return false
@@ -129,8 +130,8 @@ func (a *stripeAPI) sendReceipt(i *stripeIntent) bool {
 	return true
 }
 
-// endNewestRefund moves the newest refund that allows it to the given final status. A successful
-// refund can still fail for 30 days (docs.stripe.com/refunds#failed-refunds).
+// endNewestRefund gives a final status to the intent's newest refund that can still change to it. Even a successful
+// refund can fail within 30 days (docs.stripe.com/refunds#failed-refunds).
 func (a *stripeAPI) endNewestRefund(i *stripeIntent, end stripeRefundEnd) bool {
 	for _, r := range slices.Backward(a.refunds) {
 		final := r.status == stripeSucceeded && clock.Now().Sub(r.at) > 30*24*time.Hour

@@ -64,14 +64,15 @@ func stripeMissing(param, what, id string) answer {
 	return stripeFailure(status, *stripeInvalid(param, "resource_missing", fmt.Sprintf("No such %s: '%s'", what, id)))
 }
 
-// stripeRateLimited is the response of docs.stripe.com/rate-limits.
+// stripeRateLimited builds the 429 response described at docs.stripe.com/rate-limits.
 func stripeRateLimited(fault Fault) answer {
 	a := stripeFailure(http.StatusTooManyRequests, *stripeInvalid("", "rate_limit", "Too many requests."))
 	a.header.Set("Retry-After", strconv.Itoa(cmp.Or(int(fault.RetryAfter), 30)))
 	return a
 }
 
-// stripeRejected rejects a request during execution, so the error is stored under its key.
+// stripeRejected builds a 400 response with the given code. It is used once a request has started to execute, so
+// the response is stored under the request's idempotency key.
 func stripeRejected(code string) answer {
 	return stripeFailure(http.StatusBadRequest, *stripeInvalid("", code, "The request was rejected: "+code+"."))
 }

@@ -49,7 +49,8 @@ var stripeDeclines = map[string][2]string{
 	"ProcessingError":       {"processing_error", ""},
 }
 
-// stripeAdvice is the advice_code of each decline. At Stripe the issuer chooses it, so this table is the simulator's own.
+// stripeAdvice is the advice_code of each decline. In reality the card's issuer chooses the advice, so these values
+// are invented.
 var stripeAdvice = map[string]string{
 	"generic_decline": "try_again_later", "insufficient_funds": "try_again_later", "card_velocity_exceeded": "try_again_later",
 	"lost_card": "do_not_try_again", "stolen_card": "do_not_try_again",
@@ -61,7 +62,8 @@ var stripeSpecialCards = map[string]stripeCard{
 	"authenticationRequired":        {authenticates: true},
 	"authenticationRequiredOnSetup": {authenticates: true, exempt: true},
 
-	// Stripe has no test cards for these two declines, which the simulator sends without advice.
+	// The next two cards exist only in the simulator, because Stripe has no test cards for these declines. They
+	// have no advice_code.
 	"revokedAuthorization": {code: "card_declined", declineCode: "revocation_of_authorization"},
 	"mandateCanceled":      {code: "india_recurring_payment_mandate_canceled"},
 
@@ -79,7 +81,7 @@ var stripeSpecialCards = map[string]stripeCard{
 	}},
 }
 
-// findStripeCard returns the test card with an ID.
+// findStripeCard returns the test card with the given ID, such as pm_card_visa.
 func findStripeCard(id string) (stripeCard, bool) {
 	name, isCard := strings.CutPrefix(id, "pm_card_")
 	if !isCard {

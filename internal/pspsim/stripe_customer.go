@@ -25,12 +25,12 @@ func (a *stripeAPI) addCustomer(r stripeParams) string {
 // stripeToken is a ConfirmationToken.
 type stripeToken struct {
 	method string
-	// types names the intent parameter that matches the options of the Elements that created the token. It is empty if
-	// those options named no payment method types.
+	// types says how the Stripe.js Elements that created the token listed their payment method types: it is
+	// "payment_method_types", "allowed_payment_method_types" or empty. The intent must list them in the same way.
 	types string
-	// usage is the option setupFutureUsage of those Elements.
+	// usage is the setupFutureUsage option of the Elements. The intent's setup_future_usage must be the same.
 	usage string
-	// anyIntent is set if the token comes from Stripe's test helper instead of from Elements, so that it matches any
+	// anyIntent is true if the token comes from Stripe's test helper and not from Elements. It can then confirm any
 	// intent.
 	anyIntent bool
 }
@@ -55,7 +55,7 @@ func (a *stripeAPI) createToken(r stripeRequest, _ bool) answer {
 	})
 }
 
-// stripeEndpointEvents are the events that each endpoint of the account is sent.
+// stripeEndpointEvents are the event types to which each webhook endpoint of the account subscribes.
 var stripeEndpointEvents = []string{"*"}
 
 // listEndpoints implements docs.stripe.com/api/webhook_endpoints/list.

@@ -43,9 +43,8 @@ func stripeDescription(t *testing.T) *description {
 	return d
 }
 
-// nullable rewrites OpenAPI's "nullable" as JSON Schema. It also lets an
-// expandable field be any string or object, because through such fields every
-// object's schema would include every other.
+// nullable rewrites OpenAPI's "nullable" as JSON Schema. It also lets an expandable field be any string or object.
+// These fields refer to other objects, so without that change each schema would pull in all the others.
 func nullable(node any) any {
 	switch node := node.(type) {
 	case []any:

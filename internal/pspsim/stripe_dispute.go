@@ -35,12 +35,12 @@ type stripeDispute struct {
 	funds []booking
 }
 
-// stripeRespondTime is how long the merchant can object (docs.stripe.com/disputes/responding).
+// stripeRespondTime is how long the merchant has to respond to a dispute (docs.stripe.com/disputes/responding).
 const stripeRespondTime = 7 * 24 * time.Hour
 
-// stripeDisputeSteps are the actions that move a dispute from one status to another. An empty
-// status means that there is no dispute yet. Stripe prevents a chargeback by resolving it,
-// which repays the buyer, or by blocking it.
+// stripeDisputeSteps are the actions that move a dispute from one status to another. An empty status means that
+// there is no dispute yet. withdrawn is true if the merchant is without the money after the step. Two actions lead
+// to the status "prevented": dispute_prevented repays the buyer, and dispute_blocked does not.
 var stripeDisputeSteps = map[string]struct {
 	from      []string
 	to        string
@@ -55,7 +55,7 @@ var stripeDisputeSteps = map[string]struct {
 	"dispute_blocked":   {[]string{"", stripeChargeback}, "prevented", false},
 }
 
-// chargedBack reports whether the buyer's bank holds the money.
+// chargedBack reports whether a dispute has withdrawn the money from the merchant, and has not returned it.
 func (i *stripeIntent) chargedBack() bool { return i.dispute != nil && len(i.dispute.funds) == 1 }
 
 // actDispute takes one step of a dispute, if its status allows that, and sends the events.
@@ -119,7 +119,8 @@ func (i *stripeIntent) warningObject() map[string]any {
 	}
 }
 
-// disputeObject is the intent's dispute. For POST /notify it invents one if there is none.
+// disputeObject builds the object of the intent's dispute. If POST /notify asks for a dispute that never happened,
+// it invents one.
 func (i *stripeIntent) disputeObject() map[string]any {
 	dispute := cmp.Or(i.dispute, &stripeDispute{status: stripeChargeback, at: orCreated(i.trade, i.paidAt)})
 	funds := []any{}

@@ -43,9 +43,8 @@ const (
 	stripeNoCharges = "2022-11-15"
 )
 
-// endpointVersion is the API version that the endpoint gets its events in,
-// whatever the version of the request that caused them
-// (docs.stripe.com/webhooks/versioning).
+// endpointVersion returns the API version in which the webhook endpoint gets its events. The version of the request
+// that caused an event does not matter (docs.stripe.com/webhooks/versioning).
 func (a *stripeAPI) endpointVersion() string { return cmp.Or(a.options.StripeVersion, stripeVersion) }
 
 // message builds the webhook for an event: docs.stripe.com/api/events/object.
@@ -116,8 +115,8 @@ func (a *stripeAPI) told(i *stripeIntent, e event) (kind string, object map[stri
 	return "", nil
 }
 
-// toldRefund returns the type and object of a refund's own event. An endpoint with an
-// older API version gets no such event.
+// toldRefund returns the type and object of a refund.* event. An endpoint whose API version is older than
+// stripeOwnRefunds gets no such event.
 func (a *stripeAPI) toldRefund(i *stripeIntent, e event) (kind string, object map[string]any) {
 	r := a.findRefund(i, e.refund)
 	switch {

@@ -68,8 +68,8 @@ func (i *stripeIntent) chargeID(attempt int) string {
 
 func (i *stripeIntent) units(minor int64) int64 { return stripeUnits(minor, i.currency) }
 
-// create creates an intent, and charges it if confirm is set. An intent with neither confirm
-// nor a payment method is paid by the buyer with its client_secret.
+// create creates an intent, and charges it if confirm is set. Otherwise the intent waits: for the buyer if forBuyer
+// is true, and else for the merchant's server.
 func (a *stripeAPI) create(r stripeRequest, declined bool) answer {
 	byBuyer := r.forBuyer() && !r.confirms()
 	if byBuyer && declined {
@@ -295,7 +295,7 @@ func (a *stripeAPI) update(r stripeRequest, _ bool) answer {
 	if missing := a.checkIDs(r.stripeParams); missing != nil {
 		return *missing
 	}
-	changed := maps.Clone(i.Values) // copy, so that a replayed request still shows the original parameters
+	changed := maps.Clone(i.Values) // copy, so that the create request's own map stays unchanged
 	for name, values := range r.Values {
 		if name != "expand" {
 			changed[name] = values

@@ -51,7 +51,7 @@ func (p stripeParams) createdWithin(created int64) bool {
 	return true
 }
 
-// stripePage is a page of a list, newest first: docs.stripe.com/api/pagination.
+// stripePage builds one page of a list whose items are sorted newest first: docs.stripe.com/api/pagination.
 func stripePage(path string, items []map[string]any, p stripeParams) answer {
 	limit := stripeDefaultPage
 	if text := p.Get("limit"); text != "" {
@@ -98,7 +98,7 @@ type stripeEvent struct {
 	writtenAt time.Time
 }
 
-// keepEvent stores an event for the list, whether or not an endpoint gets it.
+// keepEvent stores an event for GET /v1/events, whether or not a webhook is sent for it.
 func (a *stripeAPI) keepEvent(t *trade, e event) {
 	var kept stripeEvent
 	if m, err := a.message(t, e); err == nil && json.Unmarshal([]byte(m.body), &kept) == nil {

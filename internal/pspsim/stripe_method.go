@@ -13,7 +13,7 @@ import (
 type stripeMethod struct {
 	// customer is empty once the method is detached.
 	customer string
-	// card is the test card whose behavior it has.
+	// card is the ID of the test card that the method behaves like.
 	card string
 	// kind is its type, such as card.
 	kind string
@@ -27,8 +27,8 @@ func (a *stripeAPI) findCard(id string) (stripeCard, bool) {
 	return findStripeCard(cmp.Or(a.methods[id].card, id))
 }
 
-// paid implements paymentObserver: an intent with setup_future_usage attaches its method to its customer. A test card
-// then becomes a PaymentMethod with an ID of its own.
+// paid implements paymentObserver. When an intent with setup_future_usage is paid, its payment method is attached
+// to its customer. A test card then becomes a saved PaymentMethod with an ID of its own.
 func (a *stripeAPI) paid(t *trade) {
 	i := a.intents[t.number]
 	if i == nil || i.Get("setup_future_usage") == "" || i.Get("customer") == "" {
@@ -98,7 +98,8 @@ func (a *stripeAPI) answerMethod(id string) answer {
 
 // checkSavedMethod refuses a confirmation that breaks Stripe's rules for saved methods.
 func (a *stripeAPI) checkSavedMethod(i *stripeIntent, p stripeParams) *stripeError {
-	// According to reports from integrations, Stripe sends the first two rejections without a code or a parameter.
+	// Other integrations report that Stripe rejects a detached method, or a method of the wrong type, without an
+	// error code or a parameter name.
 	saved, isSaved := a.methods[i.paymentMethod]
 	switch types := i.types(); {
 	case !isSaved:

@@ -200,9 +200,8 @@ func (a *stripeAPI) validateRefund(r stripeRequest) *stripeError {
 	return r.checkMetadata()
 }
 
-// stripeFactor is how many of Stripe's units one ISO 4217 minor unit has, for
-// the two currencies without decimals that are charged with two
-// (docs.stripe.com/currencies#special-cases).
+// stripeFactor returns how many of Stripe's units make one ISO 4217 minor unit. ISK and UGX have no decimals, but
+// Stripe writes their amounts with two, so 5 ISK is 500 (docs.stripe.com/currencies#special-cases).
 func stripeFactor(currency string) int64 {
 	if currency == "ISK" || currency == "UGX" {
 		return 100
@@ -226,7 +225,7 @@ func stripeUnits(minor int64, currency string) int64 {
 	return minor * stripeFactor(currency)
 }
 
-// stripeAmount reads amount, in Stripe's units.
+// stripeAmount reads and validates the parameter amount, which is in Stripe's units.
 func stripeAmount(p stripeParams, currency string) (int64, *stripeError) {
 	amount, err := strconv.ParseInt(p.Get("amount"), 10, 64)
 	switch {

@@ -129,7 +129,7 @@ func TestStripeDescribesAnIntentLater(t *testing.T) {
 	require.Equal(t, "order-1", found.Metadata["order_id"])
 }
 
-// After a day the same key makes another intent: docs.stripe.com/api/idempotent_requests.
+// An idempotency key expires after a day, and then creates another intent: docs.stripe.com/api/idempotent_requests.
 func TestStripeForgetsIdempotencyKeys(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})
@@ -204,8 +204,8 @@ func TestStripeDisputedPaymentIsNotRefunded(t *testing.T) {
 	require.Equal(t, "400 invalid_request_error charge_disputed", stripeCode(t, err))
 }
 
-// Events use the endpoint's API version, which changes their shape, so their parser must
-// handle each version: docs.stripe.com/webhooks/versioning.
+// Events are sent in the webhook endpoint's API version, and their shape differs between versions. Code that parses
+// them must therefore handle each version: docs.stripe.com/webhooks/versioning.
 func TestStripeEventsInTheEndpointsVersion(t *testing.T) {
 	t.Parallel()
 	box := newInbox(t, acknowledge("{}"))
@@ -250,8 +250,8 @@ func TestStripeRefundWaitsForTheBalance(t *testing.T) {
 	require.Eventually(t, func() bool { return len(f.moved("stripe", "order-1")) == 2 }, time.Minute, 10*time.Millisecond)
 }
 
-// A buyer whom the server redirects for authentication gets a page, on which the
-// authentication can succeed or fail.
+// If an intent needs authentication and has a return_url, it links to a page on which the buyer can pass or fail
+// the authentication.
 func TestStripeAuthenticationPage(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})

@@ -46,8 +46,8 @@ func (a *stripeAPI) bySecret(r stripeRequest, do func(*stripeIntent) answer) ans
 	return stripeMissing("intent", "payment_intent", id)
 }
 
-// confirmByPage confirms an intent from the buyer's browser. It rejects an intent that
-// waits for the server to confirm it.
+// confirmByPage confirms an intent from the buyer's browser. It rejects an intent that the merchant's server has to
+// confirm.
 func (a *stripeAPI) confirmByPage(r stripeRequest) answer {
 	return a.bySecret(r, func(i *stripeIntent) answer {
 		if !i.forBuyer() {

@@ -18,7 +18,7 @@ type stripeSession struct {
 	id     string
 	asked  stripeParams
 	intent *stripeIntent
-	// submitted is set once the buyer has chosen a delayed method.
+	// submitted is set once the buyer has chosen a delayed payment method, such as a bank transfer.
 	submitted bool
 }
 
@@ -83,7 +83,7 @@ func (p stripeParams) sessionIntent() stripeParams {
 	return stripeParams{made}
 }
 
-// createSession opens a page, and offers it to the buyer.
+// createSession creates a Checkout Session. The buyer can pay on its page once the response has reached the shop.
 func (a *stripeAPI) createSession(r stripeRequest, declined bool) answer {
 	if declined {
 		return stripeFailure(http.StatusBadRequest, *stripeNoMethods())

@@ -18,9 +18,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// stripeClient returns a client of Stripe's own library, without its retries,
-// which would hide the faults. The library does not accept a base URL with a
-// path.
+// stripeClient returns a client of Stripe's own library. Its retries are off, because they would hide the faults.
+// The library does not accept a base URL with a path, so a transport redirects its requests to the simulator.
 func (f *fixture) stripeClient(key string) *stripe.Client {
 	f.t.Helper()
 	to, err := url.Parse(f.url + "/stripe")
@@ -57,7 +56,7 @@ func (f *fixture) stripeRefund(intent, key string, amount int64) (*stripe.Refund
 	return f.stripeClient(f.keys.StripeSecretKey).V1Refunds.Create(f.t.Context(), params)
 }
 
-// stripeCode is the status and code of a failure, such as "402 card_declined".
+// stripeCode returns the status, type and code of a failure, such as "402 card_error card_declined".
 func stripeCode(t *testing.T, err error) string {
 	t.Helper()
 	var problem *stripe.Error
@@ -468,7 +467,8 @@ func TestStripeRefusesWrongKeysAndParameters(t *testing.T) {
 	}
 }
 
-// Stripe charges two currencies without decimals as if they had two.
+// ISK has no decimals, but Stripe writes its amounts with two. The ledger uses ISO 4217 minor units, so Stripe's
+// 500 is 5 ISK there.
 func TestStripeLedgerIsInMinorUnits(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})

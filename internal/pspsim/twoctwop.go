@@ -19,11 +19,11 @@ const (
 	maxTwoCTwoPBytes = 1 << 20
 )
 
-// twoctwopZone is the time zone of 2C2P's times. 2C2P is based in Singapore.
+// twoctwopZone is the time zone of the timestamps in 2C2P's API. 2C2P is based in Singapore.
 var twoctwopZone = time.FixedZone("SGT", 8*60*60)
 
-// twoctwopAPI is 2C2P's payment gateway 4.3 and its payment maintenance for one
-// merchant. Page names in comments are relative to developer.2c2p.com/docs/.
+// twoctwopAPI simulates two of 2C2P's APIs for one merchant: the payment gateway 4.3, and payment maintenance,
+// which handles refunds and voids. Page names in comments are relative to developer.2c2p.com/docs/.
 type twoctwopAPI struct {
 	*Simulator
 	invoices map[*trade]*twoctwopInvoice // guarded by the simulator's lock

@@ -29,8 +29,7 @@ var twoctwopActions = map[string]struct {
 	"chargeback_rejected": {told: twoctwopChargebackRejected, after: true},
 }
 
-// act implements ownActions. A card that is declined leaves the page open for
-// another one.
+// act implements ownActions. After a declined card, the payment page stays open, so the buyer can try another card.
 func (a *twoctwopAPI) act(t *trade, name string) (kind string, ok bool) {
 	switch name {
 	case actRefundSucceeds:
@@ -77,7 +76,8 @@ func (a *twoctwopAPI) act(t *trade, name string) (kind string, ok bool) {
 	return action.told.code, true
 }
 
-// submitTransfer has the buyer take a slip to pay at a counter or a bank. The payment is then pending, until its paymentExpiry.
+// submitTransfer makes the buyer take a payment slip, to be paid later at a counter or a bank. The payment is then
+// pending until the slip is paid or its paymentExpiry has passed.
 func (a *twoctwopAPI) submitTransfer(t *trade) bool {
 	if a.awaitsTransfer(t) || a.scan(t) != nil || t.status != waiting || a.tooLate(t) {
 		return false

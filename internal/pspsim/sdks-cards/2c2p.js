@@ -12,9 +12,9 @@ const { SIMULATOR, MERCHANT_ID, SECRET_KEY, PRIVATE_KEY, PUBLIC_KEY, EVENTS } = 
 const secret = new TextEncoder().encode(SECRET_KEY)
 const held = what => console.log(what)
 
-// These are the required fields of each response and webhook, with their formats:
-// developer.2c2p.com/docs/api-payment-token-response-parameter,
-// api-payment-inquiry-response-parameter, api-payment-response-back-end-parameter.
+// forms lists the required fields of each response and webhook, with their formats. They come from these pages of
+// developer.2c2p.com/docs/: api-payment-token-response-parameter, api-payment-inquiry-response-parameter and
+// api-payment-response-back-end-parameter.
 const digits = length => new RegExp(`^[0-9]{${length}}$`)
 const forms = {
   token: { webPaymentUrl: /^https?:/, paymentToken: /^.{1,255}$/, respCode: digits(4), respDesc: /./ },
@@ -49,9 +49,8 @@ async function ask(call, claims, form) {
   return open(await post(`/payment/4.3/${call}`, 'application/json', JSON.stringify({ payload })), form)
 }
 
-// maintain sends a payment maintenance request with the fields of the
-// documentation's examples, signed and encrypted as reference-jwt-with-key
-// describes.
+// maintain sends a payment maintenance request with the fields of the documentation's examples. It is signed and
+// encrypted as described at developer.2c2p.com/docs/reference-jwt-with-key.
 async function maintain(processType, invoiceNo, actionAmount, more = '') {
   const ours = await jose.importPKCS8(PRIVATE_KEY, 'PS256')
   const theirs = await jose.importSPKI(PUBLIC_KEY, 'RSA-OAEP')
@@ -72,8 +71,8 @@ async function unseal(answer) {
 // shape strips the values from an XML document, leaving its structure.
 const shape = xml => xml.replace(/>[^<]+</g, '><').replace(/="[^"]*"/g, '=""').replace(/\s*\/>/g, '/>').replace(/<refund ([^>]*)><\/refund>/g, '<refund $1/>')
 
-// answer is the response format of payment-maintenance-refund, -void-cancel,
-// -payment-inquiry and -refund-status-inquiry, filled with this test's values.
+// answer builds a maintenance response in the documented format, with this test's values. The format comes from
+// 2C2P's pages payment-maintenance-refund, -void-cancel, -payment-inquiry and -refund-status-inquiry.
 const answer = (list = '', refunded = '') => `<PaymentProcessResponse><version>4.3</version><timeStamp>201226101500</timeStamp>` +
   `<respCode>00</respCode><respDesc>Success</respDesc><processType>R</processType><invoiceNo>tea1</invoiceNo><amount>12.50</amount>` +
   `<status>RF</status><approvalCode>123456</approvalCode><referenceNo>9001</referenceNo>${refunded}` +
