@@ -11,12 +11,12 @@ import (
 	"strings"
 )
 
-// document streams one XML member in bounded memory.
+// document streams one XML file of a workbook's ZIP archive, in bounded memory.
 type document struct {
 	io.Closer
 	input   *bufio.Reader
 	decoder *xml.Decoder
-	// tokenSize counts the bytes of the current token.
+	// tokenSize counts the bytes of the current token, so that ReadByte can reject one that exceeds maxToken.
 	tokenSize int
 }
 
@@ -61,8 +61,8 @@ func (d *document) nextElement() (xml.StartElement, error) {
 	}
 }
 
-// readText returns the value of a cell or a shared string, up to the end tag of that name.
-// It omits formulas and phonetic guides.
+// readText returns the value of a cell or a shared string. It reads up to the end tag with the given name, and omits
+// formulas and phonetic guides.
 func (d *document) readText(name string) (string, error) {
 	var text []byte
 	var inValue, inGuide bool
@@ -116,7 +116,7 @@ func attribute(element xml.StartElement, name string) string {
 
 var escaped = regexp.MustCompile(`_x[0-9A-Fa-f]{4}_`)
 
-// unescape restores the control characters that a workbook writes as _x0009_.
+// unescape restores the control characters that a workbook writes as escapes, such as _x0009_ for a tab.
 func unescape(text string) string {
 	if !strings.Contains(text, "_x") {
 		return text

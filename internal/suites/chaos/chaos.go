@@ -25,9 +25,9 @@ type Failover string
 // The kinds of failover.
 const (
 	NoFailover Failover = "none"
-	// Synchronous has each commit wait for the standby.
+	// Synchronous means that each commit waits for the standby.
 	Synchronous Failover = "synchronous"
-	// Asynchronous has a standby that is two seconds behind.
+	// Asynchronous means that the standby is two seconds behind, so a failover loses commits.
 	Asynchronous Failover = "asynchronous"
 )
 
@@ -57,8 +57,8 @@ type Options struct {
 	tamper string
 }
 
-// lease is the shortest lease that a server accepts, so that the keys of a dead or paused server can soon be taken
-// over.
+// lease is the shortest lease that a server accepts with the run's provider deadline of 2 seconds. A short lease lets
+// other servers soon take over the keys of a dead or paused server.
 const lease = 12 * time.Second
 
 // stock is the initial quantity of each item. The item "rare" sells out during a run.
@@ -75,8 +75,8 @@ type world struct {
 
 	mu   sync.Mutex
 	paid []purchase
-	// wavered holds the orders whose buyer changed the payment method or left, so that a started charge may have no
-	// payment.
+	// wavered holds the orders whose buyer changed the payment method, opened a second tab or cancelled. In these
+	// orders, a charge that got 201 may never have been paid.
 	wavered map[string]bool
 }
 

@@ -37,7 +37,8 @@ func run(t *testing.T, options chaos.Options) chaos.Report {
 	return report
 }
 
-// The short form of `make chaos`. It mostly waits for leases, so it runs in parallel with the test of a broken guard.
+// TestShortRun is a short version of `make chaos`. It mostly waits for leases to expire, so it can run in parallel
+// with TestABrokenGuardIsCaught.
 func TestShortRun(t *testing.T) {
 	t.Parallel()
 	report := run(t, chaos.Options{Seed: 1, Duration: 8 * time.Second})
@@ -45,7 +46,8 @@ func TestShortRun(t *testing.T) {
 	require.Positive(t, report.FaultCount())
 	require.Positive(t, report.Charges)
 	exercised := report.Verdicts[:4]
-	// Such a short run may not hit any decline, in which case the fourth invariant has nothing to check.
+	// A run this short may have no declined charge. The fourth invariant, "a 402 stays a 402", then has nothing to
+	// check.
 	if report.Statuses["402"] == 0 {
 		exercised = exercised[:3]
 	}
@@ -61,8 +63,8 @@ func TestSynchronousFailover(t *testing.T) {
 	require.Equal(t, 1, report.Faults["database: failover"])
 }
 
-// An asynchronous standby lacks the last commits. No money moves twice, and every invariant holds for the orders that
-// lost no commits.
+// A failover to an asynchronous standby loses the last commits. Every invariant must still hold for the orders that
+// lost none. No order may stay paid twice without a case, or be refunded too much.
 func TestAsynchronousFailover(t *testing.T) {
 	report := run(t, chaos.Options{Seed: 3, Duration: 10 * time.Second, Failover: chaos.Asynchronous})
 	require.Empty(t, report.Broken())
@@ -80,7 +82,8 @@ func TestABrokenGuardIsCaught(t *testing.T) {
 	require.Contains(t, strings.Join(report.Broken(), "\n"), "nobody paid an order twice")
 }
 
-// The page must match the committed reports, and those must come from runs of at least ten minutes.
+// The figures in docs/reliability/README.md must match the JSON reports next to it. Each report must come from a run
+// of at least ten minutes.
 func TestPage(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reliability/README.md")

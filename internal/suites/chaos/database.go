@@ -36,7 +36,7 @@ const (
 	// replicationLag is how far an asynchronous standby is behind.
 	replicationLag = 2 * time.Second
 
-	// givenUp is long enough for a server to time out while it waits for a commit.
+	// givenUp is long enough for a payonce server to time out while it waits for a commit.
 	givenUp = 3 * time.Second
 )
 
@@ -188,7 +188,8 @@ func addToxic(link *toxiproxy.Proxy, kind, stream string, attributes map[string]
 // ownerURL returns the URL for connecting directly to the primary, without proxies, as the owner of the schemas.
 func (d *database) ownerURL() string { return d.places[d.primary].URL() }
 
-// serverURL returns a payonce server's database URL, which lists that server's proxy for each place.
+// serverURL returns a payonce server's database URL. The URL has one host for each place, which leads through that
+// server's own relay and proxy.
 func (d *database) serverURL(server int) string {
 	hosts := make([]string, 0, len(d.links[server]))
 	for _, front := range d.relays[server] {
@@ -287,7 +288,7 @@ func (d *database) failOver(ctx context.Context) error {
 	return d.makeStandby(ctx)
 }
 
-// recordOutage is called when the database is back. The caller holds mu.
+// recordOutage records an outage that began at `from` and ends now. The caller holds mu.
 func (d *database) recordOutage(from time.Time) {
 	d.outages = append(d.outages, ledger.Period{From: from, Until: time.Now()})
 }
@@ -300,7 +301,8 @@ func (d *database) recordLoss(ctx context.Context, killedAt time.Time) error {
 		if err := conn.QueryRow(ctx, "SELECT coalesce(pg_last_xact_replay_timestamp(), $1)", d.copiedAt).Scan(&kept); err != nil {
 			return fmt.Errorf("read the time of the standby's last commit: %w", err)
 		}
-		// Start the period earlier, because a lost transaction may have begun before that commit.
+		// A lost transaction may have begun before the last commit that survived, so start the period a little
+		// earlier.
 		d.losses = append(d.losses, ledger.Period{From: kept.Add(-givenUp), Until: killedAt})
 		return nil
 	})

@@ -88,7 +88,8 @@ func (m *monkey) rage(ctx, ending context.Context) error {
 	return errors.Join(errors.Join(m.failed...), m.database.heal(ctx))
 }
 
-// failovers returns the times at which the primary fails: once in a short run, and every two minutes in a long run.
+// failovers returns the times at which the primary fails, spread evenly over the run. There is one failover, plus one
+// for every full two minutes of the run.
 func (m *monkey) failovers() []time.Duration {
 	if m.options.Failover == NoFailover {
 		return nil
@@ -130,9 +131,9 @@ var providerFaults = map[string][]string{
 	"refund": {"error_before", "error_after", "drop_after", "delay", "decline"},
 }
 
-// armProvider makes a provider's next calls fail. An injected delay may exceed the payonce servers' timeout, so that
-// the money moves only after they have queried the status. The delay never exceeds twice their provider deadline, which
-// is how long they allow for a late call to take effect.
+// armProvider makes a provider's next calls fail or respond late. A delay may outlast payonce's provider deadline, so
+// that the money moves after payonce has already queried the status. Every delay stays below twice that deadline,
+// which is how long payonce allows for a late call to take effect.
 func (m *monkey) armProvider(context.Context) {
 	op := []string{"charge", "charge", "charge", "query", "query", "refund"}[m.random.IntN(6)]
 	faults := providerFaults[op]
@@ -254,9 +255,9 @@ func (m *monkey) slowConnections(ctx context.Context) {
 		func(link *toxiproxy.Proxy) error { link.Toxics.ResetToxics(ctx); return nil })
 }
 
-// silenceConnections drops a server's database traffic without closing the connections. It drops either both
-// directions, or only the responses, so that statements take effect without the server knowing. Afterwards it closes
-// the connections.
+// silenceConnections drops a server's database traffic for a few seconds, and only then closes the connections. It
+// drops either both directions or only the responses. With only the responses dropped, statements take effect but the
+// server never learns of it.
 func (m *monkey) silenceConnections(ctx context.Context) {
 	kind, streams := "connections: half-open, responses lost", []string{"downstream"}
 	if m.random.IntN(2) == 0 {
@@ -274,8 +275,8 @@ func (m *monkey) silenceConnections(ctx context.Context) {
 		func(link *toxiproxy.Proxy) error { link.Toxics.ResetToxics(ctx); return nil })
 }
 
-// abandonConnections drops all traffic on a server's open connections permanently, while new connections work. The
-// server must detect that itself, as it would have to if the primary lost power.
+// abandonConnections makes a server's open database connections go silent forever, while new connections still work.
+// The server must detect the dead connections itself, as it would have to if the primary lost power.
 func (m *monkey) abandonConnections(context.Context) {
 	m.on(func(server int) error {
 		m.CountFault("connections: silent for ever")

@@ -104,7 +104,7 @@ func (r Report) Print(out io.Writer) error {
 	return errors.Join(errs...)
 }
 
-// summarizeExemptions counts the uses of each rule.
+// summarizeExemptions lists how often the checker applied each exemption.
 func (r Report) summarizeExemptions() string {
 	if r.Exemptions == nil {
 		return "not recorded"

@@ -31,8 +31,8 @@ var makeDueSQL = []string{
 	testenv.UpdateUnlockedSQL("payments.outbox", "due_at = now()", "due_at > now() AND delivered_at IS NULL AND withdrawn_at IS NULL"),
 }
 
-// endWindowsSQL ends an in-flight window after 20 seconds instead of up to a day. That is
-// still several times the longest delay of a provider in a run.
+// endWindowsSQL ends the in-flight window of an attempt in doubt after 20 seconds, by backdating the attempt. A real
+// window lasts up to a day. 20 seconds is still several times the longest provider delay in a run.
 var endWindowsSQL = testenv.UpdateUnlockedSQL("payments.movements", "sent_at = sent_at - interval '25 hours'",
 	"status = 'in_doubt' AND sent_at BETWEEN now() - interval '1 hour' AND now() - interval '20 seconds'")
 
@@ -92,7 +92,8 @@ func (w *world) settle(ctx context.Context) error {
 	}
 }
 
-// askAgain retries every request of the run until it gets a final response, as a client that never got one might.
+// askAgain resends every request that had an idempotency key, until it gets a final response. A client that missed its
+// response might do the same.
 func (w *world) askAgain(ctx context.Context) {
 	waiting := make(chan *apiclient.Call)
 	var running sync.WaitGroup

@@ -37,7 +37,8 @@ var (
 	}
 )
 
-// attemptCalls makes the calls of one attempt on a connection that is in a transaction, and keeps their last results.
+// attemptCalls makes the SQL calls of one attempt, and keeps their latest results. Its connection is always inside a
+// transaction.
 type attemptCalls struct {
 	route   route
 	conn    *pgx.Conn
@@ -56,8 +57,8 @@ func (a *attemptCalls) query(ctx context.Context, statements map[pair]string, e 
 	})
 }
 
-// claim claims the key. It commits a claim that is stored as a row. If the key is held with a lock instead, it leaves
-// the transaction open.
+// claim claims the key and commits. The exception is lockPair, whose claim is a lock and not a row. Its transaction
+// stays open, so that it keeps the lock.
 func (a *attemptCalls) claim(ctx context.Context) error {
 	var stored guard.Response
 	err := a.query(ctx, claimStatements, ending{}).
@@ -92,7 +93,8 @@ func (a *attemptCalls) commitEarly(ctx context.Context) error {
 	return err
 }
 
-// end makes the attempt's closing call. If that raises the error that prevents the commit, the outcome is "refused".
+// end calls the function that ends the attempt. That function may raise guard.NotStored to keep the transaction from
+// committing. The outcome is then recorded as "refused".
 func (a *attemptCalls) end(ctx context.Context, e ending) error {
 	if err := a.query(ctx, endStatements, e).Scan(&a.outcome); guard.SQLState(err) == guard.NotStored {
 		a.outcome = "refused"

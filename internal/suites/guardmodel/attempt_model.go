@@ -20,12 +20,12 @@ type route struct {
 	recovers, transactional bool
 }
 
-// attemptState extends a key's state with what only the request functions, such as open_request, use.
+// attemptState is a key's state, plus two facts that matter only to the request functions, such as open_request.
 type attemptState struct {
 	state
 
 	hasEffects bool
-	// locked means that another session runs request 1 under enter_request.
+	// locked means that another session has called enter_request for request 1, and still holds the key's lock.
 	locked bool
 }
 
@@ -36,8 +36,8 @@ type ending struct {
 	transaction string
 }
 
-// prediction is the expected outcome of an ending, and the expected result of describeKey afterwards. An empty key is
-// not compared.
+// prediction is what the model expects when an attempt ends. outcome is the SQL function's result. key is what
+// describeKey returns afterwards, or "" if that is not checked.
 type prediction struct{ outcome, key string }
 
 // predictClaim returns the outcome that the model expects from the function that claims the key.
@@ -79,8 +79,8 @@ func (e ending) classify() string {
 	}
 }
 
-// predictEnding returns what the model expects from the function that ends an attempt, if the attempt still has its
-// key.
+// predictEnding returns what the model expects from the function that ends an attempt. It assumes that nobody has
+// taken the key over.
 func (r route) predictEnding(e ending, recovered, hasEffects bool) prediction {
 	meaning, isOpen := e.classify(), e.transaction == "open" || e.transaction == "committing"
 	mayStillRun := r.recovers && meaning == "error" && slices.Contains([]int{408, 503, 504}, e.status)

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// checkAttempts compares the results and the remaining row of each case with the model.
+// checkAttempts runs each case, and compares its results and the key's final row with the model.
 func checkAttempts(ctx context.Context, target Target, cases []attemptCase, changes ...replacement) error {
 	copied, drop, err := target.cloneStepped(ctx, changes...)
 	if err != nil {
@@ -45,7 +45,8 @@ type attemptCase struct {
 	ending *ending
 }
 
-// listAttemptCases returns every combination of a pair of request functions, an initial key state, a request and an ending.
+// listAttemptCases returns the cases to check. Each route claims the key from every initial state, with every request.
+// From three of those states, a successful claim is also followed by every ending.
 func listAttemptCases() (cases []attemptCase) {
 	states := initialStates()
 	for _, r := range []route{
@@ -128,8 +129,8 @@ func (c attemptCase) check(ctx context.Context, owner, app, other *pgx.Conn) err
 	return err
 }
 
-// install stores the state's row. If the state is locked, the connection `other` takes the lock for request 1, with a
-// lease length that differs from every route's.
+// install stores the state's row. If s.locked is set, the connection `other` also locks the key for request 1. It uses
+// a different lease length than the attempt under test.
 func (s attemptState) install(ctx context.Context, owner, other *pgx.Conn) error {
 	if s.locked {
 		request := requestOf(0, 1)
@@ -162,7 +163,8 @@ func describeKey(ctx context.Context, owner *pgx.Conn) (key string, err error) {
 	return key, err
 }
 
-// listEndings returns a status of each kind and each explicit result, in each state of the transaction that the pair accepts.
+// listEndings returns the endings to try: HTTP statuses of each kind and all explicit results, each in every
+// transaction state. It omits the endings that the route's functions do not accept.
 func (r route) listEndings() (endings []ending) {
 	for _, transaction := range []string{"none", "open", "committing", "ended"} {
 		for _, status := range []int{200, 306, 307, 399, 400, 408, 429, 499, 500, 503} {

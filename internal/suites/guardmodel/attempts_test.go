@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestAttempts runs with and without the SQL functions' shortcuts, to check that each shortcut agrees with the general
-// rule.
+// TestAttempts runs every case with and without the SQL functions' fast paths, to check that the fast paths give the
+// same results as the general code.
 func TestAttempts(t *testing.T) {
 	t.Parallel()
 	for name, changes := range map[string][]replacement{

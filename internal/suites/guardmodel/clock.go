@@ -8,9 +8,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// steppedClock installs a fake clock that a test can set, and that otherwise advances only by one microsecond per
-// reading. A lease can then end at exactly the moment at which a claim reads the clock. The functions under test differ
-// from the real ones only in the clock function that they call.
+// steppedClock installs a fake clock that a test can set. Otherwise the clock advances only by one microsecond per
+// reading. A test can therefore make a lease end at the exact moment when a claim reads the clock. The functions under
+// test differ from the real ones only in their clock and their lock timeout (see cloneStepped).
 const steppedClock = `
 CREATE SCHEMA proof;
 GRANT USAGE ON SCHEMA proof TO payonce_app;

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// breakpoint makes a function pause before a line of its text, in sessions that opt in, until the observer releases the
-// lock with that number.
+// breakpoint makes a SQL function pause just before the text `before`. The function waits there for as long as the
+// test holds the advisory lock `number`. Only sessions that have set proof.stops pause.
 func breakpoint(number int, function, before string) replacement {
 	return replacement{function, before, fmt.Sprintf(`IF current_setting('proof.stops', true) = 'on' THEN
 		PERFORM pg_advisory_xact_lock_shared(%d);
@@ -28,8 +28,8 @@ const (
 	beforeTakeover = "UPDATE guard.idempotency_keys AS k"
 )
 
-// TestFF03_PurgedUnderAClaim pauses a claim between two of its statements. Meanwhile the row that it found is purged,
-// and another claim is made and ended (FF-03).
+// TestFF03_PurgedUnderAClaim pauses a claim between two of its statements, and purges the row that the claim has found
+// (fault pattern FF-03). In most cases, another session also claims the key before the paused claim continues.
 func TestFF03_PurgedUnderAClaim(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -71,8 +71,8 @@ func TestFF03_PurgedUnderAClaim(t *testing.T) {
 	}
 }
 
-// TestClaimGivesUp checks that a claim which keeps conflicting with a row that it cannot see fails with a specific
-// error after a limited number of tries. It must never proceed without the key.
+// TestClaimGivesUp hides an existing row from a claim, so that the claim's insert conflicts again and again. After a
+// limited number of tries, the claim must fail with guard.Contention. It must never proceed without the key.
 func TestClaimGivesUp(t *testing.T) {
 	t.Parallel()
 	p := newPaused(t, newTarget(t), replacement{
@@ -146,8 +146,8 @@ func (p paused) outcome() guard.Outcome {
 	return p.steps.sessions[0].last.answer.outcome
 }
 
-// TestFF04_LeaseBoundary checks that a lease which ends exactly when a claim reads the clock has expired, and one that
-// ends a microsecond later has not.
+// TestFF04_LeaseBoundary checks the exact end of a lease. A claim one microsecond before that moment gets a conflict,
+// and a claim at that moment takes the key over.
 func TestFF04_LeaseBoundary(t *testing.T) {
 	t.Parallel()
 	w := newStepped(t, newTarget(t))

@@ -1,19 +1,20 @@
-// Package guardmodel tests schema guard against a sequential model of its contract.
-// It drives real sessions on a real server in several ways, and checks that the
-// model allows the results that they saw.
+// Package guardmodel tests the guard's SQL functions against a sequential model of
+// their contract. It drives real PostgreSQL sessions in several ways, and checks
+// that the model allows the results that they saw.
 //
 //   - Interleavings: every order of the steps of two and of three sessions, in
-//     explicit transactions, from every state that a key can be in, with a
-//     clock that the test sets to the microsecond. A step is over when its call
-//     has returned or waits for a lock; nothing sleeps.
+//     explicit transactions. Two sessions start from every state of a key, and
+//     three from four of those states. The test sets the clock to the microsecond.
+//     A step is over when its call has returned or waits for a lock; nothing sleeps.
 //   - Histories: sessions that run freely, with the real times of each call and
 //     return, checked for linearizability with porcupine.
 //   - State machine: long random sequences of calls, generated with rapid and
 //     compared result by result.
-//   - Attempts: every pair of functions for requests, from every state of a key,
-//     with every ending, with and without the functions' shortcuts.
-//   - Different keys: transactions on keys of their own, in every order, none of
-//     which may fail another in any isolation level.
+//   - Attempts: each pair of functions that begins and ends a request, such as
+//     open_request and close_request. They run from every state of a key and with
+//     every kind of handler result, with and without their fast paths.
+//   - Different keys: transactions that each use their own key, in every order.
+//     None may make another fail, even under SERIALIZABLE.
 //   - A suite of directed tests, Run, for every target that the guard claims to
 //     work on: PostgreSQL 15 to 18 (package versions), all query exec modes of
 //     pgx, and PgBouncer in transaction mode.
@@ -24,4 +25,6 @@
 // The functions under test are the installed ones. To change one (for a fake clock,
 // a pause point or a seeded bug), a test edits the function's definition in a copy
 // of the database, and fails if the text to replace is not found.
+//
+// Names such as FF-03 refer to docs/reference/fault-patterns.md.
 package guardmodel

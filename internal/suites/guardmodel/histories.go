@@ -20,7 +20,7 @@ import (
 // and of keys.
 type historySize struct {
 	sessions, transactions, keys int
-	// mixed also sends claims and completions through the functions for requests.
+	// mixed means that some claims and completions use open_request and close_request, or their batch versions.
 	mixed bool
 }
 
@@ -44,8 +44,8 @@ type historian struct {
 	clients []client
 }
 
-// client is one session, with a second connection as the schema's owner that simulates the passing of time and reads
-// rows.
+// client is one session. Its second connection, as the schema's owner, reads rows and backdates them to simulate the
+// passing of time.
 type client struct {
 	number     int
 	app, owner *pgx.Conn
@@ -138,7 +138,7 @@ func (h *history) draw(random *rand.Rand, key int) call {
 	c := call{do: verbs[random.IntN(len(verbs))], key: key}
 	switch c.do {
 	case claim:
-		// Usually pick request 1, because a different request only ever gets a mismatch.
+		// Usually pick request 1. If the requests differed more often, most claims would only get a mismatch.
 		c.request = 1 + max(0, random.IntN(8)-7+requests-1)
 	case complete, release, extend, abandon:
 		c.fence, c.response = h.drawFence(random, key), h.newResponse()
@@ -168,8 +168,8 @@ func (h *history) newResponse() int {
 	return h.responses
 }
 
-// transact makes one call, either alone or in an explicit transaction. That transaction may also complete a claim, and
-// is sometimes rolled back.
+// transact makes one call, through the client's batcher if it has one, and otherwise in an explicit transaction. Such
+// a transaction sometimes also completes the key that it has claimed, and is sometimes rolled back.
 func (h *history) transact(ctx context.Context, by client, c call, random *rand.Rand, level pgx.TxIsoLevel) error {
 	started := h.now()
 	if by.batcher != nil && c.do != purge {

@@ -25,7 +25,7 @@ func TestHistories(t *testing.T) {
 	}
 }
 
-// TestMixedHistories adds the single and the set-based functions for requests.
+// TestMixedHistories is like TestHistories, but also calls open_request, close_request and their batch versions.
 func TestMixedHistories(t *testing.T) {
 	t.Parallel()
 	h, err := newHistorian(t.Context(), newTarget(t), historySize{sessions: 5, transactions: 14, keys: 3, mixed: true})
@@ -42,7 +42,8 @@ func TestBatchedHistories(t *testing.T) {
 	runBatchedHistories(t, newTarget(t), 100)
 }
 
-// runBatchedHistories has the clients of two batching servers race each other and a plain session.
+// runBatchedHistories checks histories in which most clients send their calls through one of two batchers, as on two
+// payonce servers. One client uses a plain session.
 func runBatchedHistories(t *testing.T, target Target, count uint64) {
 	t.Helper()
 	h, err := newHistorian(t.Context(), target, historySize{sessions: 11, transactions: 8, keys: 4, mixed: true})

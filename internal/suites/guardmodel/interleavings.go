@@ -31,8 +31,8 @@ const (
 	requests = 3
 )
 
-// plan is a set of schedules: every order in which the sessions' steps can
-// happen, from one initial state.
+// plan describes an initial state and a program for each session. Each possible order of the sessions' steps is one
+// schedule of the plan.
 type plan struct {
 	initial  state
 	programs []program
@@ -178,8 +178,8 @@ func (s *schedule) untouched(i int) bool {
 	return !s.progress[i].begun && len(s.progress[i].program) == len(s.programs[i])
 }
 
-// advance takes the next step of a session: the clock's step, or the
-// transaction's snapshot, next call or end.
+// advance takes a session's next step. A step moves the clock, takes a transaction's snapshot, makes its next call, or
+// ends it.
 func (s *schedule) advance(ctx context.Context, i int) error {
 	p := &s.progress[i]
 	next := p.program[0]
@@ -331,7 +331,8 @@ func (s *schedule) record(client int, started int64, done transaction, answers [
 
 // judge reads the key's final row, and checks that the model allows the whole history.
 func (s *schedule) judge(ctx context.Context) error {
-	// This time is later than every clock reading in the current hour.
+	// Compare the row's timestamps with a time one second into the current hour. The stepped clock advances only by
+	// microseconds, so all its readings were earlier.
 	now := epoch.Add(time.Duration(s.hour)*time.Hour + time.Second)
 	left, err := readRow(ctx, s.observer, 0, &now)
 	if err != nil {
@@ -357,8 +358,9 @@ func (s *schedule) observe(ctx context.Context, sql string, arguments ...any) er
 
 func (s *schedule) note(i int, what string) { fmt.Fprintf(&s.log, "  session %d: %s\n", i, what) }
 
-// chooser enumerates a tree of choices depth first, with one path per run. Two sessions that wake up together may
-// continue in either order, so a run may have fewer choices at some point than the previous run had.
+// chooser enumerates a tree of choices depth first, with one path per run. The tree can differ between runs, because
+// two sessions that are unblocked together may continue in either order. So pick may be offered fewer choices than at
+// the same point of the previous run.
 type chooser struct {
 	path  []choice
 	depth int

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestDifferentKeysNeverCollide checks that calls on one key never make calls on another key fail, at any isolation
-// level and in any order.
+// TestDifferentKeysNeverCollide checks that calls on one key never make calls on another key fail. It tries every
+// order of the calls, under REPEATABLE READ and SERIALIZABLE.
 func TestDifferentKeysNeverCollide(t *testing.T) {
 	t.Parallel()
 	for level, explore := range map[pgx.TxIsoLevel]func(*overlap, context.Context) error{

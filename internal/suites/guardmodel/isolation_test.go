@@ -73,14 +73,16 @@ func TestOldSnapshot(t *testing.T) {
 	}
 }
 
-// TestSerializableReads documents a failure that PostgreSQL makes unavoidable. A replay, conflict, mismatch or takeover
-// reads the key through the index, and SERIALIZABLE records that read for the whole index page. That alone fails
-// nobody. But if the same transaction also writes to the index, through a takeover or another key's claim, it can be
-// the middle of a dependency chain of three transactions, and one of them must then retry.
+// TestSerializableReads documents a serialization failure that the guard cannot avoid. A replay, conflict, mismatch or
+// takeover reads the key through the index, and SERIALIZABLE records that read for the whole index page. The read
+// alone causes no failure. But the same transaction may also write to the index, through a takeover or a claim of
+// another key. It can then be the middle one in a chain of three dependent transactions, and one of the three must
+// retry.
 func TestSerializableReads(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		// middle is what the middle transaction does beside claiming a key of its own.
+		// middle makes the calls of the middle transaction. state is the SQLSTATE with which its commit must fail, if
+		// any.
 		middle func(d desk, tx guard.DB)
 		state  string
 	}{
@@ -96,7 +98,8 @@ func TestSerializableReads(t *testing.T) {
 			d := newDesk(t, newTarget(t))
 			_, err := d.owner.Exec(t.Context(), `ALTER TABLE guard.idempotency_keys SET (fillfactor = 100)`)
 			require.NoError(t, err)
-			// Insert the row in its final state. An update would leave a dead version whose space could be reused.
+			// Insert the claim with its lease already ended. Ending the lease with an update would leave a dead row
+			// version, whose space the takeover could reuse.
 			_, err = d.owner.Exec(t.Context(), `INSERT INTO guard.idempotency_keys
 				(scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
 				VALUES ($1, 'dead', $2, $3, 1, now(), now(), now(), now() + interval '1 hour')`,

@@ -46,8 +46,8 @@ func walk(d desk, conn *pgx.Conn, steps int) (fence int64) {
 	return fence
 }
 
-// afterKill retries as a client would. It checks that committed steps have survived, that uncommitted steps had no
-// effect, and that the key is free once its lease has ended.
+// afterKill retries as a client would. It checks that committed steps have survived, and that uncommitted steps had no
+// effect. An unfinished claim must allow a takeover once its lease has ended.
 func afterKill(d desk, steps int, fence int64) {
 	d.Helper()
 	switch {
@@ -63,8 +63,8 @@ func afterKill(d desk, steps int, fence int64) {
 	}
 }
 
-// TestBackendKilled terminates the key holder's backend after each step. For an uncommitted step, another session is
-// waiting for the holder at that time.
+// TestBackendKilled terminates the backend of a request after each of its steps. If the claim is not committed yet, a
+// second session is waiting for the key at that moment, and must then get it.
 func TestBackendKilled(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)
@@ -109,8 +109,8 @@ func TestWaiterKilled(t *testing.T) {
 	afterKill(d, claimCommitted, fence)
 }
 
-// TestServerKilled pauses one request after each step, kills the server with SIGKILL, and checks all of them after the
-// restart.
+// TestServerKilled starts one request for each step in workSteps, and leaves it at that step. It then kills PostgreSQL
+// with SIGKILL, restarts it, and checks every request's key.
 func TestServerKilled(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable())
@@ -130,7 +130,7 @@ func TestServerKilled(t *testing.T) {
 	}
 }
 
-// TestServerKilledUnderLoad repeatedly kills the server under load, and checks that everything it acknowledged is still
+// TestServerKilledUnderLoad repeatedly kills PostgreSQL under load, and checks that every acknowledged call is still
 // stored.
 func TestServerKilledUnderLoad(t *testing.T) {
 	t.Parallel()
@@ -155,7 +155,7 @@ func TestLostCommitsAreSeen(t *testing.T) {
 	require.ErrorIs(t, err, errLost)
 }
 
-// acknowledgements are what clients were told before the server died.
+// acknowledgements records which claims and completions PostgreSQL confirmed before it was killed.
 type acknowledgements struct {
 	mutex sync.Mutex
 	works []*acknowledgement

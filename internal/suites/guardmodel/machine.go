@@ -20,8 +20,8 @@ type machine struct {
 
 const machineKeys = 2
 
-// checkMachine runs random sequences of calls one after the other and fails t,
-// with the shortest sequence found, at the first difference.
+// checkMachine runs random sequences of calls in a single session. At the first difference from the model, it fails t
+// with the shortest failing sequence that it can find.
 func checkMachine(ctx context.Context, t rapid.TB, target Target) (calls int) {
 	t.Helper()
 	app, owner := connectBoth(ctx, t, target)

@@ -18,8 +18,8 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	for name, value := range map[string]string{
-		// A failure can be reproduced from its seed, so no file is needed. Seeded bugs fail on purpose, so keep
-		// shrinking short.
+		// rapid need not save failures to a file, because the seed reproduces them. Its shrinking is kept short,
+		// because the tests of seeded bugs fail on purpose.
 		"rapid.nofailfile": "true", "rapid.shrinktime": "100ms",
 		// More parallel tests could exceed the server's connection limit.
 		"test.parallel": strconv.Itoa(min(parallel, 4)),

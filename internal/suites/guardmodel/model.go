@@ -18,7 +18,7 @@ const (
 	extend   verb = "extend"
 	abandon  verb = "abandon"
 	purge    verb = "purge"
-	// passTime moves the clock of the whole database to an hour.
+	// passTime moves the clock of the whole database forward to the hour in call.hour.
 	passTime verb = "pass time"
 	// endLease and expireKey move one row's timestamps into the past.
 	endLease  verb = "end lease"
@@ -43,8 +43,8 @@ type call struct {
 	fence    int64
 	response int
 	hour     int
-	// since is the hour at which the call began. A lease starts when the call reads the clock, not when its transaction
-	// ends. That reading may be from this hour, or from later if the call waited for a lock.
+	// since is the hour at which the call began. A lease starts when the call reads the clock, not when its
+	// transaction ends. The call may read the clock in this hour, or later if it has to wait for a lock.
 	since int
 }
 
@@ -202,7 +202,9 @@ func stepPurge(s state, a answer) []state {
 	return next
 }
 
-// atEachReading returns one next state for each time that the call may have read from the clock.
+// atEachReading returns the possible next states of a call that reads the clock. The call may have read the current
+// hour or the hour at which it began, so change is applied once for each. If explained is false, the call's answer
+// violates the contract, and there is no next state.
 func (c call) atEachReading(s state, explained bool, change func(next *state, now int)) []state {
 	if !explained {
 		return nil

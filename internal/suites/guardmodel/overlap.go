@@ -168,7 +168,7 @@ func (o *overlap) exploreWhole(ctx context.Context) error {
 }
 
 // exploreAll runs every combination of the single-call programs. The claim-and-complete program has the most steps, so
-// it only runs against itself.
+// it is not combined with the others, and runs only in exploreWhole.
 func (o *overlap) exploreAll(ctx context.Context) error {
 	programs := ownKeyPrograms()
 	if err := o.exploreWhole(ctx); err != nil {

@@ -33,8 +33,8 @@ func initialStates() []state {
 	}
 }
 
-// basicPrograms returns one program for each verb, each a single transaction. The initial lease ends exactly at hour 1,
-// and the initial TTL exactly at hour 24.
+// basicPrograms returns the programs that consist of a single call. The last two move the clock to exactly the end of
+// the initial lease (hour 1) and of the initial TTL (hour 24).
 func basicPrograms() []program {
 	return []program{
 		{{{do: claim, request: 1}}},
@@ -77,8 +77,8 @@ func pairs(level pgx.TxIsoLevel, programs []program) []plan {
 	return plans
 }
 
-// triples returns the plans for three sessions that all commit. It starts only from the four initial states with the
-// most possible outcomes.
+// triples returns the plans for three sessions, without rollbacks. It uses only four of the initial states: those with
+// the most possible outcomes.
 func triples() []plan {
 	var plans []plan
 	programs := basicPrograms()

@@ -100,7 +100,8 @@ func work(ctx context.Context, conn *pgx.Conn, request guard.Request) error {
 	return nil
 }
 
-// TestPurgeBlocksNobody pauses a purge in the middle of a batch, and checks that other calls are not blocked.
+// TestPurgeBlocksNobody leaves a purge's batch uncommitted, and checks that calls on other keys are not blocked. A
+// claim of a key in that batch waits for the commit, and then succeeds.
 func TestPurgeBlocksNobody(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))
@@ -180,8 +181,8 @@ func TestPurgeKeepsEvidence(t *testing.T) {
 	}
 }
 
-// TestPurgeCommitsBatches checks that each batch commits separately, and that a purge inside a transaction, which could
-// not do that, is refused.
+// TestPurgeCommitsBatches checks that each batch commits separately. That is impossible inside a transaction, so a
+// purge must be refused there.
 func TestPurgeCommitsBatches(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))
@@ -198,9 +199,9 @@ func TestPurgeCommitsBatches(t *testing.T) {
 	require.Equal(t, "2D000", guard.SQLState(err), "%v", err)
 }
 
-// TestPurgeDoesNotRestForWhatItWaited checks that time spent waiting for a table lock, or while the machine slept, does
-// not lengthen the pause after a batch. Long pauses are harmful, because no dead row in the database can be vacuumed
-// during one.
+// TestPurgeDoesNotRestForWhatItWaited checks the pause that a purge makes after each batch. Time that the batch spent
+// waiting, for a table lock or while the machine slept, must not lengthen that pause. A long pause is harmful, because
+// no dead row in the database can be vacuumed during it.
 func TestPurgeDoesNotRestForWhatItWaited(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))
@@ -234,8 +235,8 @@ func TestPurgeDoesNotRestForWhatItWaited(t *testing.T) {
 	}
 }
 
-// TestPurgeUnderDefaultIsolation checks that a purge works if transactions are SERIALIZABLE by default, even when a key
-// is claimed between the purge's snapshot and its read of that key.
+// TestPurgeUnderDefaultIsolation checks that a purge works if the default isolation level is above READ COMMITTED. The
+// test claims an expired key after the purge has started, but before the purge reads that key.
 func TestPurgeUnderDefaultIsolation(t *testing.T) {
 	t.Parallel()
 	for _, level := range []pgx.TxIsoLevel{pgx.RepeatableRead, pgx.Serializable} {

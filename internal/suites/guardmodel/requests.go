@@ -60,8 +60,8 @@ type requestDB struct {
 
 // QueryRowInSet implements guard.SetQuerier.
 func (r requestDB) QueryRowInSet(ctx context.Context, set *postgres.SetStatement, sql string, args ...any) pgx.Row {
-	// Always report an open transaction. Without one, a late completion would claim the key again, under a fencing
-	// token that the model cannot see.
+	// Always tell the SQL function that it runs inside a transaction. Otherwise a late completion would claim the key
+	// again, under a fencing token that the model never sees.
 	sql = strings.Replace(sql, "'none'", "'open'", 1)
 	if r.via == viaRequest {
 		return r.QueryRow(ctx, sql, args...)
@@ -69,11 +69,11 @@ func (r requestDB) QueryRowInSet(ctx context.Context, set *postgres.SetStatement
 	if batcher, ok := r.DB.(guard.SetQuerier); ok {
 		return batcher.QueryRowInSet(ctx, set, sql, args...)
 	}
-	// Without a batcher, the batch is the same call twice. At most one of the two may write.
+	// Without a batcher, build a batch that contains the same call twice. At most one of the two may write.
 	return scanFunc(func(into ...any) error {
 		arrays := make([]any, set.Arguments)
 		for i := range arrays {
-			// The slice needs its element type: behind a pooler, pgx does not learn it from the server.
+			// Build a typed slice instead of a []any. Behind a pooler, pgx cannot ask PostgreSQL for the element type.
 			value := reflect.ValueOf(args[i])
 			arrays[i] = reflect.Append(reflect.Zero(reflect.SliceOf(value.Type())), value, value).Interface()
 		}
@@ -94,7 +94,7 @@ type scanFunc func(into ...any) error
 
 func (f scanFunc) Scan(into ...any) error { return f(into...) }
 
-// requestPrograms are claims and completions through the functions for requests.
+// requestPrograms returns programs that call open_request, close_request and their batch versions.
 func requestPrograms() []program {
 	return []program{
 		{{{do: claim, via: viaRequest, request: 1}}},
@@ -107,7 +107,7 @@ func requestPrograms() []program {
 	}
 }
 
-// requestPairs are the pairs in which at least one session runs one of requestPrograms.
+// requestPairs returns the two-session plans in which at least one session runs one of requestPrograms.
 func requestPairs(level pgx.TxIsoLevel) []plan {
 	var plans []plan
 	for _, p := range pairs(level, append(requestPrograms(), basicPrograms()...)) {

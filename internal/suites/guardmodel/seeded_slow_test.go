@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSeededBugs proves that the checkers can fail.
+// TestSeededBugs puts deliberate bugs into the SQL functions, to prove that the checkers detect them.
 func TestSeededBugs(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)

@@ -11,8 +11,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// seededBug is a deliberate fault in the text of a function, with the checkers that always find it. Some bugs show only
-// in a race, at an exact microsecond, or at one isolation level.
+// seededBug is a deliberate bug in the text of a SQL function. caughtBy lists the checkers that always find it. Not
+// every checker finds every bug, because some show only in a race, at an exact microsecond, or at one isolation level.
 type seededBug struct {
 	name     string
 	function string
@@ -209,7 +209,7 @@ func findByMachine(ctx context.Context, target Target, bug replacement) error {
 	return v.err
 }
 
-// findByAttempts skips the pairs that never call the function with the bug.
+// findByAttempts looks for a bug with checkAttempts. It skips the cases that never call the faulty function.
 func findByAttempts(ctx context.Context, target Target, bug replacement) error {
 	cases := slices.DeleteFunc(listAttemptCases(), func(c attemptCase) bool {
 		return strings.HasSuffix(bug.function, "_request") && !strings.Contains(string(c.route.pair), bug.function)

@@ -104,7 +104,7 @@ func (s *session) await() {
 	}
 }
 
-// awaitAny gives the pending calls a moment to return before the database is asked again whether they are blocked.
+// awaitAny waits briefly for the first pending call, so that settle does not poll the database in a tight loop.
 func (s *stepper) awaitAny() {
 	for _, session := range s.sessions {
 		if session.pending != nil {

@@ -106,7 +106,7 @@ func (d desk) connect(config *pgx.ConnConfig) *pgx.Conn {
 	return conn
 }
 
-// other returns the same key with a different request body.
+// other returns a copy of d that uses the same key with a different request body.
 func (d desk) other() desk {
 	d.request.Hash = sum("other body")
 	return d

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TestQueryExecModes runs the suite in each of pgx's other query exec modes.
+// TestQueryExecModes runs the suite in each of pgx's query exec modes except the default, which TestSuite covers.
 func TestQueryExecModes(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []pgx.QueryExecMode{

@@ -15,8 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// newLaggingWorld has a simulated Stripe whose event list lags so much that it shows none of the test's events. The
-// payonce server keeps waiting for that list to catch up until the test calls passListLag.
+// newLaggingWorld creates a world in which Stripe's event list lags so much that it shows none of the test's events.
+// During recovery, payonce waits for that list to catch up until the test calls passListLag.
 func newLaggingWorld(t *testing.T) (*world, *pgtest.Instance) {
 	primary := pgtest.Server(t)
 	w := newWorld(t, primary.New(t))
@@ -135,8 +135,9 @@ func TestLostProcessingCardBlocksOnlyItsOrder(t *testing.T) {
 	}
 }
 
-// The record of a confirm request is lost while the request is still in flight. Stripe applies it only when the test
-// delivers the webhooks, after the order has been paid with another card.
+// The database loses its record of a request that confirms a PaymentIntent, while that request is still on its way to
+// Stripe. The order is then paid under another key. The first request arrives only after that, when the test calls
+// deliverWebhooks, and must not debit the card again.
 func TestLostConfirmInFlightIsBarred(t *testing.T) {
 	t.Parallel()
 	for name, keep := range map[string]func(*world){
@@ -169,7 +170,8 @@ func TestLostConfirmInFlightIsBarred(t *testing.T) {
 	}
 }
 
-// The test makes the charge's row look an hour old, as it would if the record of a later resend had been lost.
+// The test makes a charge in doubt look an hour old. Its row would look like that if the charge had been resent
+// recently and the record of that resend had been lost. The resent request could still debit the card.
 func TestUnresolvedChargeHoldsItsOrderUntilItsIntentIsCancelled(t *testing.T) {
 	t.Parallel()
 	w, _ := newLaggingWorld(t)

@@ -17,7 +17,7 @@ import (
 
 const price = 1000
 
-// method is a way to pay: a column of the table.
+// method is a way to pay. TestLostCommits is a table with a column for each method and a row for each situation.
 type method struct{ name, provider, fields string }
 
 var (
@@ -35,7 +35,7 @@ func (m method) body(orderID string) string {
 	return fmt.Sprintf(`{"order_id":%q,"subject":%[1]q,"provider":%q,"amount":%d,"currency":"CNY"%s}`, orderID, m.provider, price, m.fields)
 }
 
-// cell is one cell of the table: an order that goes through one situation with one payment method.
+// cell is one order in TestLostCommits. It goes through one situation with one payment method.
 type cell struct {
 	*world
 	situation situation
@@ -108,7 +108,7 @@ func (c *cell) charge(key string, by method) {
 	c.pages = append(c.pages, page)
 }
 
-// pay has the buyer pay a page, unless the provider no longer accepts it.
+// pay makes the buyer pay on a payment page. Nothing happens if the provider no longer accepts that page.
 func (c *cell) pay(page *pspsim.Trade) {
 	if page != nil {
 		_ = c.simulator.Act(page.Provider, page.TradeNo, "pay")
@@ -128,8 +128,8 @@ const (
 	unpaid        outcome = "never paid"
 )
 
-// judge compares the providers' ledger with what the shop wanted and what the database has.
-// It does not use the API, whose GET would itself recover an order.
+// judge compares the providers' ledger with what the shop wanted and what the database has. It reads the database
+// directly, because a GET request to the API would make payonce recover the order's lost records.
 func (c *cell) judge(owner *pgx.Conn, moved ledger.Account) (result outcome, cases []string) {
 	var paid bool
 	var refunded int64

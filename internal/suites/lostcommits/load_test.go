@@ -18,11 +18,11 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// Use small keys, because the simulator shares this machine. With keys of the real size, its signatures would dominate
-// the measurement.
+// Use small RSA keys, because the simulator runs on the same machine as payonce. With keys of the real size, signing
+// would dominate the measurement.
 func init() { simulatorKeys = sync.OnceValues(pspsim.NewSmallKeys) }
 
-// newSlowWorld has Alipay, WeChat Pay and Stripe, which take 0.7 seconds a call.
+// newSlowWorld creates a world with Alipay, WeChat Pay and Stripe, in which every provider call takes 0.7 seconds.
 func newSlowWorld(t *testing.T) *world {
 	w := newWorld(t, pgtest.New(t))
 	w.providers = slices.DeleteFunc(w.providers, func(p psp.Provider) bool { return p.Name() == twoctwop.provider })

@@ -18,7 +18,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// windowState is none, provisional or open.
+// windowState is a query for the state of the recovery window: none, provisional or open. A window is provisional
+// while the servers are still checking whether their commits survived.
 const windowState = `CASE WHEN detected_at IS NULL THEN 'none' WHEN awaited IS NULL THEN 'open' ELSE 'provisional' END FROM payments.get_recovery()`
 
 func (w *world) exec(statements string) {
@@ -78,8 +79,9 @@ func TestHarmlessCrashCostsNothing(t *testing.T) {
 	}
 }
 
-// Each case removes one part of the proof that no commits were lost. The test simulates a crash by emptying the unlogged
-// table, which is a crash's only effect on committed data.
+// After a crash, a recovery window stays open unless the servers can prove that no commits were lost. Most cases
+// remove one part of that proof. The test simulates the crash by emptying the unlogged table guard.continuity, which
+// is a crash's only effect on committed data.
 func TestWindowOpensWithoutFullProof(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t, pgtest.Durable())
@@ -153,8 +155,8 @@ func TestHarmlessCrashKeepsAnOpenWindow(t *testing.T) {
 	require.Equal(t, opened, w.ask("detected_at FROM payments.get_recovery()"))
 }
 
-// The lost charge is made after the payonce server's last periodic check-in with the database. Only the receipt that
-// the server keeps for that commit can therefore show that a restored snapshot lacks it.
+// The lost charge is made after the payonce server's last periodic check-in, so the check-ins cannot reveal that a
+// restored snapshot lacks it. Only the server's receipt can: its in-memory record of that commit.
 func TestNoCardIsChargedTwiceOnAnyStorage(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t)
@@ -162,7 +164,8 @@ func TestNoCardIsChargedTwiceOnAnyStorage(t *testing.T) {
 		loss           string
 		logged, serves bool
 	}
-	// Restoring a cold copy leaves no trace in the database from which the loss could be detected.
+	// A cold copy is taken while PostgreSQL is shut down. Restoring one leaves no trace in the database from which the
+	// loss could be detected.
 	worlds := map[variant]*world{{"cold copy", false, true}: newWorld(t, primary.New(t))}
 	restoreDump := map[*world]func(){}
 	for _, loss := range []string{"promotion", "dump", "snapshot"} {

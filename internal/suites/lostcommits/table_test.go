@@ -20,8 +20,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// situation is a row of the table. It lists the steps before the backup, the steps that are lost, and the steps after
-// the loss.
+// situation is one scenario of TestLostCommits. The steps in `kept` run before the backup. Those in `lost` run between
+// the backup and its restore, and those in `after` follow the restore.
 type situation struct {
 	name, kept, lost, after string
 	refunded                int64 // what the shop wants refunded
@@ -116,7 +116,8 @@ func (w *world) makeCells() []*cell {
 	return cells
 }
 
-// score counts the outcomes, and fails on those that must never occur.
+// score counts the cells' outcomes. It fails the test if an order was refunded too much, or was paid twice without a
+// case that reports it.
 func (w *world) score(cells []*cell) map[outcome]int {
 	w.t.Helper()
 	owner, score := w.db.Conn(w.t), map[outcome]int{}

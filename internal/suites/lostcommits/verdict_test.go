@@ -14,7 +14,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// endWindow does what payonce recover --end does.
+// endWindow ends the recovery window, as `payonce recover --end` does.
 func (w *world) endWindow() operator.LossVerdict {
 	w.t.Helper()
 	desk, err := operator.New(w.t.Context(), w.db.Pool(w.t), nil)
@@ -66,7 +66,7 @@ func TestRefundsGoOnAfterAFailoverThatLostNothing(t *testing.T) {
 func TestWindowThatLostCommitsIsNotHarmless(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		// before runs between the failover and the operator's command, and after runs after that command.
+		// `before` runs between the failover and `recover --end`. `after` runs when that command has finished.
 		before, after    func(*world)
 		declared, stored operator.LossVerdict
 	}{
@@ -97,8 +97,8 @@ func TestWindowThatLostCommitsIsNotHarmless(t *testing.T) {
 	}
 }
 
-// The second restored copy lacks the record of the first recovery window, and the refund that was repeated during that
-// window.
+// Commits are lost twice. The shop repeats its refunds in the first recovery window. The second loss then removes the
+// records of both that window and those repeats. Each refund must still be paid only once.
 func TestSecondLossThatLosesTheFirstWindow(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t)

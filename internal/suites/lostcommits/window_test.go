@@ -79,8 +79,9 @@ func TestPaymentCodeWaitsUntilQueriesCanShowALostDebit(t *testing.T) {
 	require.Len(t, w.simulator.Ledger(), 1)
 }
 
-// The lost debit has no passback metadata, so recovery cannot prove that it is ours, and does not restore its record. A
-// new payment page then reuses its merchant reference.
+// A direct debit's record is lost, and Alipay reports the payment without our mark. Recovery cannot prove that the
+// payment is ours, so it does not restore the record. A new payment page then reuses the debit's reference. A retry of
+// the debit must not charge the buyer again under another reference.
 func TestLostUnmarkedDebitIsNotRepeatedUnderAnotherReference(t *testing.T) {
 	t.Parallel()
 	for page, want := range map[method]int{
@@ -153,7 +154,7 @@ func TestSweepKeepsToTheRateLimit(t *testing.T) {
 	require.NoError(t, recovery.New(service, slog.New(slog.DiscardHandler)).Recover(t.Context()))
 	calls := w.simulator.Requests()["wechat/query"]
 	require.Equal(t, 4*orders, calls)
-	// The allowed number of calls grows with the elapsed time, so this cannot fail because of timing.
+	// The limit grows with the elapsed time, so a slow machine cannot make this check fail.
 	require.LessOrEqual(t, float64(calls), slowRate*(1+time.Since(began).Seconds()))
 }
 
@@ -161,10 +162,12 @@ func paymentCode(n int) method {
 	return method{"payment code", "alipay", fmt.Sprintf(`,"auth_code":"29%016d"`, n)}
 }
 
-// openOldWindow opens a recovery window that began long enough ago for its first 25 seconds to be over.
+// openOldWindow opens a recovery window that began `age` ago. This skips the first 25 seconds after a loss, in which
+// payonce does not yet trust a provider's "not found".
 func (w *world) openOldWindow(age string) { w.ask("guard.mark_loss(now() - interval '" + age + "')") }
 
-// Alipay's account log may lack payments that were settled to a bank account, so it proves nothing about an order.
+// Once recovery has read Stripe's event list, it need not query Stripe for each order. Alipay's account log may lack
+// payments that were settled to a bank account, so recovery must still query Alipay.
 func TestOnlyStripesListReplacesTheSearchByOrder(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, pgtest.New(t))
@@ -176,7 +179,8 @@ func TestOnlyStripesListReplacesTheSearchByOrder(t *testing.T) {
 	require.Equal(t, before["stripe/query"], w.simulator.Requests()["stripe/query"])
 }
 
-// payElsewhere books another program's payments on the Alipay account, before the period that a loss would concern.
+// payElsewhere adds payments that another program took on the same Alipay account. They are five minutes old, so they
+// precede the period of the lost commits.
 func (w *world) payElsewhere(count int) {
 	for n := range count {
 		_, err := w.simulator.Pay(pspsim.Payment{
@@ -191,7 +195,7 @@ func TestListSurvivesFailedCalls(t *testing.T) {
 	readFlakyList(t, 200)
 }
 
-// readFlakyList has two servers read a list while every 50th call fails.
+// readFlakyList has two servers read Alipay's account log during recovery, while every 50th provider call fails.
 func readFlakyList(t *testing.T, entries int) {
 	w := newWorld(t, pgtest.New(t))
 	w.payElsewhere(entries)
@@ -208,8 +212,9 @@ func readFlakyList(t *testing.T, entries int) {
 	w.inBackground(w.served.Recovery.Run)
 	w.inBackground(w.newServer().Recovery.Run)
 	w.await("listed @> '{alipay/,stripe/}' FROM payments.recovery_status()")
-	// Expect one call per entry, plus the list's pages (each payment has a second row for its fee), plus one call each for
-	// Stripe's events and intents. The payment that payonce has recorded needs no call.
+	// Expect one call for each of the other program's payments, and none for the payment that payonce has recorded.
+	// Add one call for each page of the log, in which a payment takes two rows because of its fee. The last two calls
+	// list Stripe's events and PaymentIntents.
 	pages := 2*(entries+1)/1000 + 1
 	require.EqualValues(t, entries+pages+2, calls.Load()-failures.Load())
 	require.GreaterOrEqual(t, failures.Load(), int64(entries/50))
@@ -290,8 +295,8 @@ func TestRejectedKeyHoldsOnlyItsMerchant(t *testing.T) {
 	require.Equal(t, before, w.countQueries())
 	require.Equal(t, "recovery_in_progress", w.sendAs(otherKey, http.MethodPost, "/v1/charges", "k3", card.body("order3")).Code)
 
-	// After a second loss, recovery reads the providers' lists starting at the time of the latest heartbeat. The one
-	// list that it never read after the first loss keeps its earlier start time.
+	// After a second loss, recovery reads the providers' lists from the time of the latest heartbeat. The exception is
+	// the other merchant's Stripe list. It was never read after the first loss, so it keeps its earlier start time.
 	w.openOldWindow("1 minute")
 	w.settle()
 	require.Equal(t, "other/stripe", w.ask(`string_agg(account || '/' || provider, ' ') FROM payments.recovery_lists

@@ -13,8 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// An operator's commit does not go through a server, so no server has a receipt for it. Restoring a snapshot from just
-// before that commit must still open a recovery window.
+// An operator's command writes to the database directly, so no payonce server has a record of that commit. Restoring a
+// snapshot from just before that commit must still open a recovery window.
 func TestLossOfAnOperatorsCommitOpensAWindow(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t, pgtest.Durable())

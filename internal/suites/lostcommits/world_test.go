@@ -52,7 +52,7 @@ type world struct {
 	simulator *pspsim.Simulator
 	providers []psp.Provider
 	served    *server.Server
-	// environment configures the providers. onCall runs before each call to one.
+	// environment configures the providers. onCall runs before each provider call.
 	environment providers.Environment
 	onCall      atomic.Pointer[func()]
 
@@ -156,7 +156,7 @@ func (w *world) Schedule(_ time.Duration, run func()) {
 	w.queued = append(w.queued, run)
 }
 
-// Enqueue keeps a webhook until it is acknowledged, as a provider does.
+// Enqueue queues a provider webhook. As a real provider does, it resends the webhook until payonce acknowledges it.
 func (w *world) Enqueue(webhook pspsim.Webhook) {
 	w.Schedule(0, func() {
 		if _, acknowledged := webhook.Deliver(w.t.Context(), w.server.Client()); !acknowledged {
@@ -175,7 +175,8 @@ func (w *world) deliverWebhooks() {
 	}
 }
 
-// settle runs the background work, without its back-off, and the work that it causes.
+// settle runs the reconciler and delivers the provider webhooks, without waiting for recovery's backoff. It does so
+// three times, because each round can cause more work.
 func (w *world) settle() {
 	w.t.Helper()
 	owner := w.db.Conn(w.t)
@@ -209,8 +210,9 @@ func makeReplica(w *world, primary *pgtest.Instance) func() {
 	}
 }
 
-// copyServer copies all databases now. start starts the copy and returns its address. If promote is true, the copy is a
-// promoted replica. Otherwise it starts like a disk snapshot: with crash recovery, on the same timeline.
+// copyServer copies all databases now. It returns a function that starts the copy and returns its address. If promote
+// is true, the copy starts as a promoted replica. Otherwise it starts like a disk snapshot: with crash recovery, on
+// the same timeline.
 func copyServer(t *testing.T, primary *pgtest.Instance, promote bool) (start func() string) {
 	dir := t.TempDir()
 	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))
@@ -267,7 +269,7 @@ func (w *world) sendAs(apiKey, method, path, key, body string) response {
 	return got
 }
 
-// send follows the retry advice of each response.
+// send sends a request, and retries it with the same or a new key as each response advises.
 func (w *world) send(method, path, key, body string) response {
 	w.t.Helper()
 	got := w.sendOnce(method, path, key, body)

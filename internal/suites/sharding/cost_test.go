@@ -21,7 +21,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// readCPU sums the CPU time of servers and all their processes, ended ones included.
+// readCPU returns the total CPU time of the PostgreSQL servers and their child processes, including those that have
+// exited.
 func readCPU(t *testing.T, servers ...*localpg.Cluster) (total time.Duration) {
 	t.Helper()
 	files, err := filepath.Glob("/proc/[0-9]*/stat")
@@ -44,7 +45,8 @@ func readCPU(t *testing.T, servers ...*localpg.Cluster) (total time.Duration) {
 	return total
 }
 
-// autocommit makes the two statements of payments.WarmUp commit, as they do in a real charge.
+// autocommit is a fake transaction for payments.WarmUp. It lets each of the two statements commit, as in a real
+// charge.
 type autocommit struct {
 	pgx.Tx
 

@@ -96,7 +96,8 @@ func TestReleasedDumpIsUpgradedDistributedAndUsed(t *testing.T) {
 	require.Contains(t, p.run("orders", "find", "PARTED"), "parted")
 }
 
-// replayRecorded repeats the requests for which the released version stored a response.
+// replayRecorded resends the requests that got 201 from the released version, and checks that each gets the same body
+// again.
 func (s *shop) replayRecorded(to *testenv.Server) (count int) {
 	content, err := upgrade.Releases[1].ReadRecord("json")
 	require.NoError(s.t, err)

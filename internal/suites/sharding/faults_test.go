@@ -20,7 +20,7 @@ import (
 
 func TestRequestsStayOnOneWorker(t *testing.T) {
 	p := newDistributed(t, 4)
-	// From here on, a two-phase commit leaves a row in pg_dist_transaction.
+	// Turn off Citus's periodic cleanup, so that every later two-phase commit leaves a row in pg_dist_transaction.
 	for node := range p.Nodes {
 		p.query(node, "ALTER SYSTEM SET citus.recover_2pc_interval = -1")
 		p.query(node, "SELECT pg_reload_conf(), recover_prepared_transactions()")
@@ -117,7 +117,7 @@ func TestCrashesAndMovesUnderTraffic(t *testing.T) {
 	require.Zero(t, healthy.countWebhooks("recovery_started"))
 }
 
-// requireBackgroundWork gives expiry, the reconciler and the purge one job each.
+// requireBackgroundWork checks that order expiry, the reconciler and the purge still work, by giving each one job.
 func (s *shop) requireBackgroundWork(to *testenv.Server) {
 	s.t.Helper()
 	s.insist(to, request{"/v1/orders", "expiring", `{"order_id":"expiring","amount":1000,"currency":"USD"}`})
@@ -140,7 +140,8 @@ func TestWorkerWithoutItsSynchronousStandby(t *testing.T) {
 	hit.audit()
 	(&pgtest.DB{URL: p.urlOf(2, "")}).LoseStandby(t)
 
-	// A commit whose wait for the standby is cancelled succeeds with only a warning, which Citus must pass on.
+	// If a commit's wait for the standby is cancelled, the commit succeeds with only a warning. Citus must pass that
+	// warning on, so that payonce responds 503.
 	ctx, stopCancelling := context.WithCancel(t.Context())
 	defer stopCancelling()
 	admin := p.connect(2, "")

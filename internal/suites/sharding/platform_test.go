@@ -31,7 +31,7 @@ const (
 	patience = 3 * time.Minute
 )
 
-// platform is a cluster, a server, and a simulator for each merchant.
+// platform is a Citus cluster with the payonce program, its merchants and their simulated providers.
 type platform struct {
 	*pgtest.Citus
 
@@ -42,7 +42,8 @@ type platform struct {
 	shared       *testenv.Simulator
 }
 
-// newPlatform forms a cluster without payonce's schema. Its roles are created before Citus is installed.
+// newPlatform starts a Citus cluster without payonce's schema. The database roles are created before Citus is
+// installed.
 func newPlatform(t *testing.T, shards int) *platform {
 	t.Helper()
 	p := &platform{t: t, dir: t.TempDir(), Citus: pgtest.StartCitus(t, map[string]string{
@@ -66,7 +67,8 @@ func newPlatform(t *testing.T, shards int) *platform {
 	return p
 }
 
-// newDistributed has one merchant on each worker: shops[0] on Nodes[1], shops[1] on Nodes[2].
+// newDistributed starts a cluster with payonce's schema and one merchant on each worker: shops[0] on Nodes[1], and
+// shops[1] on Nodes[2].
 func newDistributed(t *testing.T, shards int) *platform {
 	t.Helper()
 	p := newPlatform(t, shards)
@@ -110,7 +112,7 @@ func (p *platform) connect(node int, role string) *pgx.Conn {
 	return (&pgtest.DB{URL: p.urlOf(node, role)}).Conn(p.t)
 }
 
-// query runs a statement as the superuser and returns its first column, joined by commas.
+// query runs SQL as the superuser. It returns the first column of each row of the last statement, joined by commas.
 func (p *platform) query(node int, format string, args ...any) string {
 	p.t.Helper()
 	conn := p.connect(node, "")
@@ -130,7 +132,7 @@ func (p *platform) findNode(merchant string) int {
 	return slices.IndexFunc(p.Nodes, func(n *localpg.Cluster) bool { return n.Address() == address })
 }
 
-// spell writes a node as the host and port arguments of a Citus function.
+// spell formats a node as the host and port arguments of a Citus function, such as '127.0.0.1', 5432.
 func (p *platform) spell(node int) string {
 	return "'" + strings.Replace(p.Nodes[node].Address(), ":", "', ", 1)
 }

@@ -39,7 +39,7 @@ func (p *platform) addShop(name string) *shop {
 	mailbox, err := testenv.NewMailbox(p.t.Context())
 	require.NoError(p.t, err)
 	p.t.Cleanup(mailbox.Close)
-	// The "#" turns the path that the simulator appends into a URL fragment, so that it is ignored.
+	// The simulator appends its own path to this URL. The "#" turns that path into a fragment, which is ignored.
 	added := &shop{platform: p, name: name, mailbox: mailbox, simulator: p.simulate("/webhooks/stripe/" + name + "#")}
 	p.shops = append(p.shops, added)
 	require.NoError(p.t, apikeys.Store(p.t.Context(), p.connect(0, owner), "sk_"+name, name, ""))
@@ -115,7 +115,7 @@ func (p *platform) startTraffic(servers ...*testenv.Server) (stop func()) {
 	return stop
 }
 
-// awaitProgress waits for new sales, and for a webhook about one of them.
+// awaitProgress waits until four more orders are paid and refunded, and merchant webhooks have arrived for them.
 func (s *shop) awaitProgress() {
 	s.t.Helper()
 	goal := s.refunded.Load() + 4

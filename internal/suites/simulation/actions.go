@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// actionKinds lists each kind of action with its possible weights. Each history picks one of those weights for the
-// kind.
+// actionKinds lists the kinds of action. A kind's weight is its relative frequency, and each history picks it from the
+// listed weights.
 var actionKinds = []struct {
 	name    string
 	weights []int
@@ -54,8 +54,8 @@ func (a actions) addIf(possible bool, kind, target string, do func(*rand.Rand)) 
 	}
 }
 
-// choose picks an action and stores it in c. If c already holds a choice, it picks the closest action that is possible
-// now.
+// choose picks an action and stores the choice in c. If c already holds a choice from an earlier run, choose picks an
+// action of the same kind, with the same target if possible. It returns nil if no action of that kind is possible.
 func (w *world) choose(c *choice, r *rand.Rand) func(*rand.Rand) {
 	possible := w.listActions()
 	if c.kind == "" {
@@ -135,8 +135,8 @@ func (w *world) addShopActions(a actions) {
 	}
 }
 
-// jumps are the amounts by which time can advance. Each is just past a deadline that matters: leases, in-flight
-// windows, code and order expiry, key TTL, webhook retries and event TTL.
+// jumps are the amounts by which time can advance. They are chosen to pass the deadlines that matter: leases,
+// in-flight windows, the expiry of codes and orders, webhook retries, and the TTLs of keys and events.
 var jumps = []time.Duration{
 	2 * time.Second, 5 * time.Second, 20 * time.Second, 65 * time.Second, 65 * time.Second, 65 * time.Second, 3 * time.Minute,
 	3 * time.Minute, 11 * time.Minute, 11 * time.Minute, 45 * time.Minute, 90 * time.Minute, 5 * time.Hour, 25 * time.Hour,

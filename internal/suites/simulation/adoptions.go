@@ -2,7 +2,8 @@
 
 package simulation
 
-// checkAdoptions checks that recovery restored only a shop's own payments (invariant 3).
+// checkAdoptions checks the payments that recovery restored after lost commits. Each must belong to the shop that it
+// was restored for (invariant 3).
 func (w *world) checkAdoptions(in *installation) {
 	for _, row := range queryAll[[]string](in.db, `
 		SELECT ARRAY[merchant, trade_no]::text[] FROM payments.movements WHERE origin = 'adopted' AND trade_no IS NOT NULL`) {

@@ -9,7 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// checkOpenAdvice runs after every step, because an operator could read any open case now (invariant 8).
+// checkOpenAdvice checks the advice of every open case (invariant 8). Back-office histories call it after every step,
+// because an operator could read a case at any time.
 func (w *world) checkOpenAdvice() {
 	for _, in := range w.installations {
 		for _, s := range in.shops {
@@ -28,8 +29,8 @@ func (w *world) checkOpenAdvice() {
 // has been notified of everything that happened to the payment.
 func (w *world) checkAdvice(k task) string {
 	t, harm := k.trade, w.findHarm(k)
-	// A bank transfer does not appear in the provider's portal, so if its record was lost, the advice must tell the
-	// operator to check for it.
+	// The operator may have repaid this refund by a bank transfer whose record was lost. The provider's dashboard does
+	// not show transfers, so the advice must say to check for one, and not just to refund again.
 	if k.action == casetext.RefundAgain && slices.ContainsFunc(w.listLostTransfers(t), func(made *bankTransfer) bool { return made.Amount == k.amount }) {
 		w.violateOrderf(t.order, "harmful_advice/lost_transfer", "case %s says %s, but %d was repaid in lost commits", k.Kind, k.action, k.amount)
 	}
@@ -44,7 +45,8 @@ func (w *world) checkAdvice(k task) string {
 func (w *world) findHarm(k task) string {
 	t, i := k.trade, w.findRefund(k.trade.order, k.amount)
 	isRefunded := t.Paid-t.Disputed > t.left()
-	// Exclude paid_twice: a second payment found in a statement has no charge, so payonce never learns of its refunds.
+	// A paid_twice case is left out. It is about a second payment that was found in a statement. payonce has no charge
+	// for that payment, and so never learns of its refunds.
 	refundsTheRest := k.Kind != "paid_twice" && slices.Contains([]casetext.Action{
 		casetext.RefundExtra, casetext.RefundAtProvider, casetext.ComparePayments, casetext.DeliverOrRefund,
 	}, k.action)

@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// backOfficeKinds are the actions that only histories with a back office have.
+// backOfficeKinds are the kinds of action that occur only in histories with the back-office theme.
 var backOfficeKinds = []string{"take a voucher", "start a refund in dashboard", "replace a refund in dashboard"}
 
-// withBackOffice turns a setup into one in which orders get paid, refunds stay pending or fail, buyers open disputes
-// and take vouchers, and staff work in the provider's dashboard. It uses a separate random generator, so that it does
-// not change the history that the same seed has without a back office.
+// withBackOffice changes a setup to concentrate on back-office work. Orders get paid, refunds stay pending or fail,
+// buyers open disputes and take vouchers, and staff work in the provider's dashboard. It uses its own random
+// generator, so that the seed's other random choices stay the same.
 func (s setup) withBackOffice(seed uint64) setup {
 	r := newRandom(seed, "back office setup")
 	s.backOffice, s.providers, s.methods = true, pickSome(r, pick(r, 1, 1, 2), stripe, stripe, stripe, stripe, twoctwop, wechat), nil

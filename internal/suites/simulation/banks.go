@@ -14,7 +14,7 @@ var disputeActions = map[string][]string{
 	twoctwop: {"chargeback", "chargeback_rejected"},
 }
 
-// dispute takes one of the steps that the dispute's state allows.
+// dispute makes the bank take a random step that is possible now, such as opening a dispute or deciding it.
 func (w *world) dispute(t *trade, r *rand.Rand) {
 	steps := disputeActions[t.Provider]
 	for _, n := range r.Perm(len(steps)) {

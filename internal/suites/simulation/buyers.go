@@ -34,7 +34,7 @@ func (o *offer) link() string {
 	return ""
 }
 
-// tradeBehind finds the trade of a payment page or a client secret.
+// tradeBehind returns the trade that a response's next_action leads to, through a payment page or a client secret.
 func (w *world) tradeBehind(next map[string]string) *trade {
 	for _, t := range w.trades {
 		for _, value := range next {

@@ -50,7 +50,8 @@ func (w *world) checkCases(in *installation) {
 	}
 	for _, c := range cases {
 		w.count("case", c.Kind)
-		// Without reference prefixes, a trade of the other installation is expected to cause cases of these kinds.
+		// Without reference prefixes, payonce cannot tell the other installation's trades from its own. Those trades
+		// are expected to cause cases of these kinds.
 		if w.neighbor && !w.prefixes && (strings.HasPrefix(c.Kind, "unknown_") || c.Kind == "earlier_payment" ||
 			c.Kind == "unverified_payment" && w.walletRules.OmitPassback && !w.lostAt.IsZero()) {
 			continue
@@ -85,8 +86,8 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		if c.Detail.Excess != 0 {
 			return w.isTrueExcess(c)
 		}
-		// While payonce has not been told that another refund failed, a transfer and a dashboard refund can appear to
-		// exceed the payment.
+		// The last condition covers a false alarm. If a refund has failed and payonce does not know yet, a bank
+		// transfer and a dashboard refund can seem to take the total above the payment.
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
 			some(func(t *trade) bool { return slices.Contains(t.seemRepeated, c.Detail.Amount) }) ||
 			some(func(t *trade) bool { return t.repaidEarly || t.transferred > 0 && t.staffRefunded && t.Bounced })
@@ -117,9 +118,9 @@ func (t *trade) excess() int64 {
 	return max(t.transferred-t.Kept(), 0)
 }
 
-// isTrueExcess checks the excess that a case reports after a lost dispute, which always takes the whole payment. For an
-// open case, the excess must equal the ledger's current excess. If the case is closed, or payonce has missed a webhook,
-// the excess need only be a sum of repayments that were really made.
+// isTrueExcess checks the excess that a case reports: what the buyer got back beyond the payment. A lost dispute
+// always returns the whole payment, so every repayment is excess. An open case must state the ledger's current excess.
+// If the case is closed, or payonce has missed a webhook, it may state the sum of any of the real repayments.
 func (w *world) isTrueExcess(c ledger.Case) bool {
 	t := w.findTrade(c.Detail.TradeNo)
 	if t == nil || !t.everLost {

@@ -57,8 +57,8 @@ func (r response) deniesMovement() bool {
 	return r.code == http.StatusPaymentRequired || r.Problem == "provider_unavailable" || r.Problem == "provider_rejected" || r.refusesField()
 }
 
-// refusesField reports whether the response is one of the injected provider rejections that blame a field of the
-// request.
+// refusesField reports whether the response passes on an injected provider error about a field of the request, such as
+// an amount that is too large.
 func (r response) refusesField() bool {
 	return r.Problem == "field_invalid" && (r.ProviderCode == "9010" || r.ProviderCode == "amount_too_large" || r.ProviderCode == "charge_exceeds_transaction_limit")
 }
@@ -118,12 +118,13 @@ type intent struct {
 	requests         []*request
 	last             response
 
-	// moved counts how many times this money has moved in the ledger, minus reversals. overdue counts those movements
-	// that came after the in-flight window.
+	// moved counts how often the provider has applied this charge or refund, minus reversals. overdue counts how often
+	// it did so after the in-flight window.
 	moved, overdue int
 	// movedOn lists the payments on which the intent's money has moved.
 	movedOn []*trade
-	// bounced means that one of the order's refunds failed at the provider after this refund was accepted.
+	// bounced means that one of the order's refunds failed at the provider, and this refund's money was not with the
+	// buyer afterwards. The failed refund may therefore have been this one.
 	bounced bool
 	// handedOver means that finance staff have replaced this refund in the provider's dashboard. transferred means that the
 	// operator has repaid it by bank transfer.
@@ -131,8 +132,8 @@ type intent struct {
 	// repaidEarly means that the bank transfer was made while the refund was still pending. payonce then cannot prevent
 	// a second payout, and can only report it in a case.
 	repaidEarly bool
-	// startedOver means that the intent now uses a new refund_id (or a new key without a refund_id), and that no request
-	// was accepted under it yet.
+	// startedOver means that the client has started this refund again under a new refund_id, and payonce has not
+	// accepted it yet. For a refund without a refund_id, a new key has the same effect.
 	startedOver bool
 }
 
@@ -260,7 +261,8 @@ const keyTTL = 23 * time.Hour
 
 // canRetry reports whether the documentation lets the client send the intent again.
 func (i *intent) canRetry() bool {
-	// Without a refund_id, a retry under a new key would request a second refund.
+	// Do not retry a refund that staff have replaced in the dashboard. After a bank transfer, do not retry under a new
+	// key without a refund_id, because that would request a second refund.
 	if i.handedOver || i.transferred && i.body["refund_id"] == nil && !i.last.wantsSameKey() {
 		return false
 	}
@@ -287,7 +289,7 @@ func (w *world) retry(i *intent, startOver bool) {
 	}
 }
 
-// readsFailed asks whether a refund that was accepted has failed since.
+// readsFailed asks the API whether an accepted refund has failed since.
 func (w *world) readsFailed(i *intent) bool {
 	return i.last.code == http.StatusCreated && w.get(i.order.shop, "refunds", i.last.RefundID).Status == "failed"
 }

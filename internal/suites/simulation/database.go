@@ -20,8 +20,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// clockSQL keeps the time in a sequence: all connections share it, a rollback does
-// not undo it, and each reading is a microsecond later than the last.
+// clockSQL creates the simulated clock, which keeps its time in a sequence. All connections therefore share the clock,
+// and a rollback does not turn it back. Each reading is a microsecond later than the previous one.
 const clockSQL = `
 CREATE SCHEMA simulation;
 CREATE SEQUENCE simulation.microseconds;
@@ -49,8 +49,8 @@ var substitutes = map[string]*regexp.Regexp{
 	"simulation.time()":    regexp.MustCompile(`(pg_catalog\.)?\b(clock_timestamp|statement_timestamp|transaction_timestamp|now)\(\)`),
 	"simulation.uuid()":    regexp.MustCompile(`(pg_catalog\.)?\bgen_random_uuid\(\)`),
 	"simulation.started()": regexp.MustCompile(`\bpg_postmaster_start_time\(\)`),
-	// Make the functions see durable settings. The test server has them off, which is safe because it never really
-	// crashes.
+	// Make the functions see fsync and synchronous_commit as on. The test server has them off, which is safe because
+	// it never really crashes.
 	"'on'::text":  regexp.MustCompile(`\bcurrent_setting\('(fsync|synchronous_commit)'\)`),
 	"0.5::float8": regexp.MustCompile(`(pg_catalog\.)?\brandom\(\)`),
 }
@@ -132,8 +132,8 @@ func (d *database) reset() {
 	}
 }
 
-// useStorage sets whether the continuity row survives a crash or a restore, as it does on some managed database
-// services.
+// useStorage sets whether the table guard.continuity is logged. A crash normally empties that table, which is how
+// payonce notices it. On some managed database services, the row survives a crash or a restore.
 func (d *database) useStorage(logged bool) {
 	if d.logged != logged {
 		d.logged = logged
@@ -141,7 +141,7 @@ func (d *database) useStorage(logged bool) {
 	}
 }
 
-// crash restarts the database without a clean shutdown.
+// crash simulates a restart of the database without a clean shutdown.
 func (d *database) crash() {
 	d.exec("SELECT nextval('simulation.starts')")
 	if !d.logged {
@@ -149,7 +149,7 @@ func (d *database) crash() {
 	}
 }
 
-// promote makes the database a promoted standby that has all commits.
+// promote makes the database look like a promoted standby that has lost no commits.
 func (d *database) promote() {
 	d.exec("SELECT nextval('simulation.starts'); UPDATE guard.continuity SET lineage = 'the old primary'")
 }

@@ -24,9 +24,9 @@ var exemptions = []struct {
 	{"a late second payout failed", func(signature string) bool { return signature == failedRepeat }, (*world).hasOverdueRefund},
 }
 
-// failedRepeat is the signature of this violation: a case reported a duplicate payout of a refund, the shop booked it,
-// and that payout failed afterwards. The shop's refund total is then too high by exactly that amount. No event reports
-// such a failure, because the refund itself has still succeeded.
+// failedRepeat is the signature of a violation that arises as follows. The provider pays a refund out twice, a case
+// reports that, and the shop books both payouts. One payout then fails. No event reports the failure, because the
+// refund itself has still succeeded. The shop's refund total is therefore too high by exactly one payout.
 const failedRepeat = "shop_state/failed_repeat"
 
 // hasOverdueRefund reports whether the provider has applied a refund of the order after its in-flight window.
@@ -34,10 +34,10 @@ func (w *world) hasOverdueRefund(o *order) bool {
 	return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.op == opRefund && i.overdue > 0 })
 }
 
-// notPromisedAfterLoss matches the violations that docs/failover.md allows after lost commits. They are unavoidable because no
-// provider has a record of cancellations, responses, delivered webhooks or requests in flight. Three guarantees remain.
-// A second debit is refunded or gets a case. A retry never causes a second debit. Two Stripe cards are never both
-// debited.
+// notPromisedAfterLoss matches the violations that docs/simulation.md allows after lost commits. They are unavoidable,
+// because no provider has a record of cancellations, responses, delivered webhooks or requests in flight. Three
+// guarantees remain: a second debit is refunded or gets a case, a retry never causes a second debit, and two Stripe
+// cards are never both debited.
 var notPromisedAfterLoss = regexp.MustCompile(
 	`^(confirmed_after_cancel|double_debit/(payment_code|bank_debit)|false_denial/charge|shop_state|refund_lost|false_case/(unknown_|paid_after_close))`)
 
@@ -48,13 +48,13 @@ var promisedUnmarked = regexp.MustCompile(`^foreign_payment_|/(wechat|stripe|2c2
 // touch notes that something happened to an order.
 func (o *order) touch() { o.touchedAt = append(o.touchedAt, clock.Now()) }
 
-// hasLostCommits reports whether anything happened to the order in a period that its database lost.
+// hasLostCommits reports whether anything happened to the order during a period whose commits were lost.
 func (w *world) hasLostCommits(o *order) bool {
 	return o.shop.installation == w.installations[0] && slices.ContainsFunc(o.touchedAt, w.wasLost)
 }
 
-// hasUnmarkedCollision reports whether another installation uses the order's merchant reference, while Alipay's status
-// queries omit the passback metadata that shows whose trade it is. docs/orders.md states this limit.
+// hasUnmarkedCollision reports whether another installation uses the order's Alipay reference, and Alipay's status
+// queries omit the mark. Nothing then shows whose trade it is. docs/orders.md states this limit.
 func (w *world) hasUnmarkedCollision(o *order) bool {
 	return w.walletRules.OmitPassback && w.sharesAlipayReference(o)
 }

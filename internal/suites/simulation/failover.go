@@ -13,7 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// failoverKinds are the actions that only histories with a harmless failover have.
+// failoverKinds are the kinds of action that occur only in histories with a failover that loses no commits.
 var failoverKinds = []string{"fail over", "end recovery"}
 
 // withFailovers turns a setup into one whose database fails while buyers are debited and refunded. The database may
@@ -86,8 +86,8 @@ func (w *world) endRecovery() {
 	w.notef("verdict: %s", verdict)
 	w.count("verdict after a harmless failover:", string(verdict))
 	w.failover.ended, w.failover.endedAt, w.failover.harmless = true, clock.Now(), verdict == operator.Harmless
-	// A refund made in the provider's dashboard looks to payonce like a refund whose record was lost, unless a webhook reported it
-	// before the period that recovery checks.
+	// payonce may mistake a refund made in the provider's dashboard for one of its own whose record was lost. That is
+	// excused, unless a webhook had reported the refund before the period that recovery checks.
 	looksLost := verdict == operator.Adopted && slices.ContainsFunc(w.trades, func(t *trade) bool {
 		return t.staffRefunded && t.order.shop.installation == in && (!w.isReported(t) || !t.reportedAt.Before(since))
 	})
@@ -96,7 +96,7 @@ func (w *world) endRecovery() {
 	}
 }
 
-// hasRecovered reports whether a recovery window was ever opened, with or without a loss.
+// hasRecovered reports whether the database has lost commits or failed over, either of which starts recovery.
 func (w *world) hasRecovered() bool { return !w.lostAt.IsZero() || !w.failover.at.IsZero() }
 
 // wasLossPossible reports whether payonce had reason to suspect lost commits at the given time. That is so after a real

@@ -20,7 +20,7 @@ const (
 	opClose  = "close"
 )
 
-// Faults of the network and the server. providerFaults are those of pspsim.
+// These faults hit the network or the payonce server. The faults that pspsim injects are in providerFaults.
 const (
 	unreachable  = "provider_unreachable"
 	unavailable  = "gateway_responds_503"
@@ -43,18 +43,20 @@ type trouble struct {
 	fault string
 	// The fault leaves the first `skip` calls alone, and then hits the next `times` calls.
 	skip, times int
-	// aimed means that skip and times also apply to a pspsim fault. All provider calls are then counted, whatever their
-	// operation.
+	// aimed means that skip and times also apply if the fault is one that pspsim injects. They then count every
+	// provider call, whether it is a charge, a query or anything else.
 	aimed bool
 	// holds allows webhooks to be delayed.
 	holds bool
-	// lateness is when a request takes effect, as a fraction of its in-flight window.
+	// lateness is the delay after which the provider applies a postponed request, as a multiple of the request's
+	// in-flight window. A value above 1 means after the window.
 	lateness float64
 	// window is the in-flight window of the request that is about to be postponed.
 	window time.Duration
 }
 
-// armFaults chooses the faults of a step. pspsim rejects those that an operation cannot have.
+// armFaults chooses the faults of a step. It ignores errors from pspsim, which rejects a fault that does not fit the
+// operation.
 func (w *world) armFaults(r *rand.Rand) {
 	w.trouble = trouble{holds: true}
 	if !chance(r, w.faultRate) {

@@ -19,7 +19,8 @@ const stepsPerHistory = 24
 // faults, which lets rapid shrink a history.
 type dice [stepsPerHistory]struct{ action, faults uint64 }
 
-// rolls draws the last step first, so that shrinking removes effects before their causes.
+// rolls generates dice. It draws the last step first, so that rapid's shrinking removes later steps before the earlier
+// ones that they depend on.
 var rolls = rapid.Custom(func(t *rapid.T) (d dice) {
 	for i := len(d) - 1; i >= 0; i-- {
 		d[i].action = rapid.Uint64().Draw(t, "action")
@@ -46,7 +47,8 @@ type history struct {
 	// chosen records the action of each step in the first run, so that a step keeps its action when shrinking removes
 	// other steps.
 	chosen *[stepsPerHistory]choice
-	// stopAt is the signature of a violation that ends the history.
+	// stopAt is the signature of a violation, such as "double_refund/stripe". If that violation occurs, the history
+	// ends.
 	stopAt string
 	// ending is what the clients do after the faults stop. If the ending includes the progress check (checkProgress),
 	// the history also gets database faults.
@@ -65,8 +67,8 @@ const (
 	transferTheme   theme = "transfers"
 )
 
-// newHistory picks the seed's theme. 40% of the seeds get a back office. Of the others, a quarter get direct debits and
-// a quarter get failovers. Half of the remaining seeds get renewals or transfers.
+// newHistory creates a seed's history, and picks its theme. 40% of the seeds get the back-office theme, 15% each get
+// direct debits and failovers, and 7.5% each get renewals and transfers. The other 15% have no theme.
 func newHistory(seed uint64) history {
 	h := newPlainHistory(seed)
 	if h.theme = pick(newRandom(seed, "theme"), "", "", debitTheme, failoverTheme); chance(newRandom(seed, "back office"), 0.4) {
@@ -198,7 +200,7 @@ func (w *world) finishRefunds() {
 	}
 }
 
-// shrinkRuns bounds the histories that one shrink may run.
+// shrinkRuns limits how many candidate histories one call of shrink may run.
 const shrinkRuns = 80
 
 // shrink has rapid remove the steps and faults that a violation does not need.

@@ -49,7 +49,7 @@ type installation struct {
 	// halt stops the background work that outlives a reconciler round, so that it cannot affect the next history.
 	halt   func()
 	paused map[string]pause
-	// restartedAt is when the server last crashed.
+	// restartedAt is when the payonce server last restarted.
 	restartedAt time.Time
 	// states has the last seen status of each order and attempt.
 	states map[string]string
@@ -92,7 +92,8 @@ func (w *world) startServer(in *installation) {
 	in.recovery = served.Recovery
 }
 
-// configureMerchant gives every shop the same provider accounts, which is the hardest case.
+// configureMerchant gives every shop the same provider accounts. That is the hardest case, because the shops' trades
+// can then be confused.
 func (w *world) configureMerchant(s *shop) (m merchants.Merchant) {
 	settings := w.keys.Environment(pspURL, "")
 	for _, provider := range []string{alipay, wechat, twoctwop} {
@@ -123,7 +124,8 @@ func (l serverLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// These queries detect due work. They may find more than the reconciler and the outbox would, but never less.
+// These queries check whether the reconciler or the outbox has work that is due. They may report work where there is
+// none, but never miss any.
 const (
 	dueWorkSQL = `SELECT EXISTS (SELECT FROM payments.movements WHERE due_at <= $1) OR EXISTS (SELECT FROM payments.orders WHERE due_at <= $1)
     OR EXISTS (SELECT FROM payments.cases WHERE resolved_at IS NULL AND kind LIKE 'unknown%')`

@@ -37,8 +37,9 @@ func (w *world) checkDebit(t *trade) {
 func (w *world) checkMovement(t *trade, i *intent, by *request, overdue bool) {
 	isOtherPayment := !slices.Contains(i.movedOn, t)
 	i.movedOn = append(i.movedOn, t)
-	// After lost commits, a different payment may have become the one that pays the order. The first payment is then owed back
-	// in full, so the earlier refund on it is not a duplicate.
+	// After lost commits, a different payment may have become the one that pays the order, and the refund is made
+	// again on that payment. This is no duplicate. The first payment is owed back in full, so the earlier refund
+	// counts towards that.
 	if i.op == opRefund && i.moved > 0 && isOtherPayment && !w.lostAt.IsZero() {
 		return
 	}
@@ -60,8 +61,8 @@ func (w *world) checkResponse(i *intent) {
 		for _, sent := range i.requests {
 			sent.denied = true
 		}
-		// Money that only the operator's transfer moved does not contradict the response, which covers only the
-		// request's own attempts and may predate the transfer.
+		// A response of "no money moved" covers only the request's own attempts, and may be older than the operator's
+		// bank transfer. It is therefore still true if only that transfer moved the money.
 		onlyTransferred := i.transferred && i.moved == i.overdue+1
 		if i.moved > i.overdue && !onlyTransferred && !w.refundedOnlyExtraPayment(i) {
 			w.violateOrderf(i.order, "false_denial/"+i.op+"/"+i.provider(), "%s got %s after its money had moved", i.name, i.last)
@@ -86,8 +87,9 @@ func (w *world) checkResponse(i *intent) {
 	}
 }
 
-// mayMeetBankDebit reports whether the last request is a direct debit for an order that also has a Stripe payment page which
-// payonce could not close.
+// mayMeetBankDebit reports whether the last request is a direct debit, and payonce may have been unable to close a
+// Stripe payment page of the same order. The buyer could have started a bank debit on that page, so payonce is right
+// to block the request.
 func (w *world) mayMeetBankDebit(i *intent) bool {
 	return i.method.direct && (i.requests[len(i.requests)-1].calls == 0 || w.metFault(i)) &&
 		slices.ContainsFunc(i.order.trades, func(t *trade) bool { return t.Provider == stripe && t.debit == nil })
@@ -98,8 +100,8 @@ func (w *world) metFault(i *intent) bool {
 	return i.requests[len(i.requests)-1].faulted || clock.Now().Sub(w.rateLimitedAt) < rateLimitPause
 }
 
-// wouldDebitAgain reports whether i is a direct debit of a buyer who has paid at that provider already, while an open
-// case asks an operator to find out who made that payment.
+// wouldDebitAgain reports whether i is a direct debit that would charge its buyer a second time after a suspected
+// loss. The buyer has already paid at the same provider, and an open case asks an operator whose payment that is.
 func (w *world) wouldDebitAgain(i *intent) bool {
 	return i.method.direct && w.suspectsLoss() && slices.ContainsFunc(i.order.payments(), func(t *trade) bool {
 		return t.Provider == i.provider() && slices.ContainsFunc(listCases(i.order.shop.installation), func(c ledger.Case) bool {
@@ -162,8 +164,9 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	if t != nil {
 		final.Paying = &t.Payment
 		final.SucceededRefunds = queryAll[int64](o.shop.installation.db, succeededRefundsSQL, recorded.PaidChargeID)[0]
-		// Subtract bank transfers, which the provider does not know of, and allow for the order's total being capped at
-		// its amount.
+		// The order's refund total includes bank transfers, which the provider does not know of, so subtract them.
+		// That total is also capped at the order's amount. If it has reached the cap, the subtraction may take off too
+		// much, so use at least the sum of the succeeded refunds.
 		if final.Refunded -= t.transferred; t.transferred > 0 && recorded.Refunded == price {
 			final.Refunded = max(final.Refunded, final.SucceededRefunds)
 		}
@@ -175,14 +178,15 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	returnedByStaff := t.Bounced && t.staffRefunded // after payonce's own refund had failed
 	// After lost commits, recovery may have found the extra payment first, and opened unverified_payment instead.
 	reported := final.HasOpenCase("refunded_at_provider") || !w.lostAt.IsZero() && final.HasOpenCase("unverified_payment")
-	// If payonce had a record of a WeChat Pay payment code, reversing that payment is a violation even if a case
-	// reports it.
+	// Reversing a payment made by WeChat Pay payment code is a violation even if a case reports it. It is excused only
+	// if WeChat Pay applied the reversal late, or the order lost commits.
 	reported = reported && (t.Provider != wechat || t.debit == nil || t.reversedLate || w.hasLostCommits(o))
 	if t.reversed && t.Refunded == t.Paid && o.view.confirmed && !returnedByStaff && !reported {
 		add("payment_returned/"+t.Provider, "payonce returned %s, which pays the order", t.name)
 	}
-	// Losing a dispute resolves the case of a failed refund. If the dispute is later won and only a statement shows that, the open
-	// case "disputed" is what tells the operator to repay.
+	// A lost dispute resolves the order's refund_failed case, because the buyer has the money back. The dispute may
+	// later be won, with only a statement showing that. The open case "disputed" then takes the place of
+	// refund_failed, and tells the operator to repay.
 	wonUnreported := t.everLost && !t.disputeLost && recorded.Disputed > 0 && final.HasOpenCase("disputed")
 	for _, i := range w.intents {
 		lacksCase := func(kinds ...string) bool {
@@ -206,8 +210,8 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 
 // checkFinalState runs after the faults have stopped and all deadlines have passed.
 func (w *world) checkFinalState(in *installation) {
-	// Also read the statements if a shop has booked more refunds than the price. The order's refund total is capped at
-	// its amount, so it can hide a refund that failed.
+	// The order's refund total is capped at its amount, so it can hide a refund that failed. Therefore also read the
+	// statements if a shop has booked more refunds than the price.
 	overbooked := slices.ContainsFunc(w.orders, func(o *order) bool { return sum(o.view.refunds) > price })
 	imports := w.readStatements || overbooked || len(w.findUnexplained(in)) > 0
 	if imports {
@@ -251,8 +255,8 @@ func (w *world) checkFinalState(in *installation) {
 	}
 }
 
-// awaitRechecks waits for the three status queries that payonce schedules for a charge after a statement has
-// contradicted its result.
+// awaitRechecks waits for the status queries that are still scheduled for succeeded charges, for example because a
+// statement contradicted their result. A charge has at most three such queries, at most a day apart.
 func (w *world) awaitRechecks(in *installation) {
 	for range 3 {
 		if queryAll[bool](in.db, "SELECT EXISTS (SELECT FROM payments.movements WHERE kind = 'charge' AND status = 'succeeded' AND rechecks > 0)")[0] {
@@ -281,8 +285,8 @@ func (w *world) findUnexplained(in *installation) (unexplained []discrepancy) {
 	return unexplained
 }
 
-// checkBackoff runs after an hour without requests: by then nothing may be polled
-// every few seconds (invariant 6).
+// checkBackoff runs after an hour without requests. It checks that payonce no longer calls a provider every few
+// seconds (invariant 6).
 func (w *world) checkBackoff() {
 	const rounds = 20
 	rests := func(interval time.Duration) bool {
@@ -293,8 +297,8 @@ func (w *world) checkBackoff() {
 		}
 		return false
 	}
-	// During recovery, each card payment is retried every 15 seconds until its account's event list is read. With several
-	// such payments, every round may have a call.
+	// During recovery, payonce retries each required but unread provider list at least every 15 seconds. With several
+	// such lists, every 10-second round may have a call, so try shorter rounds too.
 	unread := queryAll[int](w.installations[0].db, "SELECT count(*) FROM payments.recovery_lists WHERE required AND NOT is_read")[0]
 	if !rests(10*time.Second) && (unread < 2 || !rests(15*time.Second/time.Duration(unread+2))) {
 		w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds", rounds)

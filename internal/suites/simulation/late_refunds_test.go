@@ -14,8 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// Stripe applies a refund after its in-flight window and after its retry, and the bank then fails it. Random histories
-// rarely reach this case.
+// Stripe applies a refund request late: after its in-flight window has ended and the client has retried it. The bank
+// then fails that late refund. Random histories rarely reach this case.
 func TestLateRefundFails(t *testing.T) {
 	l := newLab(t)
 	for name, test := range map[string]struct {

@@ -69,8 +69,8 @@ type trade struct {
 	// repaidEarly means that a bank transfer was recorded when payonce could not link it to a refund, because the
 	// refund was still pending or commits had been lost.
 	repaidEarly bool
-	// seemRepeated has the amount of each bank transfer that replaced a failed refund before payonce was notified of
-	// that failure.
+	// seemRepeated has the amount of each bank transfer that replaced a refund whose failure payonce had not yet been
+	// told of. To payonce, such a transfer looks like a second payout.
 	seemRepeated []int64
 	// reportedAt is when payonce last received a new webhook about the trade.
 	reportedAt time.Time
@@ -85,8 +85,8 @@ type trade struct {
 	staffRefunded bool
 	// reversedLate means that the provider applied payonce's reversal only after its in-flight window.
 	reversedLate bool
-	// returnedByOperator means that the operator refunded the payment because a case advised it, as happens if the time
-	// of the payment is unknown.
+	// returnedByOperator means that the operator refunded the payment as an extra one, on a case's advice. That can
+	// happen if payonce does not know when the payment was made.
 	returnedByOperator bool
 }
 
@@ -142,7 +142,8 @@ func (w *world) addTrade(opened pspsim.Trade) {
 	w.notef("ledger: %s opens %s for %s", opened.Provider, t.name, t.order)
 }
 
-// ownerOf finds the order of a new trade. A card payment gets its subject only later.
+// ownerOf finds the order of a new trade by its subject. A card payment has no subject at first, so it is matched by
+// the request that opened it, or by its reference.
 func (w *world) ownerOf(opened pspsim.Trade) *order {
 	for _, o := range w.orders {
 		if o.subject() == opened.Subject {
@@ -189,8 +190,8 @@ func (w *world) book(t *trade, entry pspsim.Entry) {
 	}
 }
 
-// refundOf returns the intent that a refund in the ledger belongs to. A refund of the full amount may instead be the
-// return of an extra payment.
+// refundOf returns the intent that a refund in the ledger belongs to. It returns nil for the full refund of an extra
+// payment, which the shop never asked for.
 func (w *world) refundOf(t *trade, amount int64) *intent {
 	w.followPayingTrade(t.order)
 	if amount == price && t.order.view.payment != t {

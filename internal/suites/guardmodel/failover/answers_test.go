@@ -14,8 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// TestAnswersWaitForTheStandby checks that a result based on another session's rows is not returned until the standby
-// has those rows too (FF-34).
+// TestAnswersWaitForTheStandby checks calls whose result depends on rows that another session wrote, such as a replay.
+// Such a call must not return until the standby has those rows too (fault pattern FF-34).
 func TestAnswersWaitForTheStandby(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable(), pgtest.WithSetting("shared_preload_libraries", ""))
@@ -69,7 +69,7 @@ func TestAnswersWaitForTheStandby(t *testing.T) {
 		require.ErrorContains(t, <-failed, "SQLSTATE 01000", sql)
 		require.Equal(t, expected, answer, sql)
 	}
-	// This order is still open, so reading it need not wait for the standby.
+	// This order is still unpaid, so reading it need not wait for the standby.
 	var status string
 	require.NoError(t, asking.QueryRow(t.Context(), "SELECT status FROM payments.get_order('s', 'open')").Scan(&status))
 }

@@ -33,7 +33,7 @@ func TestMain(m *testing.M) { pgtest.Main(m) }
 
 const each = 10
 
-// world is a server and a proxy on a primary that waits for its one standby.
+// world runs `payonce serve` and `payonce proxy` on a PostgreSQL primary that has one synchronous standby.
 type world struct {
 	t         *testing.T
 	primary   *pgtest.Instance
@@ -124,7 +124,7 @@ func (w *world) notify(order string) (status int, read string) {
 	return told.Acknowledgements[0].Status, body
 }
 
-// moved counts what the providers did for an order.
+// moved counts an order's entries of one kind, such as "refund", in the providers' ledger.
 func (w *world) moved(order, kind string) int {
 	n := 0
 	for _, entry := range w.simulator.Ledger() {
@@ -227,9 +227,9 @@ func (w *world) succeed(all []request) {
 	})
 }
 
-// FF-33, FF-34: while the synchronous standby is down, nothing is charged, refunded, acknowledged, replayed or
-// forwarded, however often it is retried. Afterwards each request takes effect once, even if the standby has been
-// promoted.
+// While the synchronous standby is down, nothing is charged, refunded, acknowledged, replayed or forwarded, however
+// often it is retried. Afterwards each request takes effect once, even if the standby has been promoted. This covers
+// the fault patterns FF-33 and FF-34.
 func TestNothingRestsOnWhatTheStandbyDoesNotHave(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -17,8 +17,8 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// TestVersions also checks each server's version after the suite, so that one version cannot accidentally be tested in
-// place of another.
+// TestVersions runs the suite on PostgreSQL 15 to 18. It also checks each server's version, so that one version cannot
+// accidentally be tested in place of another.
 func TestVersions(t *testing.T) {
 	t.Parallel()
 	for major := 15; major <= 18; major++ {
@@ -26,7 +26,7 @@ func TestVersions(t *testing.T) {
 			t.Parallel()
 			programs := pgtest.Programs(t, major)
 			server := pgtest.Server(t, pgtest.WithBinDir(programs))
-			// This must run first, because it copies the database, which requires that nobody is connected.
+			// Interleave gets a database of its own. It copies that database, which requires that nobody is connected.
 			t.Run("interleavings", func(t *testing.T) { guardmodel.Interleave(t, targetOf(t, server.New(t))) })
 			target := targetOf(t, server.New(t))
 			t.Run("suite", func(t *testing.T) { guardmodel.Run(t, target) })
