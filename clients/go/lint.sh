@@ -1,5 +1,5 @@
 #!/bin/sh
-# Lints the Go modules of the conformance apps and examples. The Makefile lints this one.
+# Lints the Go modules of the conformance apps and examples. The Makefile lints clients/go itself.
 set -eu
 cd "$(dirname "$0")/../.."
 root=$PWD

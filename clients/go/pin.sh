@@ -1,6 +1,7 @@
 #!/bin/sh
-# Points examples/middleware/nethttp at the last commit of this module. Run it once that
-# commit is on main: `go get` ignores replace directives, so its users get the pinned version.
+# Makes examples/middleware/nethttp and two conformance modules require the latest commit of the Go package.
+# Run it after that commit is on main. `go get` ignores replace directives, so users of the example get the
+# version that is pinned here.
 set -eu
 cd "$(dirname "$0")"
 version=$(TZ=UTC git log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format=v0.0.0-%cd-%h -- guard internal/goroutine internal/testmode go.mod)

@@ -9,8 +9,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Pool replaces the *pgxpool.Pool in data access code, such as sqlc's. If a call's context belongs to a request whose
-// route uses JoinPool with the same pool, the call runs in that route's transaction. Any other call goes to the pool.
+// Pool can be used in place of a *pgxpool.Pool in data access code, such as the code that sqlc generates. If a call's
+// context belongs to a request whose route uses JoinPool with the same pool, the call runs in that route's transaction.
+// Any other call goes to the pool.
 type Pool struct{ pool *pgxpool.Pool }
 
 // WrapPool returns a Pool that data access code can use in place of pool.
@@ -28,8 +29,8 @@ type outsideTarget interface {
 	BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error)
 }
 
-// findJoined returns the route's transaction if ctx belongs to a running request that has joined this pool, and
-// otherwise nil.
+// findJoined returns the route's transaction if ctx belongs to a running request whose route uses JoinPool with this
+// pool. Otherwise it returns nil.
 func (p *Pool) findJoined(ctx context.Context) *pgxTx {
 	claim := FromContext(ctx)
 	if claim == nil || claim.attempt == nil || ctx.Value(outsideKey{}) != nil {
@@ -54,9 +55,9 @@ func (p *Pool) choose(ctx context.Context) (target pgxTarget, end func()) {
 	return p.borrow(ctx)
 }
 
-// borrow returns the target for a call outside the route's transaction, which is usually the pool. Inside a handler, the
-// call could block on a lock of the handler's own transaction, which would be a deadlock. Such a call gets its own
-// connection, which the guard watches for that deadlock until end is called.
+// borrow returns where to run a call that is outside the route's transaction. Usually that is the pool itself. But if a
+// handler makes the call, it could wait forever for a lock that the handler's own transaction holds. In that case
+// borrow returns a single connection, and the guard watches it for that deadlock until end is called.
 func (p *Pool) borrow(ctx context.Context) (target outsideTarget, end func()) {
 	holders := listHolders()
 	if len(holders) == 0 {
@@ -73,11 +74,12 @@ func (p *Pool) borrow(ctx context.Context) (target outsideTarget, end func()) {
 	})
 }
 
-// Begin begins a transaction. In a request that has joined this pool, it is nested in the route's transaction.
+// Begin begins a transaction. If the request's route uses JoinPool with this pool, the new transaction is nested in the
+// route's transaction.
 func (p *Pool) Begin(ctx context.Context) (pgx.Tx, error) { return p.BeginTx(ctx, pgx.TxOptions{}) }
 
-// BeginTx is Begin with options. In a joined request only the isolation level applies,
-// and it can change only before the request's first query.
+// BeginTx is Begin with options. Inside a route's transaction, all options but the isolation level are ignored. The
+// level can change only before the request's first query.
 func (p *Pool) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
 	if tx := p.findJoined(ctx); tx != nil {
 		if inner, err := tx.nest(ctx, string(options.IsoLevel)); err == nil || p.findJoined(ctx) != nil {
@@ -107,7 +109,8 @@ func (p *Pool) CopyFrom(ctx context.Context, table pgx.Identifier, columns []str
 	return target.CopyFrom(ctx, table, columns, source)
 }
 
-// Query runs a query. In a joined request, read or close its rows before the next call.
+// Query runs a query. Inside a route's transaction, all calls share one connection, so read or close the rows before
+// the next call.
 func (p *Pool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	target, end := p.choose(ctx)
 	rows, err := target.Query(ctx, sql, args...)
@@ -129,8 +132,9 @@ func (p *Pool) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
 	return endingBatch{target.SendBatch(ctx, batch), end}
 }
 
-// endingRows, endingRow, endingBatch and endingTx call the end function from Pool.choose when they are finished. That
-// lets the next goroutine use the transaction, or releases the borrowed connection.
+// endingRows, endingRow, endingBatch and endingTx wrap the results of a Pool's methods. When the caller has finished
+// with a result, the wrapper calls end. That lets the next goroutine use the route's transaction, or returns the
+// connection that Pool.borrow took.
 type endingRows struct {
 	pgx.Rows
 	end func()

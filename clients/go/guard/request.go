@@ -27,13 +27,14 @@ var (
 type request struct {
 	key, target string
 	body        []byte
-	// hash ignores the parts of the body that may change on a retry, such as a multipart boundary. rawHash is the hash
-	// that the request had before the route began to ignore those parts, so that keys stored until then still match.
+	// hash leaves out the parts of the body that may change on a retry, such as a multipart boundary. rawHash is a second
+	// hash that is also accepted, normally that of the unchanged body. With it, a key that was stored before the route got
+	// a Fingerprint option still matches its retry.
 	hash, rawHash [sha256.Size]byte
 }
 
-// readRequest returns the request, or the problem to send instead. For a request without a key, it reads the body only
-// if the Key function needs it.
+// readRequest reads the request's key and body. If the request is invalid, it returns the error response to send. If
+// the key should be in the header and is absent, the body is not read.
 func (s *Route) readRequest(w http.ResponseWriter, r *http.Request, optional bool) (read request, instead *outcome) {
 	if s.findKey == nil {
 		read.key, instead = readKeyHeader(r)
@@ -129,7 +130,7 @@ func (s *Route) fingerprint(r *http.Request, key string, body []byte) (request, 
 		if read.hash, err = hashForm(r); err != nil {
 			return request{}, &outcome{name: "body_malformed"}
 		}
-		if !s.legacy && len(body) == 0 { // Only Legacy has ever stored a parsed form under the hash of an empty body.
+		if !s.legacy && len(body) == 0 { // Only the legacy API needs the hash of the empty body, to match its old keys.
 			read.rawHash = read.hash
 		}
 	} else if isConsumed(r, body) && !s.legacy {

@@ -116,7 +116,8 @@ func (p problem) send(w http.ResponseWriter) {
 	_ = json.NewEncoder(w).Encode(p)
 }
 
-// outcome is what the guard sends instead of the handler's response: a replay, or a problem identified by its name.
+// outcome is what the guard sends instead of the handler's response. It is either a replay or a "problem", which is one
+// of the guard's own error responses. name says which.
 type outcome struct {
 	name          string
 	status        int

@@ -24,8 +24,8 @@ type Route struct {
 	classify              func(Response) Result
 
 	recovers, optional, allowEmpty, legacy bool
-	// strict means that a handler which writes no response has failed. Otherwise such a handler responds with 200, as
-	// in plain net/http.
+	// strict decides what happens if a handler returns without writing a response. If it is true, the request fails. If it
+	// is false, the response is 200, as in plain net/http.
 	strict           bool
 	lease, ttl, wait time.Duration
 	limit            int64
@@ -34,11 +34,13 @@ type Route struct {
 	invalid error
 }
 
-// memory is the state that a route keeps between requests. All calls of Run on one guard share the same memory.
+// memory is the state that a route keeps between requests. Jobs have no lasting route, so all calls of the function Run
+// with the same guard share one memory.
 type memory struct {
 	warned, warnedUnused, warnedScope sync.Once
-	// beginsLate caches the last result of mustBeginLate. It is only an optimization, which avoids a BEGIN that would
-	// be rolled back.
+	// beginsLate is true if the previous request had to postpone its BEGIN until the handler's first statement (see
+	// mustBeginLate). The next request then sends no BEGIN with its claim, because it would probably have to roll that
+	// back. This is only an optimization.
 	beginsLate atomic.Bool
 }
 
@@ -79,8 +81,9 @@ func (g *Guard) newRoute(defaultTTL time.Duration, learned *memory, options []Op
 // Surround lets a data layer's adapter run code around the handler, on the handler's goroutine.
 func (s *Route) Surround(around func(claim *Claim, handler func())) { s.around = around }
 
-// Begin claims the key of a request. The caller must End the attempt. If attempt is nil and proceed is true, the
-// handler runs unguarded. If proceed is false, Begin has already sent a replay or a problem.
+// Begin claims the key of a request. If it returns an attempt, run the handler with Attempt.Run and then call
+// Attempt.End. If attempt is nil and proceed is true, run the handler unguarded. If proceed is false, Begin has already
+// sent a replay or an error response.
 func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() string) (attempt *Attempt, proceed bool) {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
@@ -141,10 +144,10 @@ func (s *Route) begin(ctx context.Context, tenant string) (*transaction, error) 
 	})
 }
 
-// borrow takes a connection, calls use with it, and retries after transient errors. If use succeeds and keep is true,
-// borrow returns the connection instead of releasing it.
+// borrow takes a connection, calls use with it, and retries after transient errors. If use succeeds and returns keep as
+// true, the connection stays in use and the caller gets it. Otherwise it goes back to the pool.
 func (s *Route) borrow(ctx context.Context, use func(context.Context, *transaction) (keep bool, err error)) (kept *transaction, err error) {
-	// The wait for a free connection gets a longer timeout than a call to a failing database does.
+	// A full pool is not a database failure, so the wait for a free connection may last longer than the claim timeout.
 	waiting, cancel := context.WithTimeout(ctx, s.limitPoolWait())
 	defer cancel()
 	err = retry(ctx, s.guard.limitClaim(), func(ctx context.Context) error {

@@ -24,19 +24,24 @@ const (
 // Run calls work once for a scope and a key, stores its result as JSON, and returns that result to later calls.
 // It protects any function, such as a payout job, in the same way that Middleware protects a handler.
 //
-// The key is a business ID of 1 to 255 characters. arguments are the values that a later call must repeat.
-// The options are Recovers, Lease, TTL (30 days by default), Limit, Wait and those that join a transaction.
+// The key is a business ID of 1 to 255 characters. A later call with the same key must pass equal arguments. The
+// options are Recovers, Lease, TTL (30 days by default), Limit, Wait and those that join a transaction.
+//
 // Even the first call returns the value decoded from the stored JSON, so that all callers get the same value.
 // Unexported fields are therefore zero, and a number in an interface is a json.Number. If work calls Claim.Release and
-// returns a value, Run returns that value, stores nothing and rolls its transaction back.
+// returns a value, Run returns that value, stores nothing and rolls the job's transaction back.
+//
 // If you call Run from a route or a job that has a transaction, work cannot use that transaction, and needs a second
 // connection for its writes. Take that connection from a separate pool. Otherwise a burst of requests can exhaust the
 // pool while each waits for its second connection.
 //
-// If work returns an error or panics, that reaches the caller unchanged. The guard treats it like a handler's 500
-// response: the key is in doubt, unless work has called Claim.Release or its transaction has rolled back. If ctx has
-// ended by then, the guard treats it like a 504. Run's own errors are a *RunError, an error that wraps
-// ErrInvalidArgument, or ctx.Err() if ctx ended before work began.
+// If work returns an error or panics, Run passes the error or panic on unchanged. The guard treats it like a handler's
+// 500 response: the key is in doubt, unless work has called Claim.Release or its transaction has rolled back. If ctx
+// has ended by then, the failure counts as a 504: the work may still be running, so with Recovers, a retry must wait
+// until the lease expires.
+//
+// Run's own errors are a *RunError, an error that wraps ErrInvalidArgument, or ctx.Err() if ctx ended before work
+// began.
 func Run[T any](
 	ctx context.Context, g *Guard, scope, key string, arguments any, work func(context.Context, *Claim) (T, error), options ...Option,
 ) (value T, replayed bool, err error) {
@@ -73,7 +78,7 @@ func Run[T any](
 	return zero, true, &RunError{Kind: ErrResultNotStored, cause: err}
 }
 
-// newJob checks the input of Run.
+// newJob validates the input of Run, and creates the job's attempt.
 func (g *Guard) newJob(scope, key string, arguments any, options []Option) (*attempt, error) {
 	if g == nil {
 		return nil, errors.New("the guard is nil")
@@ -103,7 +108,8 @@ func isStorable(text string) bool {
 	return text != "" && utf8.RuneCountInString(text) <= maxKeyLength && utf8.ValidString(text) && !strings.Contains(text, "\x00")
 }
 
-// performJob calls work and closes its attempt. If instead is nil, Run returns value and err as they are.
+// performJob calls work and records how it ended. If the result named "instead" is nil, Run returns value and err
+// unchanged. Otherwise Run reports that outcome, such as a replay or a lost lease.
 func performJob[T any](ctx context.Context, a *attempt, work func(context.Context, *Claim) (T, error)) (value T, instead *outcome, err error) {
 	closing, hasSucceeded := context.WithoutCancel(ctx), false
 	defer func() { // This also runs after a panic.

@@ -54,7 +54,7 @@ func (e *RunError) Is(target error) bool { return target == e.Kind }
 // Unwrap returns the cause, such as the database's error, if there is one.
 func (e *RunError) Unwrap() error { return e.cause }
 
-// describeError returns the error of Run for an outcome other than a replay.
+// describeError converts an outcome into the error that Run returns. It is not called for a replay.
 func (o *outcome) describeError(ctx context.Context, lease time.Duration) error {
 	switch o.name {
 	case "conflict":

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// Scope makes one scope of several parts, such as a tenant and a user. A part is a string, an integer,
-// a fmt.Stringer such as a UUID, or a pointer to one; other types panic. If a part is nil or "", the
-// scope is "" and the request is rejected. A single part is returned as text, and several parts as a JSON array.
+// Scope combines several parts into one scope, such as a tenant and a user. A part is a string, an integer, a
+// fmt.Stringer such as a UUID, or a pointer to one; other types panic. If a part is nil or "", the scope is "" and the
+// request is rejected. A single part is returned as text, and several parts as a JSON array.
 func Scope(parts ...any) string {
 	texts := make([]string, len(parts))
 	for i, part := range parts {
@@ -30,8 +30,8 @@ func Scope(parts ...any) string {
 
 func hasSeveralParts(scope string) bool { return strings.HasPrefix(scope, `["`) }
 
-// formatPart formats one part of a scope. It prefers the underlying value to the String method, because String may
-// return the same text for different IDs.
+// formatPart formats one part of a scope. For a type based on a string or an integer, it ignores any String method,
+// because that method may return the same text for different IDs.
 func formatPart(part reflect.Value) string {
 	isPointer := part.Kind() == reflect.Pointer
 	if !part.IsValid() || isPointer && part.IsNil() {

@@ -12,27 +12,30 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// selfWaitInterval is how often the guard checks whether a handler is blocked by its own transaction. PostgreSQL cannot
-// detect that kind of deadlock. The value equals PostgreSQL's default deadlock_timeout.
+// selfWaitInterval is how often the guard checks for a "self-wait": a handler's statement on a second connection waits
+// for a lock that the handler's own transaction holds. PostgreSQL cannot detect that kind of deadlock. The value equals
+// PostgreSQL's default deadlock_timeout.
 const selfWaitInterval = time.Second
 
-// isBlockedBy tells whether one backend waits for another, directly or through others.
+// isBlockedBy is a query that tells whether backend $1 waits for a lock of backend $2, directly or through other
+// backends.
 const isBlockedBy = `WITH RECURSIVE blockers (pid) AS (
 	SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids($1::int))
 	UNION SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) FROM blockers
 ) SELECT EXISTS (SELECT FROM blockers WHERE pid = $2::int)`
 
-// WatchConn cancels a statement on another connection if it waits for a lock of the route's transaction, because that
-// wait would never end. Call it on the handler's goroutine. It works only with the pgx driver. Call stop when you
-// release conn.
-// Package guardgorm and Pool do this for their calls outside the transaction.
+// WatchConn watches a second connection that a handler uses outside the route's transaction. If a statement on conn
+// waits for a lock of that transaction, the wait would never end, so the guard cancels the statement.
+//
+// Call WatchConn on the handler's goroutine, and call stop when you release conn. It works only with the pgx driver.
+// Pool and package guardgorm already watch their own connections.
 func WatchConn(ctx context.Context, conn *sql.Conn) (stop func()) {
 	return watchSelfWait(ctx, listHolders(), findServer(&sqlConnection{pooled: conn}))
 }
 
-// listHolders returns the attempts whose handlers are on the calling goroutine's stack. Their transactions cannot end
-// before the caller returns, so waiting for their locks is a deadlock. Another goroutine may safely wait for those
-// locks, because the handlers can finish without it.
+// listHolders returns the attempts whose handlers are on the current goroutine's stack. If this goroutine waited for a
+// lock of their transactions, it would deadlock, because those transactions end only after the handlers return.
+// Handlers on other goroutines are not listed, because they can finish without this goroutine.
 func listHolders() (holders []*attempt) {
 	for _, claim := range goroutine.ListMarks[*Claim]() {
 		if claim.attempt.server != nil {
@@ -42,8 +45,9 @@ func listHolders() (holders []*attempt) {
 	return holders
 }
 
-// watchSelfWait cancels each statement on waiter that waits for a holder's transaction, until stop is called. It
-// detects nothing behind a pooler, because a pooler announces fake process IDs.
+// watchSelfWait watches the connection `waiter` until stop is called. It cancels any statement there that waits for a
+// lock held by the transaction of an attempt in holders. Behind a connection pooler it detects nothing, because a
+// pooler reports fake process IDs.
 func watchSelfWait(ctx context.Context, holders []*attempt, waiter *pgconn.PgConn) (stop func()) {
 	if len(holders) == 0 || waiter == nil {
 		return func() {}
@@ -63,7 +67,7 @@ func watchSelfWait(ctx context.Context, holders []*attempt, waiter *pgconn.PgCon
 				"run it in the route's transaction, or after the response", a.label)
 			ctx, cancel := context.WithTimeout(watching, finishTimeout)
 			defer cancel()
-			_ = waiter.CancelRequest(ctx) // The next check repeats it.
+			_ = waiter.CancelRequest(ctx) // If this fails, the next check tries again.
 		}
 	}
 	timer := time.AfterFunc(selfWaitInterval, func() {

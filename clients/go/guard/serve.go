@@ -25,8 +25,8 @@ type Attempt struct {
 	// ctx has the values of the request's context, but is not cancelled with it.
 	ctx context.Context
 
-	// failed means that the handler returned an error or panicked. responded means that it had written a response by
-	// then.
+	// failed means that the handler returned an error or panicked. responded means that the handler had written a response
+	// when it returned.
 	failed, responded bool
 	// wasCancelled means that limitOrphan has interrupted the handler.
 	wasCancelled bool
@@ -72,8 +72,8 @@ func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 	return err
 }
 
-// limitOrphan cancels a handler whose client has disconnected and whose lease has ended. Such a handler may be blocked
-// on its own locks or on a second connection, and would otherwise keep its connection forever.
+// limitOrphan cancels a handler whose client has disconnected and whose lease has ended. Such a handler may be stuck,
+// waiting for one of its own locks or for a second connection. It would then keep its transaction's connection forever.
 func (a *Attempt) limitOrphan(work context.Context) (_ context.Context, stop func()) {
 	work, cancel := context.WithCancelCause(work)
 	returned := make(chan struct{})
@@ -95,8 +95,9 @@ func (a *Attempt) limitOrphan(work context.Context) (_ context.Context, stop fun
 	}
 }
 
-// End records the response and sends it, or sends a replay or a problem in its place. If the handler failed without
-// writing anything, End sends nothing, and the caller must respond.
+// End records the handler's response and sends it. If the response cannot be accepted, for example after a takeover,
+// End sends a replay or an error response in its place. If the handler failed without writing anything, End sends
+// nothing, and the caller must respond.
 func (a *Attempt) End() {
 	if a.route.allowEmpty && !a.failed {
 		a.WriteHeader(http.StatusOK)

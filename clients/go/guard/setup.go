@@ -58,7 +58,8 @@ func describeOtherDatabase(name string) error {
 	return setupError(strings.ReplaceAll(contract.Messages["not_postgresql"], "{database}", name) + " (guardtest.StandIn)")
 }
 
-// logSetupError only logs the error, so that the application can start and serve its unguarded routes.
+// logSetupError logs a setup error. The error is not fatal, so that the application can still start and serve its
+// unguarded routes.
 func logSetupError(err error) {
 	if err != nil && !testmode.IsStandingIn() {
 		slog.Error("payonce: guarded routes cannot work", "error", err)

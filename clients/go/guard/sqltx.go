@@ -19,12 +19,12 @@ func querySQL(tx SQLTransaction) queryFunc {
 	}
 }
 
-// SQLTx is the transaction of a route with JoinDB, or a savepoint in it. It has the context
-// methods of *sql.Tx, which are also what sqlc needs. After the request they return sql.ErrTxDone.
+// SQLTx is the transaction of a route with JoinDB, or a savepoint in it. It has the methods of *sql.Tx that take a
+// context, so it works with sqlc. After the request has ended, those methods return sql.ErrTxDone.
 type SQLTx struct {
 	level *level
 	conn  *sqlConnection
-	// checkContext reports whether the context of BeginTx has ended. It is nil for the route's transaction.
+	// checkContext returns an error if the context passed to BeginTx has ended. It is set only for a nested transaction.
 	checkContext func() error
 }
 
@@ -103,8 +103,8 @@ func (t *SQLTx) BeginTx(ctx context.Context, options *sql.TxOptions) (*SQLTx, er
 	return &SQLTx{level: inner, conn: t.conn, checkContext: ctx.Err}, nil
 }
 
-// Commit keeps the writes in the route's transaction, which the guard commits when it stores a successful response.
-// Calling Commit is optional.
+// Commit does not commit yet. It leaves the writes in the route's transaction, which the guard commits when it stores a
+// successful response. Calling Commit is optional.
 func (t *SQLTx) Commit() error {
 	return t.level.end(context.Background(), func(ctx context.Context) error {
 		if t.checkContext != nil {
@@ -118,7 +118,8 @@ func (t *SQLTx) Commit() error {
 	})
 }
 
-// Rollback undoes the writes, unless Commit came first. If it undoes the whole transaction, the request cannot succeed.
+// Rollback undoes the writes, unless Commit was called first. After a Rollback of the route's own transaction, rather
+// than a nested one, the request cannot succeed.
 func (t *SQLTx) Rollback() error {
 	return t.level.end(context.Background(), t.level.undoWrites)
 }

@@ -17,9 +17,10 @@ var schemaName = regexp.MustCompile(`"([^"]|"")*"|[^",\s][^,\s]*`)
 const prependSchema = `SELECT pg_catalog.set_config('search_path',
 	pg_catalog.quote_ident($1::text)::regnamespace::text || ', ' || pg_catalog.current_setting('search_path'), true)`
 
-// TenantSchema puts the schema that a function returns first in the search_path of the route's transaction,
-// before the key is claimed. A response is then never replayed under another tenant's schema, whatever the scope.
-// A request whose schema is "" is rejected. The route needs a transaction.
+// TenantSchema is for applications with one schema per tenant. find returns the request's schema. Before the key is
+// claimed, the guard puts that schema first in the search_path of the route's transaction. One tenant's response is
+// then never replayed to another tenant, even if both have the same scope. A request whose schema is "" is rejected.
+// The route needs a transaction.
 func TenantSchema(find func(*http.Request) string) Option {
 	return func(r *Route) { r.findSchema = find }
 }
@@ -51,8 +52,8 @@ func (t *transaction) selectTenant(tenant string) []statement {
 	return []statement{{text: prependSchema, args: []any{tenant}, into: []any{&t.searchPath}}}
 }
 
-// listSearchPath returns SET commands with the same effect as selectTenant. Unlike its query, they do not take the
-// transaction's snapshot.
+// listSearchPath returns a SET command that restores the search_path that selectTenant chose. selectTenant runs a
+// query, which takes the transaction's snapshot; SET does not.
 func (t *transaction) listSearchPath() []string {
 	var names []string
 	for _, name := range schemaName.FindAllString(t.searchPath, -1) {

@@ -27,9 +27,9 @@ var (
 		undo: "ROLLBACK TO payonce_test", rollback: "ROLLBACK TO payonce_test; RELEASE payonce_test",
 	}
 
-	// Sealing a transaction makes any COMMIT statement that the handler sends fail. The guard unseals it before its own
-	// commit. If the handler ends the transaction itself, the seal ends with it. unseal then fails, so the request
-	// cannot succeed.
+	// seal makes any later COMMIT in the transaction fail, so that the handler cannot commit. The guard runs unseal just
+	// before its own commit. unseal fails if the handler has ended the sealed transaction, for example with ROLLBACK, and
+	// the request then cannot succeed.
 	seal   = statement{text: contract.Statements["seal"]}
 	unseal = statement{text: contract.Statements["unseal"]}
 
@@ -46,20 +46,21 @@ type transaction struct {
 	searchPath string
 	turns      turns
 
-	mu sync.Mutex // protects the fields below, which the handler's goroutines access through a level
-	// isOpen and isSealed describe the transaction on the server. hasWork means that the handler has run a statement in
-	// it.
+	mu sync.Mutex // protects the fields below, which several of the handler's goroutines may use
+	// isOpen means that a transaction is open in PostgreSQL, and isSealed that seal has run in it. hasWork means that the
+	// handler has run a statement in it.
 	isOpen, isSealed, hasWork bool
-	// isExposed means that the handler can run statements that the guard does not see.
+	// isExposed means that the handler can run statements that the guard does not see, for example through a prepared
+	// statement or the raw connection.
 	isExposed bool
-	// mayBeBusy means that the rows of a query of database/sql may still be open.
+	// mayBeBusy means that the handler has run a database/sql query whose rows may still be open.
 	mayBeBusy bool
 	// isUndone means that the handler has run a ROLLBACK statement. rolledBack means that it has called the Rollback
 	// method.
 	used, isUndone, rolledBack, detached bool
 	savepoints, restarts                 int
-	// openLevels holds the outermost nested transactions that the handler has left open. Each maps to the function that
-	// lets other goroutines use the connection again.
+	// openLevels holds the outermost nested transactions that the handler has left open. The value is a function that ends
+	// the goroutine's exclusive use of the connection (see turns).
 	openLevels map[*level]func()
 	// closers close the handler's open rows and prepared statements, which would otherwise block the release of the
 	// connection.
@@ -103,9 +104,9 @@ func (t *transaction) listCall(queries ...statement) (batch []statement) {
 	return slices.Concat(batch, []statement{{text: t.commands.beginCall}}, queries, []statement{{text: t.commands.commit}})
 }
 
-// prepareFor opens and seals the transaction before a statement of the handler. Sealing takes the transaction's
-// snapshot, so it is postponed until the first statement that would take the snapshot anyway. Until then, the handler
-// may lock tables and set the isolation level.
+// prepareFor runs before each statement of the handler, and makes sure that the transaction is open and sealed against
+// commits. Sealing takes the transaction's snapshot, so it is skipped before LOCK, SET and SHOW, which take none. The
+// handler can therefore lock tables and set the isolation level before its first query.
 func (t *transaction) prepareFor(ctx context.Context, text string) error {
 	if t.isSealed && t.hasWork {
 		return nil
@@ -133,7 +134,7 @@ func (t *transaction) prepareFor(ctx context.Context, text string) error {
 	return err
 }
 
-// restart discards the handler's writes. Its next statement is the first of a new transaction.
+// restart discards the handler's writes. The handler's next statement runs in a new transaction.
 func (t *transaction) restart(ctx context.Context) error {
 	t.restarts++
 	if t.isOpen {
@@ -153,8 +154,8 @@ func (t *transaction) sealIfExposed(ctx context.Context) error {
 	return nil
 }
 
-// detach takes the transaction back from the handler, and reports whether the handler used it. It first waits for any
-// nested transaction that another goroutine has open, so that a half-finished one is not committed.
+// detach takes the transaction back from the handler, and reports whether the handler used it. If another goroutine
+// still has a nested transaction open, detach first waits for it, so that half-finished work is not committed.
 func (t *transaction) detach(ctx context.Context) (used bool) {
 	defer t.turns.takeLast(ctx)()
 	t.mu.Lock()

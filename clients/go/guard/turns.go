@@ -11,7 +11,7 @@ import (
 )
 
 // turns makes a handler's goroutines use its transaction one after another. Holding the "turn" is like holding a mutex.
-// The goroutines' nested transactions share one connection, so database locks would not isolate them from each other.
+// Database locks cannot do this job, because all the goroutines' nested transactions share one connection.
 type turns struct{ current atomic.Pointer[turn] }
 
 type turn struct {
@@ -21,7 +21,8 @@ type turn struct {
 	isStuck atomic.Bool
 }
 
-// take waits until no other goroutine has the turn. end may be called more than once.
+// take waits until no other goroutine has the turn, and takes it. After a timeout, it returns without the turn. end
+// gives the turn up, and may be called more than once.
 func (t *turns) take(ctx context.Context) (end func()) {
 	own := &turn{owner: goroutine.ReadID(), ended: make(chan struct{})}
 	for !t.current.CompareAndSwap(nil, own) {
@@ -32,8 +33,8 @@ func (t *turns) take(ctx context.Context) (end func()) {
 	return t.newEnd(own)
 }
 
-// takeLast works like take, for a caller that will not ask for the turn again. That usually avoids the slow lookup of
-// the goroutine's ID.
+// takeLast is a faster take, for a caller that will not call take again while it has the turn. If the turn is free, it
+// skips the slow lookup of the goroutine's ID, which only such a second call needs.
 func (t *turns) takeLast(ctx context.Context) (end func()) {
 	if own := (&turn{ended: make(chan struct{})}); t.current.CompareAndSwap(nil, own) {
 		return t.newEnd(own)
@@ -48,8 +49,8 @@ func (t *turns) newEnd(own *turn) func() {
 	})
 }
 
-// await waits for the turn to end. It gives up early enough for the caller to finish its work, because the goroutine
-// that has the turn may itself be waiting for the caller.
+// await waits for the turn to end. The goroutine that has the turn may itself be waiting for the caller, so the wait
+// has a timeout. It uses at most half of the time that ctx has left, so that the caller can still finish its work.
 func (t *turn) await(ctx context.Context) (hasEnded bool) {
 	limit := finishTimeout
 	if deadline, ok := ctx.Deadline(); ok {

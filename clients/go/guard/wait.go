@@ -30,8 +30,8 @@ type queue struct {
 	length int
 }
 
-// SetMaxWaiters sets how many duplicates may Wait at the same time. Further duplicates are refused without waiting.
-// The default is 256. A negative count panics.
+// SetMaxWaiters limits how many duplicate requests may be waiting at the same time because of the option Wait. Further
+// duplicates are refused without waiting. The default is 256. A negative count panics.
 func (g *Guard) SetMaxWaiters(count int) {
 	if count < 0 {
 		panic("payonce: the number of waiters must not be negative")
@@ -80,9 +80,9 @@ func (q *queue) takeTurn(ctx context.Context, pause time.Duration) bool {
 	}
 }
 
-// open claims the key, or returns what to report instead of doing the work. While another attempt has the key, it
-// retries for as long as the route's Wait option allows. Cancelling the context that is passed as `caller` stops the
-// waiting, but never interrupts a claim in progress.
+// open claims the key and returns nil. If the work must not run, it returns the replay or the error to report. While
+// another attempt has the key, open retries for as long as the route's Wait option allows. Cancelling the context stops
+// the waiting, but never interrupts a claim in progress.
 func (a *attempt) open(caller context.Context) *outcome {
 	s, ctx := a.route, context.WithoutCancel(caller)
 	if testmode.IsStandingIn() {

@@ -17,7 +17,8 @@ import (
 
 const recordingKey = "payonce.recording"
 
-// recording is the state that Record stores in the Gin context for the guard's middleware later in the chain.
+// recording is what Record leaves in the Gin context. Middleware puts its final step in the field end, and Record runs
+// that step after the error middleware has written its response.
 type recording struct {
 	writer gin.ResponseWriter
 	end    func()
@@ -100,7 +101,7 @@ func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guar
 	}
 }
 
-// finishedWriter discards what is written after a replay or a refusal.
+// finishedWriter discards all writes. It is used after the guard has already sent a replay or an error response.
 type finishedWriter struct{ gin.ResponseWriter }
 
 func (finishedWriter) WriteHeader(int)                      {}

@@ -13,8 +13,8 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
-// handler describes a running guarded handler. A statement that lacks the request's context finds its handler through
-// the goroutine that it runs on.
+// handler describes a running guarded handler. If a statement runs without the request's context, the router looks up
+// the handler by the current goroutine.
 type handler struct {
 	tx       *guard.SQLTx
 	joinsAll bool
@@ -35,8 +35,8 @@ func watchHandler(claim *guard.Claim, joinsAll bool, run func()) {
 	run()
 }
 
-// findHandler returns the handler that is running on this goroutine with a transaction of db, if there is one. Inside a
-// function that guard.Run calls, it ignores the handlers that called guard.Run.
+// findHandler returns the handler that is running on this goroutine with a transaction of db, if there is one. If a
+// handler has started a job with guard.Run, that handler is ignored inside the job, which must not use its transaction.
 func findHandler(db *sql.DB) *handler {
 	for _, mark := range goroutine.ListMarks[any]() {
 		if _, isJob := mark.(*goroutine.Job); isJob {

@@ -16,10 +16,10 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// Join is guard.JoinDB for GORM: whatever runs on db.WithContext with the request's context is part of
-// the route's transaction, and its own transactions become savepoints. A statement without that context runs
-// outside the transaction, so it cannot see the request's rows. If the handler's goroutine runs such a
-// statement, the calling line is logged.
+// Join is guard.JoinDB for GORM. Statements on db.WithContext with the request's context run in the route's
+// transaction, and GORM's own transactions become savepoints. A statement without that context runs outside the
+// transaction, so it cannot see the request's rows. If that happens on the handler's goroutine, the guard logs the file
+// and line of the call.
 //
 // Call Join at startup, with the result of gorm.Open. Two kinds of statement stay outside the route's transaction even
 // with the request's context: those in db.Connection, and those in an explicit transaction of a session that was
@@ -92,9 +92,10 @@ func findTransaction(tx *gorm.DB) (guard.SQLTransaction, error) {
 	return nil, errors.Join(tx.Error, errors.New("this call needs a transaction: use it inside db.Transaction"))
 }
 
-// findPool returns the pool on which a statement should run. In a joined request that is the router, even if the GORM
-// session has its own wrapper of the pool. A session has such a wrapper if it was created before Join, or if it uses
-// PrepareStmt, whose cached statements belong to the pool.
+// findPool returns the pool on which a statement should run. A statement that belongs in a route's transaction must go
+// through the router. Two kinds of GORM session would bypass the router, so findPool overrides their pool: a session
+// that was created before Join, and a session with PrepareStmt, whose cached statements are tied to the underlying
+// pool.
 func findPool(db *gorm.DB) gorm.ConnPool {
 	pool := db.Statement.ConnPool
 	r, ok := db.Plugins[pluginName].(*router)
@@ -231,8 +232,8 @@ func (r *router) BeginTx(ctx context.Context, options *sql.TxOptions) (gorm.Conn
 	return r.base.BeginTx(ctx, options)
 }
 
-// savepoint hides the BeginTx method, so that GORM treats it like a *sql.Tx and does not wrap each write in another
-// transaction.
+// savepoint is a transaction nested in the route's transaction. It has no BeginTx method, so GORM treats it like a
+// *sql.Tx and does not wrap each write in another transaction.
 type savepoint struct {
 	gorm.ConnPool
 	gorm.TxCommitter

@@ -52,8 +52,8 @@ func standIn(report func(string)) (end func()) {
 	return testmode.StandIn(report)
 }
 
-// WithClaim returns a context in which a handler that is called directly finds this claim. Under StandIn, a function
-// that guard.Run calls with this context gets the claim's Recovered and DownstreamKey.
+// WithClaim returns a context that carries the claim, for a test that calls a handler directly. It also works for
+// guard.Run under StandIn: the job then gets this claim's Recovered and DownstreamKey.
 func WithClaim(ctx context.Context, claim *guard.Claim) context.Context {
 	return context.WithValue(ctx, guard.ClaimKey, claim) //nolint:staticcheck // Gin's contexts need a string as the key
 }

@@ -1,5 +1,5 @@
 'use strict'
-// One attempt at a request or a job, from its claim to its stored response. PostgreSQL makes the decisions.
+// One attempt at a request or a job, from its claim to its stored response. The guard's SQL decides what happens to the key.
 /** @import { Step } from './batch' */
 /** @import { Database, Row } from './database' */
 /** @import { Layer, Session, Transaction } from './transaction' */
@@ -61,7 +61,7 @@ function explainRefusal (error) {
 class Attempt {
   /** @type {Transaction | undefined} */
   transaction
-  /** True if the guard ended the handler's transaction because the handler's work on another connection was blocked by it. */
+  /** True if the guard ended the handler's transaction to break a deadlock: the handler was waiting for it on a second connection. */
   waitedForItself = false
   #settings
   #key
@@ -134,7 +134,7 @@ class Attempt {
       if (left-- === 0) {
         clearInterval(this.#timer)
         onHung()
-      } else if (this.transaction) { // no lease extension here: above READ COMMITTED, it would make the handler's commit fail
+      } else if (this.transaction) { // do not extend the lease: above READ COMMITTED, updating the key's row would fail the handler's commit
         if (left < 3 * (LEASES - 1)) this.#endSelfWait(this.transaction, onHung)
       } else {
         this.#extending ??= this.#claim?.extend?.().then(() => { this.#extending = undefined })
@@ -156,7 +156,8 @@ class Attempt {
   }
 
   /**
-   * Ends a request that is blocked by its own transaction. The handler continues afterwards, so the key is left in doubt.
+   * Checks whether the handler is waiting, on a second connection, for a lock of its own transaction. If so, ends the request. The handler
+   * keeps running after that, so the key is left in doubt.
    * @param {Transaction} transaction @param {() => void} onHung
    */
   async #endSelfWait (transaction, onHung) {
@@ -193,7 +194,8 @@ class Attempt {
     const { transaction } = this
     const succeeded = ending.result === 'by_status' ? isSuccessStatus(ending.status) : ending.result === 'success'
     const stored = this.#describe(ending)
-    // If the commit seemed to fail, #store finds out whether it succeeded after all, and if so waits for the standby.
+    // If the commit reported an error, it may still have succeeded. #store then finds the stored response, and waits for the standby to
+    // confirm it.
     const row = (transaction && await this.#endTransaction(transaction, stored, succeeded)) ?? await this.#store(stored, this.#state, succeeded)
     if (transaction && !transaction.used && row.outcome === 'abandoned') {
       console.warn("payonce: a handler failed without using the guard's transaction. It may have written elsewhere, so its key is in doubt")

@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	// marks maps a goroutine's ID to the []any of its marks, innermost first.
+	// marks maps a goroutine's ID to a []any of the values that Mark has attached to it, innermost first.
 	marks     sync.Map
 	markCount atomic.Int64
 )
@@ -40,9 +40,9 @@ func Mark(value any, handler func()) {
 	handler()
 }
 
-// ListMarks returns the marks of this goroutine that have the type T, innermost first.
+// ListMarks returns the values of type T that Mark has attached to the current goroutine, innermost first.
 func ListMarks[T any]() (found []T) {
-	// Most goroutines have no marks. These two checks find that out faster than ReadID could.
+	// ReadID is slow, and most goroutines are not inside Mark, so try two cheaper checks first.
 	if markCount.Load() == 0 || !mayBeMarked() {
 		return nil
 	}

@@ -2,8 +2,8 @@ package goroutine
 
 import "sync/atomic"
 
-// Job marks a goroutine that is running the function passed to guard.Run. A job's result commits independently, so the
-// job must not use the transaction of a handler that called it.
+// Job is attached to a goroutine, with Mark, while the goroutine runs the function passed to guard.Run. A job's result
+// commits independently, so the job must not use the transaction of a handler that called it.
 type Job struct{ began Moment }
 
 // Moment is a counter value that tells in which order jobs and transactions began.
@@ -15,7 +15,7 @@ var moments, latestJob atomic.Int64
 // Now returns a Moment that is later than all others.
 func Now() Moment { return Moment(moments.Add(1)) }
 
-// MarkJob calls the function of a job.
+// MarkJob calls work, and records meanwhile that the current goroutine is running a job.
 func MarkJob(began Moment, work func()) {
 	for latest := latestJob.Load(); latest < int64(began) && !latestJob.CompareAndSwap(latest, int64(began)); {
 		latest = latestJob.Load()

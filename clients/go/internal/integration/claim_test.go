@@ -80,7 +80,8 @@ func TestRoleThatTheHandlerSets(t *testing.T) {
 				f.t.Errorf("the handler ran %d times and left %d locks", calls.Load(), locks)
 			}
 		}
-		// If the login cannot switch to such a role, the response could never be stored.
+		// If the login role cannot switch to a role that may call the guard, no response could be stored, so the handler must
+		// not run.
 		f.administer("REVOKE payonce_test_app FROM " + login)
 		f.key = newName()
 		f.expect(f.serve(f.refuse, db.join), 0, "500 internal_error")
@@ -122,8 +123,8 @@ func TestReadOnlyDatabaseRunsNoHandler(t *testing.T) {
 	})
 }
 
-// The server is configured with a synchronous standby that is absent, and every wait for it is cancelled. A failover could
-// therefore lose the claim or the response.
+// PostgreSQL waits for a synchronous standby that does not exist, and the test cancels each wait. A failover could then
+// lose the claim or the stored response, so both a new request and a replay must get 503.
 func TestStandbyMustConfirmClaimsAndReplays(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		stored := newName()

@@ -1,4 +1,4 @@
-// Package integration tests the guard and its adapters against PostgreSQL. The conformance
-// suite runs it with a DATABASE_URL whose database has the guard and the table orders, and
-// with a superuser's ADMIN_URL for the same database.
+// Package integration tests the guard and its adapters against PostgreSQL. The conformance suite runs it with two URLs
+// for the same database: DATABASE_URL, and ADMIN_URL for a superuser. That database must have the guard's SQL and a
+// table named orders.
 package integration

@@ -29,13 +29,13 @@ const (
 	inProgress  = "409 key_in_progress"
 )
 
-// fixture has one key, which is also the ID of its order.
+// fixture is the state of one test. Its key is both the idempotency key and the ID of the order that the test inserts.
 type fixture struct {
 	t         *testing.T
 	guard     *guard.Guard
 	db, admin *sql.DB
 	key       string
-	// body replaces the request's form, and header is the last response's.
+	// body, if set, is sent instead of the default request body. header holds the headers of the last response.
 	body   string
 	header http.Header
 }
@@ -83,7 +83,8 @@ func (f *fixture) insert(ctx context.Context) {
 	f.check(err)
 }
 
-// sendOnce sends one request and returns its status, its problem code and whether it is a replay, such as "201 replay".
+// sendOnce sends one request and returns a summary of the response, such as "201", "201 replay" or "409
+// key_in_progress".
 func (f *fixture) sendOnce(handler http.Handler, key string) string {
 	server := httptest.NewServer(handler)
 	defer server.Close()
@@ -111,7 +112,8 @@ func (f *fixture) sendOnce(handler http.Handler, key string) string {
 	return summary
 }
 
-// send retries as a client should, because on a busy machine any claim may time out.
+// send is like sendOnce, but retries after 503 and 409 as a real client would. On a busy machine, any claim may time
+// out.
 func (f *fixture) send(handler http.Handler, key string) string {
 	return f.sendWhile(handler, key, unavailable, inProgress)
 }
@@ -125,7 +127,8 @@ func (f *fixture) sendWhile(handler http.Handler, key string, retried ...string)
 	}
 }
 
-// expect sends the request once for each summary, and then counts the orders.
+// expect sends the request once for each expected summary, such as "201 replay", and compares the responses. Then it
+// checks the number of orders.
 func (f *fixture) expect(handler http.Handler, orders int, summaries ...string) {
 	f.t.Helper()
 	for i, want := range summaries {

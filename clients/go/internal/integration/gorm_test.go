@@ -90,7 +90,7 @@ func TestJoinAll(t *testing.T) {
 				f.check(db.WithContext(guardgorm.Outside(r.Context())).Create(&order{"audit " + key}).Error)
 				w.WriteHeader(map[byte]int{'0': http.StatusCreated, '1': http.StatusPaymentRequired}[key[0]])
 			}, join)
-			// Requests that run at once must not share a transaction.
+			// Concurrent requests must not share a transaction.
 			var requests sync.WaitGroup
 			for i := range 10 {
 				requests.Add(1)

@@ -14,7 +14,7 @@ import (
 	"github.com/payonce/payonce/clients/go/guard"
 )
 
-// forEachJoin runs a test with each kind of pool. A pool has one connection.
+// forEachJoin runs a test with each kind of pool. Each pool has only one connection.
 func forEachJoin(t *testing.T, test func(*fixture, guard.Option)) {
 	for _, kind := range listPools() {
 		run(t, kind, func(f *fixture) { test(f, f.openLayer(kind, os.Getenv("DATABASE_URL"), 1).join) })

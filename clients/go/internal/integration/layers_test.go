@@ -38,19 +38,19 @@ func (c wrappedConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	}{conn, conn.(driver.ExecerContext), conn.(driver.QueryerContext)}, nil
 }
 
-// runner runs a statement, and scans its row if there are targets.
+// runner runs a statement. If `into` is given, it scans the result row into those values.
 type runner func(text string, into ...any) error
 
-// layer is a pool, and the way in which a handler uses the route's transaction.
+// layer is one data access library under test, such as pgx or GORM. join is the route option for its pool.
 type layer struct {
 	join guard.Option
-	// run runs statements at the top level, and transact in a nested transaction.
+	// run executes statements directly in the route's transaction. transact executes them in a nested transaction.
 	run      func(ctx context.Context) runner
 	transact func(ctx context.Context, work func(runner) error) error
 }
 
-// listPools lists the kinds of pool to test. It includes lib/pq only if another module's overlay has added that driver
-// to the test binary.
+// listPools lists the kinds of pool to test. The conformance suite runs these tests a second time with the lib/pq
+// driver added through `go test -overlay`. In that run, only lib/pq is tested.
 func listPools() []string {
 	if slices.Contains(sql.Drivers(), "postgres") {
 		return []string{"pq"}
@@ -58,7 +58,8 @@ func listPools() []string {
 	return []string{"pgx", "sql", "wrapped driver"}
 }
 
-// forEachLayer runs a test with each data layer. Its open function takes the pool's size, and settings with their values.
+// forEachLayer runs a test with each data layer. The test calls open with a pool size, followed by the names and values
+// of any connection settings.
 func forEachLayer(t *testing.T, test func(f *fixture, open func(size int, settings ...string) layer)) {
 	for _, kind := range append(listPools(), "GORM") {
 		run(t, kind, func(f *fixture) {
@@ -168,7 +169,8 @@ func newGormLayer(db *gorm.DB) layer {
 	}
 }
 
-// serve guards a handler, and turns its error into a decline or a 500.
+// serve returns a guarded route for a handler. It responds with 201 if the handler returns nil, 402 for errDeclined,
+// and 500 for any other error.
 func (f *fixture) serve(handler func(context.Context) error, options ...guard.Option) http.Handler {
 	return f.wrap(func(w http.ResponseWriter, r *http.Request) {
 		switch err := handler(r.Context()); {
@@ -208,7 +210,7 @@ func (f *fixture) await(want int, query string, args ...any) {
 	}
 }
 
-// sendAside sends a request with a new key, and passes its summary to results.
+// sendAside sends a request with a new key in the background, and writes the summary of its response to results.
 func (f *fixture) sendAside(handler http.Handler, results chan<- string) {
 	sender := *f
 	go func() { results <- sender.send(handler, newName()) }()

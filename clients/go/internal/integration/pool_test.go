@@ -25,7 +25,8 @@ func (f *fixture) openPool(size string) *pgxpool.Pool {
 	return pool
 }
 
-// With one connection, any call that missed the route's transaction would wait for ever.
+// The pool has only one connection, and the route's transaction holds it. Any call that did not join that transaction
+// would therefore wait forever.
 func TestWrappedPoolJoinsTheTransaction(t *testing.T) {
 	f := newFixture(t)
 	pool := f.openPool("1")

@@ -18,7 +18,8 @@ import (
 	"github.com/payonce/payonce/clients/go/guardtest"
 )
 
-// expectJob runs a job with the fixture's key, and compares its value and whether it is a replay: "5 false".
+// expectJob runs a job with the fixture's key. want is either the expected error, or the expected value and replay flag
+// as text, such as "5 false".
 func expectJob[T any](f *fixture, want any, work func(context.Context, *guard.Claim) (T, error), options ...guard.Option) {
 	f.t.Helper()
 	f.guard.SetClaimTimeout(time.Minute)
@@ -133,7 +134,8 @@ func TestJobJoinsEachLayer(t *testing.T) {
 	})
 }
 
-// The job's result commits at once, so its row must survive the rollback of the route around it.
+// A handler runs a job and then rolls back. The job's result has already been committed, so the rows that the job wrote
+// must survive too.
 func TestJobStaysOutOfTheRoutesTransaction(t *testing.T) {
 	for _, name := range []string{"WrapPool", "JoinAll", "JoinAll with a transaction"} {
 		run(t, name, func(f *fixture) {

@@ -16,7 +16,8 @@ import (
 
 const selfWaitMessage = "waits for a lock of its own request"
 
-// listOutsideCalls returns the ways to run a statement outside the transaction of a route, with that route's data layer.
+// listOutsideCalls returns functions that each run a statement outside the route's transaction in a different way. The
+// first word of a function's name, "pgx" or "GORM", is the key of the layer that the route must use.
 func listOutsideCalls(f *fixture) (calls map[string]func(context.Context, string) error, layers map[string]layer) {
 	pool := f.openPool("2")
 	store, joined := guard.WrapPool(pool), newPgxLayer(pool)

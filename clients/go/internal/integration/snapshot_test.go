@@ -15,14 +15,15 @@ import (
 
 const isolation = "default_transaction_isolation"
 
-// addLedger creates a table with one amount, in a schema that may be "public".
+// addLedger creates a table in the given schema, with one row that holds the amount. It returns the table's name.
 func (f *fixture) addLedger(schema string, amount string) string {
 	name := newName()
 	f.administer(`CREATE TABLE "` + schema + `".` + name + " AS SELECT " + amount + ` AS amount; GRANT ALL ON "` + schema + `".` + name + " TO PUBLIC")
 	return name
 }
 
-// Four withdrawals of the whole balance wait for one lock. A snapshot from before the lock would let them all succeed.
+// Four requests each lock the ledger and then withdraw the whole balance. Only one may succeed. If the guard took their
+// snapshots before they got the lock, all four would see the full balance.
 func TestLockComesBeforeTheSnapshot(t *testing.T) {
 	for name, c := range map[string]struct {
 		level             string
@@ -84,8 +85,9 @@ func TestLockComesBeforeTheSnapshot(t *testing.T) {
 	}
 }
 
-// The buyers pay at the same time, and then update one row in turn. The second round repeats this after the route has
-// cached its settings.
+// Eight REPEATABLE READ requests are in progress together, and then update the same row one after another. If the guard
+// took their snapshots early, those updates would fail. The second round repeats this after the route has learned to
+// postpone its BEGIN.
 func TestEightBuyersPayOnce(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		db, stock := open(8, isolation, "repeatable read"), f.addLedger("public", "16")
@@ -142,8 +144,8 @@ func TestHandlerRunsAtTheTopLevel(t *testing.T) {
 	})
 }
 
-// The handler must not be able to commit, even if the transaction was sealed late or the handler has rolled back
-// before.
+// The guard "seals" the transaction, so that a COMMIT from the handler fails. That must also hold if the handler first
+// runs SET, which postpones the seal, or rolls back, which removes it.
 func TestNoStatementEscapesTheSeal(t *testing.T) {
 	for name, prelude := range map[string]func(context.Context, layer){
 		"first statement": func(context.Context, layer) {},

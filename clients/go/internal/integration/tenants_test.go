@@ -20,7 +20,8 @@ type tenantKey struct{}
 
 func findTenant(r *http.Request) string { return r.Context().Value(tenantKey{}).(string) }
 
-// addTenant creates a schema with its own orders. Its name needs quotes.
+// addTenant creates a schema with its own orders table. The schema's name contains a capital letter and a space, to
+// test quoting.
 func (f *fixture) addTenant() string {
 	name := "A " + newName()
 	schema := pgx.Identifier{name}.Sanitize()
@@ -29,8 +30,8 @@ func (f *fixture) addTenant() string {
 	return name
 }
 
-// serveTenant serves a tenant whose caller is named admin, like every tenant's. With namesTenant, the scope includes
-// the tenant, as the README advises.
+// serveTenant returns a guarded route for one tenant. In every tenant, the caller is named admin. If namesTenant is
+// true, the scope also includes the tenant, as the README advises.
 func (f *fixture) serveTenant(tenant string, namesTenant bool, options ...guard.Option) http.Handler {
 	guarded := f.guard.Middleware(func(r *http.Request) string {
 		if namesTenant {
@@ -107,7 +108,8 @@ func TestPoolThatSelectsTheTenant(t *testing.T) {
 	f.checkTenants(func(string) []guard.Option { return []guard.Option{guard.JoinPool(pool)} })
 }
 
-// With a standby and a driver that hides warnings, the guard's own connection confirms a replay.
+// The wrapped driver hides PostgreSQL's warnings, so the guard uses its own pool to confirm that the standby has a
+// response before replaying it. That call must use the tenant's schema too.
 func TestTenantsWithAStandby(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	var names string

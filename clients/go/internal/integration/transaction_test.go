@@ -30,7 +30,7 @@ func TestKeyStaysLockedAfterARollback(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			forEachJoin(t, func(f *fixture, join guard.Option) {
 				duplicate := f.order(http.StatusCreated, guard.JoinDB(f.db))
-				f.guard.Close() // A decline and its replay need no connection of the guard.
+				f.guard.Close() // Storing and replaying a decline must work without the guard's own pool.
 				f.expect(f.wrap(func(w http.ResponseWriter, r *http.Request) {
 					f.insert(r.Context())
 					_ = endings[name](r.Context(), guard.Of(r))
@@ -63,8 +63,8 @@ func (f *fixture) nest(ctx context.Context, statement string, commit bool) error
 	return inner.Tx.Commit(ctx)
 }
 
-// A nested transaction that begins before the handler's first statement has no savepoint, but must behave like one that
-// has.
+// If the handler begins a nested transaction before it has run any statement, the guard sets no savepoint. That
+// transaction must still behave like a savepoint.
 func TestNestedTransactions(t *testing.T) {
 	for name, c := range map[string]struct {
 		statement string

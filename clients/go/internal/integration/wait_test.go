@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/clients/go/guard"
 )
 
-// holdKey starts a job with the fixture's key, which returns 1 when finish is called.
+// holdKey starts a job that holds the fixture's key until finish is called. The job's result is 1.
 func (f *fixture) holdKey(options ...guard.Option) (finish func()) {
 	started, resumed, ended := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	go func() {

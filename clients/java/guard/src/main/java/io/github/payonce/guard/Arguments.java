@@ -18,8 +18,9 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Hashes a job's arguments as JSON. Stored keys are compared by that hash, so it must never change. The application's JSON library is used only for
- * types that this class cannot write itself, because the library's settings may change, and it may omit values that distinguish two jobs.
+ * Hashes a job's arguments as JSON. A retry is compared with the stored hash, so the calculation must never change. This class writes the JSON itself
+ * where it can, and uses the application's JSON library only for other types. The library's settings may change, and it may omit values that
+ * distinguish two jobs.
  */
 record Arguments(Json library) {
     byte[] hash(Object arguments) {
@@ -72,7 +73,10 @@ record Arguments(Json library) {
         return CanonicalJson.quote(name instanceof Enum<?> constant ? constant.name() : name.toString());
     }
 
-    /** Writes a float or a double with the fewest digits that identify it. Its toString is not used, because some Java versions print more digits. */
+    /**
+     * Writes a float or a double with the fewest digits that identify it. Double.toString and Float.toString are not used, because some Java versions
+     * print more digits.
+     */
     private static String writeNumber(Number number) {
         if (!(number instanceof Double || number instanceof Float)) {
             return number.toString();

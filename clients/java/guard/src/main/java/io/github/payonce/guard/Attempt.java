@@ -5,7 +5,7 @@ import java.sql.SQLException;
 import java.util.Locale;
 import java.util.logging.Level;
 
-/** One attempt at a request or a job in the database. This class runs its transaction, and a subclass claims its key. */
+/** One attempt to run a request or a job. This class manages the transaction, and a subclass claims the key. */
 abstract class Attempt {
     final Guard guard;
     final Route route;
@@ -26,7 +26,7 @@ abstract class Attempt {
      */
     record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash) { }
 
-    /** A response as it is stored. A null body is too large to store, and a null result lets the status decide. */
+    /** A response as it is stored. body is null if it is too large to store. If result is null, the HTTP status decides what happens to the key. */
     record Ending(int status, String headers, byte[] body, Result result) {
         boolean mayCommit() {
             return result == null ? status < 400 && status != 307 && status != 308 : result == Result.SUCCESS;
@@ -44,7 +44,7 @@ abstract class Attempt {
         this.id = id;
     }
 
-    /** Claims a key, or waits for the attempt that has it. The handler may run only if {@link #isClaimed} is true for the result. */
+    /** Claims a key, and waits if another attempt has it. The handler may run only if {@link #isClaimed} is true for the returned attempt. */
     static Attempt start(Guard guard, Route route, Transaction transaction, Identity id, Waiting waiting) {
         return waiting.open(() -> {
             Attempt attempt = GuardTesting.isStandInActive() ? new StandInAttempt(guard, transaction, id.key())
@@ -58,7 +58,7 @@ abstract class Attempt {
         return opened.outcome().equals("claimed");
     }
 
-    /** Claims the key and begins the transaction. The handler may run if the outcome is claimed. */
+    /** Claims the key and begins the transaction. The handler may run if the returned outcome is "claimed". */
     abstract Row open();
 
     /** Blocks takeovers until the given transaction ends. Returns false if another attempt has the key. */
@@ -67,7 +67,7 @@ abstract class Attempt {
     /** Records, in a separate commit, that the request may have had effects outside its transaction. Returns false if another attempt has the key. */
     abstract boolean recordEffects() throws SQLException;
 
-    /** Ends the transaction and records the response. PostgreSQL decides what it means for the key. */
+    /** Ends the transaction and records the response. The guard's SQL decides whether the key is completed, released or in doubt. */
     abstract Row store(Ending ending) throws SQLException;
 
     /** Returns the connection to give to the handler, or null if there is no transaction. */
@@ -85,9 +85,9 @@ abstract class Attempt {
         return () -> { };
     }
 
-    /** Ends the attempt, and returns the outcome, which says whether to send the handler's response or a substitute. */
+    /** Ends the attempt. The returned outcome says whether to send the handler's response, a replay or an error. */
     final Row close(Ending ending) {
-        // Clear the flag for now, because a pool refuses connections to an interrupted thread.
+        // Clear the thread's interrupt flag until the response is stored, because a pool refuses connections to an interrupted thread.
         boolean wasInterrupted = Thread.interrupted();
         try {
             Row row = store(ending);
@@ -105,7 +105,7 @@ abstract class Attempt {
         }
     }
 
-    /** Begins the transaction with its first statement. If it throws, no transaction is open. */
+    /** Begins the transaction and runs {@code first} in it. If this method throws, no transaction is open. */
     final Row beginTransaction(Guard.Call first) throws SQLException {
         // Retry, because after a database restart the pool may hand out each of its dead connections once.
         for (Backoff backoff = new Backoff();;) {
@@ -141,7 +141,7 @@ abstract class Attempt {
         return null;
     }
 
-    /** Runs the last statement, and commits and ends the transaction if that statement returns the outcome "completed". */
+    /** Runs {@code last}, the call that stores the response. If its outcome is "completed", commits and ends the transaction and returns true. */
     final boolean commitTransaction(Guard.Call last) {
         try {
             transaction.flush();

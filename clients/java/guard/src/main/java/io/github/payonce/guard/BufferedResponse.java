@@ -94,7 +94,7 @@ final class BufferedResponse extends HttpServletResponseWrapper {
         length = bytes;
     }
 
-    // Content-Length is not passed on, so the container calculates it. The handler's value would be wrong if an error response replaced the body.
+    // The handler's Content-Length is dropped, because it would be wrong if an error response replaced the body. The container calculates it instead.
     @Override
     public void setHeader(String name, String value) {
         if (!LENGTH.equalsIgnoreCase(name)) {
@@ -192,7 +192,7 @@ final class BufferedResponse extends HttpServletResponseWrapper {
         sendRedirect(location, SC_FOUND, true);
     }
 
-    // Servlet 6.1 adds the next three methods, which would otherwise reach the wrapped response.
+    // The next three overloads exist since Servlet 6.1. Without them, a call would go to the wrapped response and send it before it is stored.
     public void sendRedirect(String location, int status) {
         sendRedirect(location, status, true);
     }

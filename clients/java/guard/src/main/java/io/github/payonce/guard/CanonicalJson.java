@@ -10,10 +10,10 @@ import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Rewrites JSON in the form of RFC 8785. Stored keys are compared by that form, so it must never change. */
+/** Rewrites JSON in the canonical form of RFC 8785. Stored keys hold a hash of that form, so the output must never change. */
 final class CanonicalJson {
     static final int MAX_DEPTH = 200;
-    /** Every IEEE double keeps this many significant digits. */
+    /** A number with at most this many significant digits survives conversion to a double and back. */
     private static final MathContext EXACT = new MathContext(15);
     private static final Pattern NUMBER = Pattern.compile("-?(0|[1-9]\\d*+)(?:\\.(\\d++))?(?:[eE][+-]?\\d++)?");
     private static final String ESCAPED = "\"\\\b\f\n\r\t/";
@@ -22,7 +22,7 @@ final class CanonicalJson {
 
     private final String text;
     private final Matcher number;
-    /** True if the text comes from the application and not from a client. Long numbers and U+FFFD are then accepted as intended. */
+    /** True if the text comes from the application and not from a client. Only trusted text may contain long numbers and U+FFFD. */
     private final boolean isTrusted;
     private int at;
 
@@ -33,8 +33,8 @@ final class CanonicalJson {
     }
 
     /**
-     * Returns the canonical form of the body, or null unless every parser reads the same value from it. Otherwise two different amounts could get the
-     * same form, because parsers drop duplicate names, round long numbers and replace invalid text.
+     * Returns the canonical form of the body, or null if JSON parsers might read the body differently. Parsers may drop duplicate names, round long
+     * numbers and replace invalid text. Without this check, two requests with different amounts could get the same canonical form.
      */
     static String format(byte[] body) {
         return new CanonicalJson(new String(body, StandardCharsets.UTF_8), false).copyAll(); // Invalid bytes become U+FFFD.

@@ -30,7 +30,8 @@ public class Claim {
     }
 
     /**
-     * Spring MVC calls this constructor for a Claim parameter when the starter's argument resolver is missing, as under MockMvc's standaloneSetup.
+     * For tests that run without the starter's argument resolver, as under MockMvc's standaloneSetup. Spring MVC then calls this constructor to fill
+     * a Claim parameter.
      */
     private Claim() {
         this(new StandInAttempt(null, null, null), null, false);

@@ -14,13 +14,18 @@ import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim. Normally the claim is a committed
- * row. It is made on the connection of the route's transaction if no statement has run there yet, and otherwise on the guard's pool. With recovers or
- * durableClaim, it is always made on the guard's pool. Without those options, a {@link KeyLock} replaces the row if the transaction could not see a
- * new row and cannot be restarted.
+ * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
+ *
+ * <p>Normally the claim is a committed row. The guard writes it on the connection of the route's transaction if no statement has run there yet.
+ * Otherwise it uses its own pool, as it always does with the option recovers or durableClaim.
+ *
+ * <p>Without those options, there is one exception. If the transaction already has a snapshot and cannot be restarted, it would never see the new
+ * row. The guard then uses a {@link KeyLock}.
  */
 final class DatabaseAttempt extends Attempt {
-    /** Claims the key, and also returns the settings of READ_SETTINGS that the next transaction on this connection will have. */
+    /**
+     * Claims the key. To save a round trip, it also reads the isolation level and the idle timeout that this connection's next transaction will have.
+     */
     private static final String CLAIM_HERE = "SELECT pg_catalog.current_setting('default_transaction_isolation') AS transaction_isolation,"
         + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
         + Contract.OPEN_HERE.substring("SELECT".length()) + "; COMMIT";
@@ -31,20 +36,23 @@ final class DatabaseAttempt extends Attempt {
         + " SELECT pg_catalog.pg_cancel_backend(waiter) AS ok FROM waits WHERE pid = ? AND pid <> waiter";
     private static final List<String> LEVELS = List.of("read committed", "repeatable read", "serializable");
     private static final long CANCEL_TIMEOUT_MS = 60_000;
-    /** Stops extending the lease after ten lease lengths, so that a hung handler cannot keep its key forever. */
+    /**
+     * The lease is extended three times per lease length. Extensions stop after ten lease lengths, so that a hung handler cannot keep its key
+     * forever.
+     */
     private static final int MAX_EXTENSIONS = 30;
     private static final SecureRandom RANDOM = new SecureRandom();
     private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
     /**
-     * Whether the previous request had to postpone sealing its transaction. It predicts the same for the next request; a wrong prediction costs only
-     * a round trip.
+     * Whether the previous request had to postpone the seal, the statement that keeps a handler from committing (see {@link HandlerConnection}). The
+     * guard assumes that the next request will be the same. A wrong guess costs only a round trip.
      */
     private static volatile boolean sealedLate;
 
     static {
         TIMERS.setRemoveOnCancelPolicy(true);
-        // The executor wakes a thread whenever a new task becomes the earliest one. This empty task is always due before a typical lease extension,
-        // so scheduling an extension wakes no thread.
+        // An optimization: the executor wakes a thread whenever a new task becomes the earliest in its queue. This empty task is always due sooner
+        // than a typical lease extension, so a request can schedule its extension without waking a thread.
         TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
     }
 
@@ -75,7 +83,8 @@ final class DatabaseAttempt extends Attempt {
         }
         claim = new Claim(this, claimed.text("downstream_key"), claimed.is("check_first") || claimed.is("recovered"));
         if (transaction != null) {
-            // The lease is not extended, because above READ COMMITTED, updating the key's row would make the handler's commit fail.
+            // A request with a transaction does not extend its lease. An extension updates the key's row, and above READ COMMITTED, that update would
+            // make the handler's commit fail.
             try {
                 sealTransaction();
             } catch (SQLException e) {
@@ -166,7 +175,8 @@ final class DatabaseAttempt extends Attempt {
             responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
         }
         if (!row.outcome().equals("claimed") && sent.get() > responses) {
-            // Cancel the claim whose result was lost. Try twice, because the first try may arrive before the claim has committed.
+            // A claim was sent but got no reply, so it may have committed. Cancel it, so that a retry need not wait for the lease. Try twice, because
+            // the first cancellation may arrive before the claim has committed.
             for (int delay : List.of(500, 5000)) {
                 CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS, Pools.WORKERS)
                     .execute(() -> guard.tryCall(CANCEL_TIMEOUT_MS, Contract.CANCEL, id.scope(), id.key(), token));
@@ -184,7 +194,8 @@ final class DatabaseAttempt extends Attempt {
             if (claimedHere) {
                 return settings;
             }
-            // The transaction already has its snapshot, so it would never see a claim committed now.
+            // A statement has already run. Above READ COMMITTED, the transaction therefore has its snapshot, and would never see a claim committed
+            // now.
             if (!HandlerConnection.isReadCommitted(settings)) {
                 if (!transaction.canBeginAgain()) {
                     lock = KeyLock.take(this, schema);
@@ -199,9 +210,9 @@ final class DatabaseAttempt extends Attempt {
     }
 
     /**
-     * Claims the key on the transaction's connection, unless a statement has already run there, because the claim's commit would commit that
-     * statement too. The result always has the transaction's settings. It also has the claim's outcome if a claim was made, and otherwise the current
-     * schema.
+     * Claims the key on the transaction's connection if that connection is idle. If a statement has already run there, it makes no claim, because
+     * committing the claim would commit that statement too. The returned row has the transaction's settings and schema, and the claim's outcome if
+     * there was a claim.
      */
     private Row claimIfIdle(AtomicInteger sent, Object... arguments) throws SQLException {
         claimedHere = !transaction.hasEarlierWork(connection);
@@ -309,7 +320,7 @@ final class DatabaseAttempt extends Attempt {
         }
     }
 
-    /** Waits for an extension in progress, which would otherwise revive the lease of an abandoned key. */
+    /** Stops extending the lease. It waits for any extension in progress, which could otherwise renew the lease after the key was left in doubt. */
     private void stopExtending() {
         if (extensions != null) {
             extensions.cancel(false);

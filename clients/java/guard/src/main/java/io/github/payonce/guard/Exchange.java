@@ -16,8 +16,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * One guarded HTTP request, for adapters. Call {@link #readBody} and {@link #open}, run the handler with {@link #request}
- * and {@link #response} if both return true, and always end with {@link #respond} or {@link #abort}.
+ * One guarded HTTP request. A framework adapter first calls {@link #readBody} and then {@link #open}. If both return true, it runs the handler with
+ * {@link #request} and {@link #response}. It must always finish with {@link #respond} or {@link #abort}.
  */
 public final class Exchange {
     private static final Set<String> SAFE_METHODS = Set.of("GET", "HEAD", "OPTIONS", "TRACE");
@@ -34,7 +34,7 @@ public final class Exchange {
     private Waiting waiting = Waiting.NEVER;
     private RequestContent content;
     private Attempt running;
-    /** A replay or a problem, to send instead of the handler's response. */
+    /** A replay or one of the guard's error responses, to send instead of the handler's response. */
     private Row substitute;
     private boolean threw;
 
@@ -73,14 +73,14 @@ public final class Exchange {
     }
 
     /**
-     * Claims the key, and returns whether the handler may run. A null keySource reads the Idempotency-Key header,
-     * and a null transaction stores the response separately from the handler's rows.
+     * Claims the key, and returns whether the handler may run. If keySource is null, the key comes from the Idempotency-Key header. If transaction is
+     * null, the response is stored separately from the handler's rows.
      */
     public boolean open(String scope, Supplier<String> keySource, Transaction transaction) {
         return open(guard, scope, keySource, Fingerprint.RAW, transaction);
     }
 
-    /** Claims the key with a fingerprint, through a guard that the adapter has chosen for this request's database. */
+    /** Like the other {@code open}, but also takes a fingerprint, and the guard for the database that this request uses. */
     public boolean open(Guard chosen, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
         List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
         if (GuardTesting.isStandInActive()) {
@@ -137,7 +137,7 @@ public final class Exchange {
         }
     }
 
-    /** Records the handler's response, and sends it or whatever replaces it. */
+    /** Records and sends the handler's response. If the guard has a replay or an error to send, it sends that instead. */
     public void respond() throws IOException {
         if (running != null) {
             Row row = close();

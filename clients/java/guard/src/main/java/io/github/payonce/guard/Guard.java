@@ -16,7 +16,7 @@ import javax.sql.DataSource;
 
 /** Calls the guard's SQL functions, which make every decision about a key. */
 public final class Guard {
-    /** The default limit for connecting and claiming a key. */
+    /** The default timeout for connecting and claiming a key. */
     public static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(2);
     static final long CLOSE_TIMEOUT_MS = 10_000;
     /**
@@ -26,15 +26,15 @@ public final class Guard {
     static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
     private static final long BUSY_TIMEOUT_MS = 10_000;
     /**
-     * The number of the guard's statements in progress. If the pool gives no connection while this is zero, the pool cannot be full, so the database
-     * must be unreachable.
+     * How many of the guard's statements are running. It tells a full pool from an unreachable database: if getting a connection times out while
+     * nothing is running, the pool cannot be full.
      */
     private static final AtomicInteger RUNNING = new AtomicInteger();
 
     final long claimTimeoutMs;
     private final DataSource pool;
     private final String schema;
-    /** The qualifier to put in the statements for a custom schema. It is null for the default schema, whose statements need no change. */
+    /** The quoted schema name that replaces "guard." in every statement, or null if the schema is the default one. */
     private final String qualifier;
 
     /**
@@ -56,8 +56,8 @@ public final class Guard {
     }
 
     /**
-     * Returns true the first time a key is seen, and remembers the key for the duration {@code keep}. It covers only writes in the same transaction;
-     * for other work, use {@link Jobs#run}.
+     * Returns true the first time a key is seen, and remembers the key for the duration {@code keep}. It protects only writes in the transaction
+     * {@code tx}. For other work, use {@link Jobs#run}.
      */
     public boolean once(Connection tx, String scope, String key, Duration keep) throws SQLException {
         return GuardTesting.isStandInActive() || check(tx, Contract.ONCE, scope, key, toSeconds(keep));
@@ -101,7 +101,10 @@ public final class Guard {
         return call(timeoutMs, new AtomicInteger(), sql, arguments);
     }
 
-    /** Runs and commits one statement, retrying transient errors. It increments sent for each try that may have reached the server. */
+    /**
+     * Runs and commits one statement, retrying transient errors. The counter {@code sent} is incremented for each try that may have reached
+     * PostgreSQL.
+     */
     Row call(long timeoutMs, AtomicInteger sent, String sql, Object... arguments) throws SQLException {
         for (Backoff backoff = new Backoff();;) {
             try (Connection db = borrow(timeoutMs)) {
@@ -172,8 +175,8 @@ public final class Guard {
     }
 
     /**
-     * Begins a READ COMMITTED transaction on an idle connection and runs the given SQL, which may commit it and begin another. Auto-commit is on
-     * meanwhile, so that the driver adds neither its own BEGIN nor the savepoint of autosave.
+     * Begins a READ COMMITTED transaction on an idle connection and runs the given SQL, which may commit it and begin another. Auto-commit is turned
+     * on for this call, so that the driver does not add its own BEGIN, or a savepoint for its autosave option.
      */
     Row beginReadCommitted(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
         db.setAutoCommit(true);
@@ -245,14 +248,14 @@ public final class Guard {
     }
 
     /**
-     * Returns whether the error is a lock timeout on the key's row, and not on the whole table. Only the error for a row has a tuple ID in its
-     * context.
+     * Returns whether the error is a timeout while waiting for the lock on the key's row. A timeout on a table lock has the same SQLSTATE, but only a
+     * row lock has a tuple ID such as (0,1) in the error's context.
      */
     private static boolean isKeyLocked(SQLException e) {
         return "55P03".equals(e.getSQLState()) && PgDriver.readServerField(e, "Where").matches("(?s).*\\(\\d+, ?\\d+\\).*");
     }
 
-    /** An argument of type text that may be null. Any other null is sent as bytea. */
+    /** Wraps a text argument that may be null. A plain null argument is sent with the type bytea. */
     record Text(String value) { }
 
     interface Call {

@@ -21,7 +21,10 @@ public final class GuardSql {
     private GuardSql() {
     }
 
-    /** Installs or upgrades the SQL in a schema, usually "guard". It does nothing on another database, so one migration also suits tests on H2. */
+    /**
+     * Installs or upgrades the SQL in a schema, usually "guard". If the database is not PostgreSQL, it does nothing, so the same migration can run in
+     * tests on H2.
+     */
     public static void install(Connection db, String schema) throws SQLException {
         if (PgDriver.isPostgres(db)) {
             try (Statement statement = db.createStatement()) {

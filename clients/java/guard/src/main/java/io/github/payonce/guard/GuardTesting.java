@@ -15,8 +15,9 @@ public final class GuardTesting {
     }
 
     /**
-     * Replaces the guard in this process until the result is closed. Every guarded handler and job then runs with a fake claim, even without a key,
-     * and the method {@code once} always returns true. Nothing is de-duplicated. A route's transaction still commits only with a success.
+     * Replaces the guard in this process until the returned StandIn is closed. Every guarded handler and job then runs with a fake claim, even
+     * without a key, and the method {@code once} always returns true. Nothing is de-duplicated. A route's transaction still commits only with a
+     * success.
      */
     public static StandIn startStandIn() {
         StandIn standIn = new StandIn();
@@ -28,7 +29,10 @@ public final class GuardTesting {
         return !ACTIVE.isEmpty();
     }
 
-    /** For adapters, under the stand-in: evaluates the scope, logs the error if it would fail in production, and returns "". */
+    /**
+     * For adapters to call while the stand-in is active. Evaluates the scope only to log any exception, which would fail the request in production.
+     * Always returns "".
+     */
     public static String checkScope(Supplier<String> scope) {
         try {
             scope.get();

@@ -14,8 +14,9 @@ import java.util.stream.Stream;
 
 /**
  * Wraps the connection that a handler gets, so that the handler cannot commit. The guard "seals" the transaction with a statement that makes a later
- * COMMIT fail. Sealing also begins the transaction and takes its snapshot, which is too early above READ COMMITTED, or if idle transactions time out.
- * In those cases, the guard seals just before the handler's first statement that would take the snapshot anyway.
+ * COMMIT fail. Sealing also begins the transaction and takes its snapshot. Doing that before the handler starts is harmful in two cases: above READ
+ * COMMITTED, and if idle_in_transaction_session_timeout is set. The guard then postpones the seal until the handler's first statement that would take
+ * the snapshot anyway.
  */
 final class HandlerConnection {
     /** Reads the transaction's settings with SHOW, which does not take a snapshot. */
@@ -23,7 +24,10 @@ final class HandlerConnection {
     private static final Pattern PRELUDE = Pattern.compile(
         "(?is)(?:\\s|/\\*.*?\\*/|--[^\\n]*)*+(?:lock|set|show)\\b(?!.*\\b(?:commit|end|rollback|abort|savepoint)\\b)");
     private static final Pattern SET_ISOLATION = Pattern.compile("(?is)\\s*set\\s+transaction\\s.*\\bisolation\\b");
-    /** The transaction must be sealed before these methods run, because afterwards the handler could bypass the seal or roll it back. */
+    /**
+     * With these methods, the handler could commit without the proxy seeing it, or set a savepoint whose rollback would remove a later seal. The
+     * transaction is therefore sealed before they run.
+     */
     private static final Set<String> NEED_SEAL = Set.of("unwrap", "getConnection", "setAutoCommit", "setSavepoint");
     /** The interfaces that a proxy must implement, because a handler may cast a connection or a statement to an interface of its driver. */
     private static final ClassValue<Class<?>[]> INTERFACES = new ClassValue<>() {
@@ -53,7 +57,8 @@ final class HandlerConnection {
     }
 
     /**
-     * Seals the transaction, now or later. Returns true if the seal is postponed. wasIdle means that only the guard has used the transaction so far.
+     * Seals the transaction, or returns true if the seal must be postponed. wasIdle means that only the guard has used the transaction so far.
+     * isSealed means that the guard has already sent the seal.
      */
     boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {
         boolean isWatched = attempt.transaction.lend(proxy);

@@ -30,9 +30,12 @@ import javax.sql.DataSource;
 public class IdempotencyGuard implements Filter {
     /** Set this if the servlet checks Claim.recovered. The servlet may then run again for a key in doubt. */
     public boolean recovers;
-    /** If set, Claim.tx() comes from this pool and commits together with the response. After a failure the servlet runs again. */
+    /**
+     * If set, the guard opens a transaction on this pool, gives it to the servlet as Claim.tx(), and commits it together with the response. After an
+     * exception or a 5xx response, the transaction rolls back, and a retry runs the servlet again.
+     */
     public DataSource transaction;
-    /** If transaction is set, this commits the claim on the guard's pool before the transaction begins. It is slower, and rarely needed. */
+    /** Only for a filter with a transaction: commits the claim on the guard's pool before the transaction begins. It is slower, and rarely needed. */
     public boolean durableClaim;
     /** How long a stalled or crashed attempt may keep its key. */
     public Duration lease = Duration.ofMinutes(1);
@@ -51,7 +54,7 @@ public class IdempotencyGuard implements Filter {
     public Function<HttpServletRequest, String> key;
     /** A request without a key runs unguarded instead of being rejected. */
     public boolean optional;
-    /** If set, decides what a response means for its key. */
+    /** If set, decides whether a response counts as a success, a failure, no effect or unknown. By default, the HTTP status decides. */
     public Classifier classify;
     /** What a retry must repeat, besides the method, the path and the query. */
     public Fingerprint fingerprint = Fingerprint.RAW;
@@ -69,7 +72,10 @@ public class IdempotencyGuard implements Filter {
     private final AtomicInteger waiters = new AtomicInteger();
     private boolean legacy = true;
 
-    /** Like scoped, but a request with a null scope runs unguarded, and a 408 response is stored for replay. */
+    /**
+     * Creates a filter like {@link #scoped} does, with two differences: a request with a null scope runs unguarded, and a 408 response is stored for
+     * replay.
+     */
     public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, ?> scope) {
         this.pool = pool;
         this.scope = Objects.requireNonNull(scope, "scope is required: it keeps one caller's responses from another");
@@ -86,14 +92,17 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * Returns true the first time a key is seen, and remembers the key for the duration {@code keep}. It covers only writes in the same transaction;
-     * for other work, use {@link Jobs#run}.
+     * Returns true the first time a key is seen, and remembers the key for the duration {@code keep}. It protects only writes in the transaction
+     * {@code tx}. For other work, use {@link Jobs#run}.
      */
     public boolean once(Connection tx, String owner, String id, Duration keep) throws SQLException {
         return new Guard(pool, schema).once(tx, owner, id, keep);
     }
 
-    /** If transaction is set, logs an error if the guard's SQL is missing or too old. The guard's own pool stays closed until it is needed. */
+    /**
+     * Logs an error if the guard's SQL is missing or too old. The check uses the pool in the field {@code transaction}, and is skipped without one,
+     * so that startup opens no connection in the guard's own pool.
+     */
     @Override
     public void init(FilterConfig config) throws ServletException {
         if (transaction != null && !GuardTesting.isStandInActive()) {

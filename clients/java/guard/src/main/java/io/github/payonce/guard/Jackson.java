@@ -5,7 +5,7 @@ import java.lang.reflect.Method;
 
 /** Wraps an ObjectMapper of Jackson 2 or 3. The two versions have no common type, and reflection avoids a compile-time dependency on either. */
 record Jackson(Object mapper, Method write, Method read) implements Json {
-    /** A mapper with the default settings and the modules of the class path, or null without Jackson. */
+    /** A mapper with the default settings and every Jackson module on the class path, or null if Jackson is not installed. */
     static final Json DEFAULT = findDefault();
 
     static Json wrap(Object mapper) {

@@ -13,7 +13,7 @@ final class JdbcTransaction implements Transaction {
     private Claim owner;
     private boolean hadAutoCommit;
 
-    /** The flag warned is shared by all requests of a route, or by all jobs, so that the warning is logged only once. */
+    /** {@code warned} records that the warning about an unused transaction has been logged. All requests of a route, or all jobs, share it. */
     JdbcTransaction(DataSource pool, AtomicBoolean warned) {
         this.warned = warned;
         this.pool = pool;
@@ -51,7 +51,7 @@ final class JdbcTransaction implements Transaction {
 
     @Override
     public boolean lend(Connection view) {
-        return true; // The handler gets the view from Claim.tx(), so there is nothing to replace.
+        return true; // Claim.tx() already returns the wrapper, and the handler has no other way to reach the connection.
     }
 
     /**

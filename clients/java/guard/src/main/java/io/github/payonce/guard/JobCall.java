@@ -60,7 +60,7 @@ final class JobCall<T> {
             Values.require(encoded.length <= route.limit(), "the result has " + encoded.length + " bytes, which is over the limit");
             decoded = decode(encoded);
             body = encoded;
-        // This includes a StackOverflowError from a cyclic value. The work is done, so the key must still be completed.
+        // Catch errors too, such as a StackOverflowError from a cyclic value. The work is done, so the key must still be completed.
         } catch (Throwable e) {
             failure = e;
         }
@@ -103,7 +103,7 @@ final class JobCall<T> {
         };
     }
 
-    /** Returns the stored result. If the result could not be stored, the row holds the problem answer_not_stored instead. */
+    /** Returns the stored result. Throws if the row holds an error instead: either answer_not_stored, or a failure that an operator has stored. */
     private RunResult<T> replay(Row row) {
         int status = (Integer) row.columns().get("status");
         byte[] body = row.columns().get("body") instanceof byte[] stored && stored.length > 0 ? stored : NULL;

@@ -12,7 +12,7 @@ import javax.sql.DataSource;
  * <pre>jobs.run("payouts", payout.id(), payout, String.class, claim -&gt; bank.transfer(claim.downstreamKey, payout))</pre>
  */
 public class Jobs {
-    /** The pool of Claim.tx(), for jobs with the option transaction. By default it is the guard's pool. */
+    /** The pool on which jobs with the option {@code transaction} open their transaction. By default it is the guard's pool. */
     public DataSource transactionPool;
     /** Where the guard's SQL is installed. */
     public String schema = "guard";
@@ -44,11 +44,11 @@ public class Jobs {
     /**
      * Runs a job in this thread, or returns the result that an earlier call has stored.
      *
-     * @param scope whose key it is: a string, a number, a UUID, or a list of these
+     * @param scope the owner of the key: a string, a number, a UUID, or a list of these
      * @param key 1 to 255 characters that name the work, such as a payout's ID
      * @param arguments what every call with this key must repeat: a record, a Map, a List, a simple value or null
      * @param type the class of the result, or Void.class
-     * @throws RunException if there is no result; its class tells a worker what to do
+     * @throws RunException if there is no result; its subclass says whether to retry, acknowledge or alert
      * @throws IllegalArgumentException for bad input, before anything is claimed
      */
     public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Job<T, E> job)
@@ -67,8 +67,8 @@ public class Jobs {
     }
 
     /**
-     * For adapters: the guard, transaction and options that one call uses. The transaction may be null. If durableClaim is true, it turns on the
-     * option of that name.
+     * For adapters: the guard, transaction and options that one call uses. The transaction may be null. If durableClaim is true, the call behaves as
+     * if {@link RunOptions#durableClaim} were set.
      */
     public record Setup(Guard guard, Transaction transaction, boolean durableClaim, Waiting waiting) { }
 }

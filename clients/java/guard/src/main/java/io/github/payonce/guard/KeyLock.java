@@ -8,7 +8,7 @@ import java.sql.SQLException;
  * its snapshot would never see a newly committed row. The guard uses a lock if the handler's transaction is in that state and cannot be restarted.
  */
 record KeyLock(Attempt attempt, Connection holder, Row row) {
-    /** Claims the key. The connection stays open only if the row's outcome is claimed. */
+    /** Claims the key. If the outcome is "claimed", the connection stays open to hold the lock. Otherwise it is closed. */
     static KeyLock take(Attempt attempt, Guard.Text schema) throws SQLException {
         Attempt.Identity id = attempt.id;
         Guard guard = attempt.guard;
@@ -18,7 +18,7 @@ record KeyLock(Attempt attempt, Connection holder, Row row) {
             Row row = guard.beginReadCommitted(holder, guard.claimTimeoutMs, Contract.ENTER_IN_SCHEMA, id.scope(), id.key(), id.target(), id.hash(),
                 id.previousHash(), Guard.toSeconds(attempt.route.lease()), Guard.toSeconds(attempt.route.ttl()), schema);
             if (!row.outcome().equals("claimed")) {
-                // The commit waits until the standby has the response that will be replayed.
+                // Commit rather than roll back. Before a replay, the commit waits until the synchronous standby has the stored response.
                 guard.queryWithTimeout(holder, guard.claimTimeoutMs, "COMMIT");
                 holder.close();
             }

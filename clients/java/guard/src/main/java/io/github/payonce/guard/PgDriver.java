@@ -9,7 +9,7 @@ import java.util.Collections;
 import java.util.Map;
 import java.util.WeakHashMap;
 
-/** The extensions of the PostgreSQL JDBC driver. Reflection keeps the driver off the compile class path. */
+/** Calls methods that only the PostgreSQL JDBC driver has. It uses reflection, so that the driver is not needed at compile time. */
 final class PgDriver {
     private static final Map<Object, Boolean> DIRECT = Collections.synchronizedMap(new WeakHashMap<>());
     private static final Method GET_PID = findMethod("org.postgresql.PGConnection", "getBackendPID");
@@ -30,8 +30,9 @@ final class PgDriver {
     }
 
     /**
-     * Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend. Detecting a pooler needs a query,
-     * which takes the transaction's snapshot, so it is done only if mayQuery is true.
+     * Tells the driver to use a server-side prepared statement from the first execution, but only on a direct connection. A connection pooler may run
+     * the next execution on another backend. The check for a pooler is a query, which takes the transaction's snapshot, so it runs only if mayQuery
+     * is true.
      */
     static void prepareIfDirect(Connection db, Statement statement, boolean mayQuery) throws SQLException {
         requireDriver();
@@ -45,7 +46,9 @@ final class PgDriver {
         return invoke(GET_STATE, db.unwrap(GET_STATE.getDeclaringClass())).toString();
     }
 
-    /** Returns the process ID that the server announced, without a round trip. A pooler announces a fake ID, which matches no backend. */
+    /**
+     * Returns the backend's process ID, which the driver received when it connected. A connection pooler sends a fake ID, which matches no backend.
+     */
     static Object readBackend(Connection db) throws SQLException {
         requireDriver();
         return invoke(GET_PID, db.unwrap(GET_PID.getDeclaringClass()));
@@ -67,7 +70,10 @@ final class PgDriver {
         }
     }
 
-    /** Returns whether the connection goes straight to PostgreSQL. A pooler is detected by the fake process ID that it announces. */
+    /**
+     * Returns whether the connection goes straight to PostgreSQL. A connection pooler gives the driver a fake process ID, which differs from
+     * pg_backend_pid().
+     */
     private static boolean isDirect(Connection db, boolean mayQuery) throws SQLException {
         Object physical = db.unwrap(GET_PID.getDeclaringClass());
         Boolean direct = DIRECT.get(physical);

@@ -53,7 +53,7 @@ final class Pools {
             if (e instanceof InterruptedException) {
                 Thread.currentThread().interrupt();
             }
-            // If the connection arrived right at the deadline, hand it to the caller, because nobody else would close it.
+            // cancel fails if the connection arrived right at the deadline. Return that connection after all, because nobody else would close it.
             if (result.cancel(false) || result.isCompletedExceptionally()) {
                 worker.cancel(true);
                 throw new SQLException("got no database connection in time", e);

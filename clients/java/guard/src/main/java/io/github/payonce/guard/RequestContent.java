@@ -11,7 +11,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** A request's body and its hash. Stored keys are compared by that hash, so its calculation must never change. */
+/** A request's body and its hash. A retry is compared with the stored hash, so the calculation must never change. */
 record RequestContent(byte[] body, byte[] hash, boolean consumed) {
     /** Returns null if the content exceeds the limit. */
     static RequestContent read(HttpServletRequest request, int limit) throws IOException, ServletException {
@@ -29,7 +29,10 @@ record RequestContent(byte[] body, byte[] hash, boolean consumed) {
         return new RequestContent(body, Values.sha256(content.toByteArray()), consumed);
     }
 
-    /** Lets the container parse a form, so that getParameter and getPart work. Returns false if it is too large. */
+    /**
+     * If the request is a form, writes the hashes of its fields to {@code content}. The container parses the form, so that getParameter and getPart
+     * still work in the handler. Returns false if the form is too large.
+     */
     private static boolean hashForm(HttpServletRequest request, int limit, ByteArrayOutputStream content) throws IOException, ServletException {
         String type = String.valueOf(request.getContentType()).toLowerCase(Locale.ROOT);
         long size = 0;

@@ -15,11 +15,11 @@ import java.util.regex.Pattern;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.InflaterInputStream;
 
-/** The guard's own responses, and the JSON form of stored headers. The JDK has no JSON library. */
+/** Sends the guard's own responses, and converts stored headers to and from JSON. It has its own JSON code, because the JDK has none. */
 final class Responses {
     /**
-     * Marks a stored response that came from sendError, and whose body is the error message. The container renders the error page only after the
-     * guard has returned, so a replay calls sendError again.
+     * This header is stored with a response that came from sendError. The stored body is only the error message, because the container renders the
+     * error page after the guard has returned. A replay therefore calls sendError again.
      */
     static final String ERROR_PAGE = "Payonce-Error-Page";
     /** Matches the comma between two stored cookies. It skips the comma in an Expires date, which is not followed by a name and an equals sign. */

@@ -6,7 +6,10 @@ import java.util.List;
 /** The options of a guarded route, for adapters. {@link IdempotencyGuard} describes them. */
 public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
         Classifier classify, boolean store408, boolean durableClaim) {
-    /** Creates a route with durableClaim set. For such a route, an adapter's {@link Transaction} need not override any of the default methods. */
+    /**
+     * Creates a route with durableClaim set to true. For such a route, the default methods of {@link Transaction} are enough, so an adapter need not
+     * override them.
+     */
     public Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store, Classifier classify, boolean store408) {
         this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
     }

@@ -16,7 +16,7 @@ public final class RunOptions {
     private RunOptions() {
     }
 
-    /** Returns a lease of 60 seconds, a TTL of 30 days and a limit of 1 MiB, with everything else off. */
+    /** Returns the default options: a lease of 60 seconds, a TTL of 30 days and a result limit of 1 MiB. All other options are off. */
     public static RunOptions defaults() {
         return new RunOptions();
     }
@@ -26,7 +26,9 @@ public final class RunOptions {
         return change(copy -> copy.recovers = value);
     }
 
-    /** The job runs in a transaction that commits with its result. After a failure it runs again. */
+    /**
+     * Runs the job in a transaction that commits together with its result. If the job throws, the transaction rolls back, and a retry runs it again.
+     */
     public RunOptions transaction(boolean value) {
         return change(copy -> copy.transaction = value);
     }

@@ -17,7 +17,7 @@ public interface Transaction {
     /** Sends pending writes, and throws if the transaction can only roll back. */
     void flush() throws SQLException;
 
-    /** Commits, and throws unless {@link Guard#requireConfirmed} accepts the connection's warnings. */
+    /** Commits. It must pass the connection's warnings to {@link Guard#requireConfirmed}, which throws if the standby did not confirm the commit. */
     void commit() throws SQLException;
 
     /** Rolls back whatever has not committed, and frees the connection. */
@@ -53,7 +53,7 @@ public interface Transaction {
         return false;
     }
 
-    /** Commits a connection, and throws unless {@link Guard#requireConfirmed} accepts its warnings. */
+    /** Commits a connection, and throws if the synchronous standby did not confirm the commit. */
     default void commitConnection(Connection connection) throws SQLException {
         connection.clearWarnings();
         connection.commit();
@@ -61,8 +61,9 @@ public interface Transaction {
     }
 
     /**
-     * Runs a query on a connection that is set up like the one from {@link #begin}, and leaves no transaction open.
-     * The guard reads the tenant's schema in this way if {@link Route#needsDurableClaim} is true. Null means that the schema is unknown.
+     * Runs a query on a connection that is set up like the one from {@link #begin}, and leaves no transaction open. If
+     * {@link Route#needsDurableClaim} is true, the guard uses this method to read the tenant's schema before it claims the key. Return null if the
+     * schema is unknown.
      */
     default String inspect(Inspection query) throws SQLException {
         return null;

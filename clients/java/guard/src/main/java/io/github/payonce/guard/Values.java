@@ -9,7 +9,10 @@ import java.util.List;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
-/** Turns an application's values into what the guard stores, for adapters. Stored keys depend on these forms. */
+/**
+ * For adapters: converts an application's scopes, keys and fingerprints to the form that the guard stores. If that form changed, retries would no
+ * longer find their stored keys.
+ */
 public final class Values {
     private static final MessageDigest SHA_256 = findSha256();
 

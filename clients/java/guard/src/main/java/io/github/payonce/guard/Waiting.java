@@ -6,16 +6,16 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 
 /**
- * How a duplicate waits for the attempt that has its key, for adapters.
+ * For adapters: the limits for a duplicate request that waits while another attempt has its key.
  *
  * @param time the longest wait
- * @param waiters the duplicates of one guard that are waiting now
+ * @param waiters the number of duplicates that are waiting; one guard's requests share this counter
  * @param maxWaiters the limit for waiters; if it is already reached, this duplicate does not wait
  */
 public record Waiting(Duration time, AtomicInteger waiters, int maxWaiters) {
-    /** The default limit for waiting duplicates that block only their caller's own thread. */
+    /** The default for maxWaiters if a waiting duplicate blocks only its caller's own thread, as a job does. */
     public static final int MAX_FREE_WAITERS = 256;
-    /** The default limit for waiting duplicates that each hold a thread or a connection from a pool of unknown size. */
+    /** The default for maxWaiters if each waiting duplicate occupies a thread or a connection from a pool of unknown size. */
     public static final int MAX_HOLDING_WAITERS = 2;
     static final Waiting NEVER = new Waiting(Duration.ZERO, null, 0);
     private static final long FIRST_PAUSE_MS = 20;

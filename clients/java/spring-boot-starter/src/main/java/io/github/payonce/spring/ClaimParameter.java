@@ -9,7 +9,10 @@ import org.springframework.web.method.support.HandlerMethodArgumentResolver;
 import org.springframework.web.method.support.ModelAndViewContainer;
 import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
 
-/** Lets a handler take a Claim. Arguments are resolved before the key is claimed, so {@link GuardedCall} fills it in later. */
+/**
+ * Lets a controller method declare a Claim parameter. Spring resolves arguments before the key is claimed, so {@link GuardedCall} sets the real value
+ * later.
+ */
 final class ClaimParameter implements WebMvcConfigurer, HandlerMethodArgumentResolver {
     @Override
     public void addArgumentResolvers(List<HandlerMethodArgumentResolver> resolvers) {

@@ -17,9 +17,9 @@ import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.util.Assert;
 
 /**
- * The guard's own connection pools. A claim outside the route's transaction needs a separate pool, because with open-in-view, a request may already
- * hold one of the application's connections. The pools are not beans, because a second DataSource bean turns off Spring Boot's auto-configured one.
- * Each pool starts at its first use.
+ * The guard's own connection pools. With open-in-view, a request may already hold one of the application's connections, and waiting for a second one
+ * from the same pool could deadlock. A claim outside the route's transaction therefore uses a separate pool. The pools are not beans, because a
+ * second DataSource bean turns off Spring Boot's auto-configured one. Each pool starts at its first use.
  */
 final class ClaimPools {
     static final String NO_DATA_SOURCE = "the application has no DataSource; in a test, use @WithStandInClaim";
@@ -31,8 +31,8 @@ final class ClaimPools {
     private final Map<DataSource, HikariDataSource> copies = new ConcurrentHashMap<>();
     private final HikariDataSource configured;
     /**
-     * A DataSource that always fails. It is used instead of a copy if the application's database cannot hold keys, so that the guard never connects
-     * there.
+     * A DataSource that always fails. The guard uses it in place of a pool if the application has no DataSource, or one that is not PostgreSQL. The
+     * guard then never connects to that database.
      */
     private DataSource refusal;
     private volatile boolean closed;

@@ -52,9 +52,9 @@ public class GuardTemplate implements DisposableBean {
     }
 
     /**
-     * Runs a job once per key, or returns its stored result, as {@link Jobs#run(Object, String, Object, Class, RunOptions, Job)} describes.
-     * With the option transaction, the job runs in a new Spring transaction that commits with its result.
-     * Without it, a call inside a transaction is refused.
+     * Runs a job once per key, or returns its stored result, as {@link Jobs#run(Object, String, Object, Class, RunOptions, Job)} describes. With the
+     * option {@code transaction}, the job runs in a new Spring transaction that commits with its result. Without that option, this method throws if
+     * it is called inside a transaction.
      */
     public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Job<T, E> job)
             throws E {
@@ -82,7 +82,10 @@ public class GuardTemplate implements DisposableBean {
         });
     }
 
-    /** Throws if the database is not PostgreSQL, or if the guard's SQL is missing or too old. The starter only logs that at startup. */
+    /**
+     * Throws if the database is not PostgreSQL, or if the guard's SQL is missing or too old. The starter makes the same check at startup, but only
+     * logs the error.
+     */
     public void checkVersion() {
         try {
             GuardSql.checkVersion(dataSource == null || pools.hasOwnAddress() || pools.isRouting() ? pools.find(false) : dataSource, schema());

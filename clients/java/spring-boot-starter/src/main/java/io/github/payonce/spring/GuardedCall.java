@@ -24,7 +24,7 @@ final class GuardedCall {
         this.exchange = exchange;
     }
 
-    /** Returns the guarded call of the current request, or null unless the handler adapter is running on this thread. */
+    /** Returns the guarded call of the current request. Returns null if this thread is not inside {@link IdempotentHandlerAdapter}. */
     static GuardedCall findCurrent() {
         RequestAttributes request = RequestContextHolder.getRequestAttributes();
         return request != null && request.getAttribute(ATTRIBUTE, RequestAttributes.SCOPE_REQUEST) instanceof GuardedCall call ? call : null;
@@ -34,7 +34,7 @@ final class GuardedCall {
         return claimed;
     }
 
-    /** Returns whether the guard responds instead of the method, with a replay or a problem. */
+    /** Returns whether the controller method was skipped because the guard is sending a replay or an error. */
     boolean isSkipped() {
         return reached && !claimed;
     }

@@ -66,7 +66,7 @@ final class GuardedRoute {
         waitFor = parseDuration(annotation.waitFor());
         setup = new WorkSetup(template, name, annotation.transaction(), annotation.isolation());
         if (annotation.scope().equals("remoteUser")) {
-            warnOfSharedScope(); // Any other expression is checked on the first request, when its parts are known.
+            warnOfSharedScope(); // For other expressions, findScope warns, because only a request shows how many parts they have.
         }
     }
 

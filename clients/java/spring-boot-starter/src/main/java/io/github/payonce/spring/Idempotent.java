@@ -27,16 +27,22 @@ public @interface Idempotent {
     /** An expression for the key, instead of the Idempotency-Key header. */
     String key() default "";
 
-    /** What a retry must repeat besides the method, path and query: "raw" (the body's bytes), "json" (its meaning), or an expression. */
+    /**
+     * What a retry must repeat besides the method, path and query: "raw" (the body's bytes), "json" (the body as JSON, ignoring white space and field
+     * order), or an expression.
+     */
     String fingerprint() default "raw";
 
     /** A request without a key runs unguarded instead of being rejected. */
     boolean optional() default false;
 
-    /** The method runs in a Spring transaction that commits with the stored response. After a failure it runs again. */
+    /**
+     * The method runs in a Spring transaction that commits with the stored response. After a 5xx response, the transaction rolls back, and a retry
+     * runs the method again.
+     */
     boolean transaction() default false;
 
-    /** The isolation level of that transaction. A service that joins it cannot choose another. */
+    /** The isolation level of the method's transaction. Set it here, because a service that joins the transaction may be too late to raise it. */
     Isolation isolation() default Isolation.DEFAULT;
 
     /**
@@ -48,7 +54,10 @@ public @interface Idempotent {
     /** Set this if the method checks Claim.recovered. The method may then run again for a key in doubt. */
     boolean recovers() default false;
 
-    /** Decides what a response means for its key. The bean of this type is used, or else a new instance. */
+    /**
+     * A classifier, for APIs whose HTTP status does not show success or failure. The guard uses the bean of this type if there is one, and otherwise
+     * creates an instance.
+     */
     Class<? extends Classifier> classify() default Classifier.class;
 
     /** How long a stalled or crashed attempt may keep its key. Property placeholders are resolved. */

@@ -22,8 +22,8 @@ import org.springframework.web.servlet.ModelAndView;
 import org.springframework.web.servlet.mvc.method.annotation.RequestMappingHandlerAdapter;
 
 /**
- * Runs guarded handlers with a buffered request and response. Unlike a filter, an adapter runs after the interceptors
- * and within open-in-view's EntityManager. It applies the exception handlers itself, to record what they produce.
+ * Runs guarded handlers with a buffered request and response. Unlike a filter, an adapter runs after the interceptors and within open-in-view's
+ * EntityManager. This adapter calls the application's exception handlers itself, so that it can store their responses.
  */
 final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostProcessor.Routes, Ordered, SmartInitializingSingleton {
     private final ConfigurableApplicationContext context;
@@ -91,7 +91,10 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
         }
     }
 
-    /** Runs the handler. Returns null, or the view that an exception handler chose, which Spring renders too late for the guard to store. */
+    /**
+     * Runs the handler, and normally returns null. If an exception handler chooses a view, that view is returned. The guard cannot store it, because
+     * Spring renders it after this adapter has returned.
+     */
     private ModelAndView runHandler(GuardedRoute route, Exchange exchange, HttpServletRequest original, Object handler) throws Exception {
         exchange.requireBody();
         HttpServletRequest request = original instanceof MultipartHttpServletRequest multipart
@@ -100,7 +103,7 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
         GuardedCall call = new GuardedCall(route, exchange);
         RequestAttributes outer = RequestContextHolder.currentRequestAttributes();
         ServletRequestAttributes buffered = new ServletRequestAttributes(request, response);
-        // Request-scoped beans must outlive the handler: listeners of the commit may use them.
+        // Destroy request-scoped beans only when the whole request ends. The commit comes after the handler, and its listeners may use those beans.
         outer.registerDestructionCallback(GuardedCall.ATTRIBUTE, buffered::requestCompleted, RequestAttributes.SCOPE_REQUEST);
         RequestContextHolder.setRequestAttributes(buffered);
         request.setAttribute(GuardedCall.ATTRIBUTE, call);

@@ -12,7 +12,10 @@ import org.springframework.aop.framework.autoproxy.AbstractBeanFactoryAwareAdvis
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
 
-/** Appends the guard to a controller's advice, so that it runs after method security and the application's aspects, whatever their order. */
+/**
+ * Adds the guard as the last advice on a controller's proxy, so that it runs after method security and the application's aspects, whatever their
+ * order.
+ */
 final class IdempotentPostProcessor extends AbstractBeanFactoryAwareAdvisingPostProcessor {
     private static final long serialVersionUID = 1;
 

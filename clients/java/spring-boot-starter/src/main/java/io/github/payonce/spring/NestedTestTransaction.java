@@ -17,8 +17,8 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Runs a request of a transactional test in a savepoint, so that it sees the test's rows and rolls back with them. The savepoint is set directly,
- * because JPA does not support NESTED propagation.
+ * For a test that runs in a transaction. Each request runs in a savepoint of that transaction, so it sees the test's rows and rolls back with them.
+ * The savepoint is set directly, because JPA does not support NESTED propagation.
  */
 final class NestedTestTransaction extends SpringTransaction {
     private static final String TEST_TRANSACTION = "org.springframework.test.context.transaction.TestTransaction";
@@ -35,13 +35,18 @@ final class NestedTestTransaction extends SpringTransaction {
         super(manager, TransactionDefinition.withDefaults(), dataSource);
     }
 
-    /** Returns whether Spring's test framework has begun a transaction on this thread. No other outer transaction is joined. */
+    /**
+     * Returns whether Spring's test framework has begun a transaction on this thread. That is the only kind of outer transaction that the guard
+     * joins.
+     */
     static boolean isInTest(DataSource dataSource) {
         return IS_ACTIVE != null && dataSource != null && TransactionSynchronizationManager.isActualTransactionActive()
             && TransactionSynchronizationManager.hasResource(dataSource) && Boolean.TRUE.equals(ReflectionUtils.invokeMethod(IS_ACTIVE, null));
     }
 
-    /** Returns the test's connection as a pool for the guard, which can neither commit nor close it. */
+    /**
+     * Wraps the test's connection in a DataSource for the guard. The wrapper ignores setAutoCommit and close, which would end the test's transaction.
+     */
     static DataSource lendConnection(DataSource dataSource) {
         ProxyFactory lent = new ProxyFactory(Connection.class, (MethodInterceptor) call ->
             call.getMethod().getName().equals("setAutoCommit") ? null : call.proceed());

@@ -30,7 +30,10 @@ import org.springframework.web.method.HandlerMethod;
 final class OpenApiCustomizer implements GlobalOperationCustomizer, GlobalOpenApiCustomizer {
     private static final String KEY = "Idempotency-Key";
     private static final String PROBLEM_TYPE = "application/problem+json";
-    /** A temporary mark on guarded operations. Their responses are added later, once the document has the components that a response may refer to. */
+    /**
+     * An extension that temporarily flags guarded operations. The guard changes their responses in a second pass, because a response may refer to the
+     * document's components, which do not exist in the first pass.
+     */
     private static final String MARK = "x-payonce-guarded";
 
     OpenApiCustomizer() {

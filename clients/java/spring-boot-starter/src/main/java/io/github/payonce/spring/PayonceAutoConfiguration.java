@@ -21,7 +21,7 @@ import org.springframework.web.servlet.config.annotation.WebMvcConfigurer;
 @AutoConfiguration
 @EnableConfigurationProperties(PayonceProperties.class)
 public class PayonceAutoConfiguration {
-    /** This bean has no condition, so that without Spring MVC an annotated method fails instead of running unguarded. */
+    /** This bean is registered even without Spring MVC. An annotated method then throws instead of running unguarded. */
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static IdempotentPostProcessor payoncePostProcessor(ObjectProvider<IdempotentPostProcessor.Routes> routes) {

@@ -98,8 +98,8 @@ final class RouteChecks {
     }
 
     /**
-     * Rejects a Transactional annotation that the guard would not honor. The method's annotation takes precedence over the controller's. Its
-     * rollbackFor settings are allowed, because the guard rolls back on every exception anyway.
+     * Rejects a Transactional annotation that the guard would not honor. The method's annotation takes precedence over the controller's. The setting
+     * rollbackFor is allowed, because the guard rolls back on every exception anyway.
      */
     private static void checkTransactional(HandlerMethod handler) {
         Stream.of(handler.getMethod(), handler.getBeanType())

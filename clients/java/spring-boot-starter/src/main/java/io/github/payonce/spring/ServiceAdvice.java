@@ -21,8 +21,8 @@ import org.springframework.transaction.interceptor.TransactionInterceptor;
 /** Notifies the transaction of the current route or job whenever a Transactional method is called. */
 record ServiceAdvice(TransactionAttributeSource attributes) implements MethodInterceptor {
     /**
-     * Adds this advice inside the proxy's transaction advice. For a guarded method, it also moves the transaction advice inside the guard, where it
-     * joins the route's transaction.
+     * Changes a proxy's advice in two ways. On a guarded method, it moves Spring's transaction advice inside the guard's advice, so that the method
+     * joins the route's transaction. On every Transactional method, it adds a ServiceAdvice just inside the transaction advice.
      */
     static void adapt(Advised proxy) {
         Class<?> type = AopUtils.getTargetClass(proxy);
@@ -38,7 +38,7 @@ record ServiceAdvice(TransactionAttributeSource attributes) implements MethodInt
             }
         }
         Advisor[] advisors = proxy.getAdvisors();
-        for (int i = advisors.length - 1; i >= 0; i--) { // A repository of Spring Data has its own interceptor.
+        for (int i = advisors.length - 1; i >= 0; i--) { // There may be several, because a Spring Data repository adds its own.
             if (advisors[i] instanceof PointcutAdvisor own && own.getAdvice() instanceof TransactionInterceptor interceptor
                     && interceptor.getTransactionAttributeSource() != null) {
                 proxy.addAdvisor(i + 1, new DefaultPointcutAdvisor(own.getPointcut(), new ServiceAdvice(interceptor.getTransactionAttributeSource())));

@@ -55,7 +55,7 @@ final class SpringJobs extends Jobs {
         return new Setup(setup.newGuard(pool), setup.newTransaction(pool), setup.needsDurableClaim(true), template.waiters().allowJob(options.waitTime()));
     }
 
-    /** Returns null if the application has no single mapper of Jackson 3 or 2. */
+    /** Returns the application's Jackson 3 or Jackson 2 mapper, or null if there is no unique bean of either type. */
     private static Json findMapper(ApplicationContext context) {
         ClassLoader loader = context.getClassLoader();
         return Stream.of("tools.jackson.databind.json.JsonMapper", "com.fasterxml.jackson.databind.ObjectMapper")

@@ -27,7 +27,10 @@ import org.springframework.transaction.support.TransactionTemplate;
 
 /** The outermost Spring transaction of a request or a job. Transactional services, JdbcTemplate, MyBatis and JPA all join it. */
 class SpringTransaction implements Transaction {
-    /** Finds out whether the transaction has read or written any table outside the system catalog, from the locks that it keeps on such tables. */
+    /**
+     * Tells whether the transaction has read or written any table outside the system catalog. It looks at the locks that such statements leave
+     * behind.
+     */
     private static final String HAS_USED_TABLES = "SELECT EXISTS (SELECT FROM pg_catalog.pg_locks JOIN pg_catalog.pg_class AS c ON c.oid = relation"
         + " WHERE pid = pg_catalog.pg_backend_pid() AND relation >= 16384 AND relnamespace <> 'pg_catalog'::regnamespace)";
     private static final String HAS_LATE_LOCK = "SELECT pg_catalog.current_setting('transaction_isolation') <> 'read committed' AND EXISTS (SELECT"
@@ -99,9 +102,10 @@ class SpringTransaction implements Transaction {
     }
 
     /**
-     * Runs the query in a short Spring transaction, because only the transaction manager can get the connection of Hibernate's current tenant. With
-     * open-in-view, that transaction is read-only, since a rollback would detach the request's entities and a normal commit would flush them. Without
-     * open-in-view it is not read-only, because that might select a replica.
+     * Runs the query in a short Spring transaction, because only the transaction manager can get the connection of Hibernate's current tenant.
+     *
+     * <p>With open-in-view, that transaction is read-only, because ending it must not affect the request's entities: a rollback would detach them,
+     * and a normal commit would flush them. Without open-in-view it is a normal transaction, because a read-only one might be routed to a replica.
      */
     @Override
     public String inspect(Inspection query) throws SQLException {
@@ -127,14 +131,18 @@ class SpringTransaction implements Transaction {
         claim = owner;
     }
 
-    /** Returns false under open-in-view with JPA, where a rollback would detach the request's entities, and the session would keep its connection. */
+    /**
+     * Returns false with JPA and open-in-view. There, the rollback for a restart would detach the request's entities, and the session would keep its
+     * connection anyway.
+     */
     @Override
     public boolean canBeginAgain() {
         return !hadSession || manager instanceof DataSourceTransactionManager;
     }
 
     /**
-     * Works for JdbcTemplate and MyBatis, which ask Spring for the connection. Returns false for JPA, whose provider already holds the connection.
+     * Makes Spring hand out the guard's wrapper instead of the real connection. That works for JdbcTemplate and MyBatis, which ask Spring for the
+     * connection. With JPA it returns false, because the JPA provider already holds the real connection.
      */
     @Override
     public boolean lend(Connection view) {
@@ -312,15 +320,16 @@ class SpringTransaction implements Transaction {
     }
 
     private final class Listener implements TransactionSynchronization {
-        /** This synchronization runs first, so that suspend can throw before another synchronization has released its resources. */
+        /** Runs this listener before all others. If {@link #suspend} throws, no other listener has released its resources yet. */
         @Override
         public int getOrder() {
             return Ordered.HIGHEST_PRECEDENCE;
         }
 
         /**
-         * Spring calls this when it suspends the transaction for REQUIRES_NEW, NOT_SUPPORTED or another transaction manager. Writes made then would
-         * survive a rollback, so the request is recorded as having effects.
+         * Spring calls this when it suspends the transaction for REQUIRES_NEW, NOT_SUPPORTED or another transaction manager. Writes made during the
+         * suspension would survive a rollback. The guard therefore records that the request may have effects, so that a failure leaves its key in
+         * doubt.
          */
         @Override
         public void suspend() {

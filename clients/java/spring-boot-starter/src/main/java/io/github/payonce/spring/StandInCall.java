@@ -8,7 +8,7 @@ import org.springframework.web.context.request.RequestContextHolder;
 import org.springframework.web.context.request.ServletRequestAttributes;
 import org.springframework.web.servlet.HandlerMapping;
 
-/** A test's call of a guarded method that bypasses the handler adapter: in a slice, under standaloneSetup, or directly. */
+/** Runs a guarded method in a test that bypasses the handler adapter: a {@code @WebMvcTest}, MockMvc's standaloneSetup, or a direct call. */
 final class StandInCall {
     private static final ThreadLocal<Claim> RUNNING = new ThreadLocal<>();
 
@@ -50,8 +50,8 @@ final class StandInCall {
     }
 
     /**
-     * Returns the claim that the method gets. A claim that the test passed is kept, but the empty claim that Spring MVC creates is replaced with the
-     * stand-in.
+     * Sets the method's Claim argument, and returns it. If the test passed its own claim, that claim is kept. A null argument, or the empty claim
+     * that Spring MVC creates, is replaced with {@code standIn}.
      */
     private static Claim passClaim(MethodInvocation invocation, Claim standIn, boolean isDirect) {
         Claim claim = standIn;

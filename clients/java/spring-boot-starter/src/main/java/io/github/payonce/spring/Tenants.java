@@ -22,7 +22,7 @@ final class Tenants {
         "org.hibernate.engine.jdbc.connections.spi.MultiTenantConnectionProvider", "org.hibernate.context.spi.CurrentTenantIdentifierResolver");
     private static final String IDENTIFY_DATABASE = "SELECT system_identifier || ' ' || pg_catalog.current_database() FROM pg_catalog.pg_control_system()";
 
-    /** Names the feature which shows that the application has tenants, such as a routing DataSource, or is null. */
+    /** The evidence that the application has tenants, such as "a routing DataSource", for use in a warning. Null if there is none. */
     private final String sign;
     private final Set<List<String>> matched = ConcurrentHashMap.newKeySet();
 
@@ -35,8 +35,8 @@ final class Tenants {
     }
 
     /**
-     * Throws if a tenant's transaction is in another database than the guard's pool, where a claim would protect nothing. It runs the check once for
-     * each database address that differs from the pool's.
+     * Throws if a tenant's transaction and the guard's pool use different databases, because the claim would then protect nothing. The check runs
+     * only if their JDBC URLs differ, and is not repeated for a pair of URLs that has passed.
      */
     void requireSameDatabase(Transaction transaction, Connection tx, DataSource claims) throws SQLException {
         if (sign == null) {

@@ -41,7 +41,8 @@ final class UnpooledDataSource extends AbstractDataSource {
 
     @Override
     public void setLoginTimeout(int seconds) {
-        // Ignored: the application's pool has already set the timeout, and for a JDBC URL it applies to the whole process.
+        // Do nothing. The application's pool has already set the login timeout. With a JDBC URL, setting it again would change it for the whole
+        // process.
     }
 
     private static DataSource findSource(HikariDataSource pool, String username, String password) {

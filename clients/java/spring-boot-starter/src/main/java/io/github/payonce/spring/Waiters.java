@@ -52,7 +52,10 @@ final class Waiters {
         return new Waiting(time, count, configured == null ? limit : configured);
     }
 
-    /** Returns a quarter of a pool's size, and at least 1. A pool of size 1 gives 0, so that a waiting duplicate never blocks it entirely. */
+    /**
+     * Returns a quarter of a pool's size, and at least 1. The exception is a pool of size 1, which gives 0, so that a waiting duplicate cannot block
+     * the whole pool.
+     */
     private static int takeQuarter(int size) {
         return size <= 1 ? 0 : Math.max(1, size / 4);
     }

@@ -15,7 +15,7 @@ import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.support.DefaultTransactionDefinition;
 import org.springframework.util.Assert;
 
-/** Gives each call of a route or a job its pool and its Spring transaction. */
+/** Chooses the connection pool and creates the Spring transaction for each call of a route or a job. */
 final class WorkSetup {
     private final GuardTemplate template;
     private final DataSource dataSource;
@@ -41,9 +41,12 @@ final class WorkSetup {
     }
 
     /**
-     * Returns whether the claim must be made before the transaction begins. There are two such cases. In a transactional test, the claim must precede
-     * the call's savepoint, so that it survives a failure. With open-in-view, the rollback after a refused claim would detach the request's entities.
-     * That matters only if the caller continues after a refusal (goesOn), as a waiting duplicate or a job's caller does.
+     * Returns whether the claim must be made before the transaction begins. That is needed in two cases.
+     *
+     * <p>In a test that runs in a transaction, the claim must come before the call's savepoint, so that it survives a rollback to that savepoint.
+     *
+     * <p>With open-in-view, a refused claim inside the transaction would cause a rollback, which detaches the request's entities. That matters only
+     * if the caller keeps running after a refusal. {@code goesOn} is true for such callers: a duplicate that waits, or the caller of a job.
      */
     boolean needsDurableClaim(boolean goesOn) {
         return isInTest() || hasTransaction() && goesOn && SpringTransaction.hasSession();
