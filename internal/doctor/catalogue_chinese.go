@@ -1,9 +1,11 @@
 package doctor
 
-// Translation is the fixed part of a finding in another language. Title stands in for What, without its names and figures.
+// Translation holds the texts of a finding in another language. Title replaces Finding.What, but lacks the names and
+// numbers that are specific to one database.
 type Translation struct{ Title, Why, Do string }
 
-// InChinese translates a finding of Examine. It returns nil for the findings about providers, which only the command reports.
+// InChinese translates a finding for the console. It returns nil for findings about providers: the console does not
+// show them, so they have no translation.
 func (f Finding) InChinese() *Translation {
 	if found, ok := chinese[f.Code]; ok {
 		return &found

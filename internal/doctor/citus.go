@@ -8,7 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/database/citus"
 )
 
-// layoutFaultsSQL lists the tables and functions that are not colocated with their merchant's keys.
+// layoutFaultsSQL lists the tables and functions that are not distributed by merchant and colocated with the table of
+// idempotency keys.
 const layoutFaultsSQL = `
 WITH placed AS (
     SELECT logicalrelid::text AS name, colocationid FROM pg_catalog.pg_dist_partition
@@ -34,7 +35,8 @@ SELECT ARRAY(
       JOIN pg_catalog.pg_dist_node AS n USING (nodeid)
      WHERE NOT r.success OR r.result = 't' OR NOT n.metadatasynced)`
 
-// CheckLayout finds a Citus layout on which the payment service is not safe.
+// CheckLayout reports a Citus cluster on which an idempotency key and its order could be stored on different workers.
+// A failover could then lose one of them and keep the other.
 func CheckLayout(ctx context.Context, db citus.DB) ([]Finding, error) {
 	var installed bool
 	var faults string
@@ -51,8 +53,8 @@ func CheckLayout(ctx context.Context, db citus.DB) ([]Finding, error) {
 	return []Finding{CitusLayout.newFinding("not distributed by merchant together with the keys: %s", faults)}, nil
 }
 
-// HasNodeDown reports whether the report found a faulty Citus node, in which case queries across
-// merchants may fail.
+// HasNodeDown reports whether a Citus node is unreachable or not fully set up. Queries that span merchants may then
+// fail.
 func (r Report) HasNodeDown() bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Code == CitusNode })
 }

@@ -1,7 +1,7 @@
-// Package doctor checks a database and its server for risks to exactly-once payments: settings that can lose a committed
-// claim, a schema of another version, and overdue work.
+// Package doctor checks a database and its server for risks to exactly-once payments: settings that can lose a
+// committed claim, a schema of another version, and overdue work.
 //
-// It changes nothing and runs as any role. It reports what the role is not allowed to see.
+// It changes nothing and runs as any role. If the role lacks the privileges for a check, the report says so.
 package doctor
 
 import (
@@ -59,7 +59,8 @@ func (r Report) Healthy() bool {
 type target struct {
 	conn *pgx.Conn
 	now  func() time.Time
-	// guard and payments say which schemas are installed, and callable whether the role may use them.
+	// guard and payments are true if the schema of that name is installed. callable is true if the role has USAGE on
+	// every installed schema.
 	guard, payments, callable bool
 }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
-// A correctly configured server, with pg_cron's job in this database, has no
-// findings. Each subtest then breaks one thing, expects its finding, and restores the server.
+// The test starts with a correctly configured PostgreSQL server, which has no findings. Each subtest breaks one thing,
+// expects the matching finding, and repairs the server.
 func TestFindingsOfAServer(t *testing.T) {
 	t.Parallel()
 	conn := healthy(t)

@@ -15,8 +15,8 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// proof causes one kind of finding. arrange returns the connection to examine
-// afterwards, or nil to keep the same one.
+// proof is a test case for one finding code. arrange breaks the database so that the finding appears. It returns the
+// connection to examine afterwards, or nil to keep the same one.
 type proof struct {
 	code    Code
 	arrange func(t *testing.T, conn *pgx.Conn) *pgx.Conn
@@ -59,8 +59,8 @@ func thenAnew(text string) func(*testing.T, *pgx.Conn) *pgx.Conn {
 	}
 }
 
-// here puts the current database's name into a statement that does not accept
-// an expression there.
+// here returns SQL that runs statement with the current database's name in place of %I. It is for statements such as
+// ALTER DATABASE, which do not accept current_database().
 func here(statement string) string {
 	return `DO $do$ BEGIN EXECUTE format($f$` + statement + `$f$, current_database()); END $do$`
 }
@@ -100,7 +100,7 @@ const (
 		VALUES ('c', 'o', 'shop', 'k', 1, 'alipay', '', 100, 'CNY', 1, 'in_doubt', now() + interval '1 hour', now(), now());`
 )
 
-// inAnyDatabase are the proofs that need only a migrated database.
+// inAnyDatabase lists the test cases that need only a migrated database.
 var inAnyDatabase = []proof{
 	{CheckFailed, sql(`DROP FUNCTION guard.stats()`)},
 	{ReadOnly, thenAnew(here(`ALTER DATABASE %I SET default_transaction_read_only = on`))},
@@ -149,8 +149,7 @@ var inAnyDatabase = []proof{
 		VALUES ('shop', 'unknown_order', 'o', '{}', now() - interval '1 second')`)},
 }
 
-// withPgCron are the proofs that need pg_cron's database, with the purge
-// scheduled.
+// withPgCron lists the test cases that need a database with pg_cron and a scheduled purge.
 var withPgCron = []proof{
 	{PurgeJobInactive, sql(`SELECT cron.alter_job(jobid, active => false) FROM cron.job WHERE jobname = 'payonce-purge'`)},
 	{PurgeJobFailing, sql(`
@@ -170,8 +169,8 @@ var withPgCron = []proof{
 	}},
 }
 
-// ofTheServer are the proofs that change a server-wide setting with ALTER
-// SYSTEM.
+// ofTheServer lists the test cases that need a PostgreSQL server of their own, because most of them change a setting
+// of the whole server or of a shared role.
 var ofTheServer = []proof{
 	{FsyncOff, setting("fsync", "off")},
 	{FullPageWritesOff, setting("full_page_writes", "off")},
@@ -214,8 +213,8 @@ func TestFindingsOfADatabase(t *testing.T) {
 	}
 }
 
-// healthy starts a server with durable commits and connects to pg_cron's
-// database.
+// healthy starts a PostgreSQL server that has no findings. It returns a connection to the database in which pg_cron is
+// installed.
 func healthy(t *testing.T, options ...pgtest.ServerOption) *pgx.Conn {
 	t.Helper()
 	server := pgtest.Server(t, append(options, pgtest.Durable())...)
@@ -227,7 +226,7 @@ func healthy(t *testing.T, options ...pgtest.ServerOption) *pgx.Conn {
 	return conn
 }
 
-// makeHealthy undoes the changes of a proof.
+// makeHealthy resets all settings and schedules the purge again, which undoes what a test case broke.
 func makeHealthy(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
 	ctx := context.WithoutCancel(t.Context())
@@ -274,7 +273,7 @@ func TestAnswersThatDoNotComeAreAnError(t *testing.T) {
 	require.Error(t, err)
 }
 
-// provenElsewhere are the findings with a test of their own.
+// provenElsewhere maps each finding that the lists above do not cover to the test that covers it.
 var provenElsewhere = map[Code]string{
 	StorageManaged: "TestFsyncIsNeedlessOnlyWhereTheStorageIsManaged", ProviderNotChecked: "TestAskProvidersProbesPermissions",
 	CitusLayout:          "TestOnlyTheGuardDistributed",

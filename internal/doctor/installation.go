@@ -9,7 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/payments"
 )
 
-// CheckPublicKey reports the default API key of payonce dev if it is valid in this database.
+// CheckPublicKey returns a finding if this database accepts the default API key of `payonce dev`. That key is
+// published in the README, so anybody could use it.
 func CheckPublicKey(ctx context.Context, db guard.DB) ([]Finding, error) {
 	var valid bool
 	if err := db.QueryRow(ctx, `SELECT payments.has_public_key()`).Scan(&valid); err != nil {
@@ -21,8 +22,8 @@ func CheckPublicKey(ctx context.Context, db guard.DB) ([]Finding, error) {
 	return []Finding{PublicKeyValid.newFinding("the API key sk_dev_payonce is valid in this database")}, nil
 }
 
-// checkAPIKeys reports the default API key of payonce dev, unless payonce dev was the last
-// server to start on this database.
+// checkAPIKeys runs CheckPublicKey, except on a development database: one on which the last server to start was
+// `payonce dev`.
 func checkAPIKeys(ctx context.Context, p *target) ([]Finding, error) {
 	stored, err := payments.ReadPolicy(ctx, p.conn)
 	if err != nil || stored.Simulated {

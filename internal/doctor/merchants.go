@@ -12,14 +12,14 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Accounts maps each merchant in the merchants file to its providers. The key "" has the
-// providers from the environment.
+// Accounts maps each merchant in the merchants file to its providers. The entry "" holds the shared providers, which
+// environment variables configure.
 type Accounts map[string][]psp.Provider
 
 const accountsAtOnce = 8
 
-// AskAccounts runs AskProviders for every account. Findings about a listed merchant include
-// the merchant's name.
+// AskAccounts runs AskProviders for every entry of accounts. Each finding starts with its merchant's name, unless it
+// is about the shared providers.
 func AskAccounts(ctx context.Context, accounts Accounts) Report {
 	names := slices.Sorted(maps.Keys(accounts))
 	reports := make([]Report, len(names))

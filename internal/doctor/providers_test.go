@@ -17,8 +17,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// asked checks all providers against a simulator and returns the finding codes by
-// provider. The simulator's clock is off by ahead, and change may modify the settings.
+// asked checks all providers against a simulator and returns the finding codes by provider. The parameter ahead is how
+// far the simulator's clock is ahead of ours. If change is not nil, it edits our provider settings first.
 func asked(t *testing.T, ahead time.Duration, change func(map[string]string)) map[string][]Code {
 	t.Helper()
 	found := map[string][]Code{}
@@ -33,7 +33,8 @@ func asked(t *testing.T, ahead time.Duration, change func(map[string]string)) ma
 // unclaimedKey is the key of a Stripe sandbox that nobody has claimed.
 const unclaimedKey = "rkcs_test_1"
 
-// askAccount uses buyers who pay whatever they see, and requires that no money moves.
+// askAccount checks all providers against a simulator of the given account, and returns the findings by provider. It
+// fails the test if the checks move any money.
 func askAccount(t *testing.T, account pspsim.Account, ahead time.Duration, change func(map[string]string)) map[string][]Finding {
 	t.Helper()
 	keys := psptest.Keys(t)
@@ -149,7 +150,7 @@ func TestAskProvidersAtAnotherTime(t *testing.T) {
 	}
 }
 
-// complains is a provider whose check reports a problem with our settings.
+// complains is a fake provider whose Check always returns the given trouble.
 type complains struct {
 	psp.Provider
 	trouble psp.Trouble

@@ -43,9 +43,12 @@ func checkOutstandingRecovery(ctx context.Context, p *target) ([]Finding, error)
 	return found, nil
 }
 
-// checkContinuity reports storage on which guard.continuity survives a crash or a
-// snapshot, which would hide a loss of commits. It repeats the test of guard.detect_loss
-// from the catalog, because this role may be unable to read that table.
+// checkContinuity reports storage on which a clean restart cannot be told from a crash or a restored snapshot. payonce
+// tells them apart by the unlogged table guard.continuity, which a crash normally empties. On Aurora, or if the table
+// is logged, its row survives, so every restart counts as a possible loss of commits.
+//
+// The query repeats the condition in guard.detect_loss. It reads only the catalog, because this role may be unable to
+// read the table.
 func checkContinuity(ctx context.Context, p *target) ([]Finding, error) {
 	var survives bool
 	err := p.conn.QueryRow(ctx, `

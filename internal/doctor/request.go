@@ -31,7 +31,8 @@ func checkRequest(ctx context.Context, p *target) ([]Finding, error) {
 	}
 }
 
-// hiddenWarnings lists the settings that suppress warnings, from the same sources as commitSettings.
+// hiddenWarnings lists the places where client_min_messages is set to error, which hides PostgreSQL's warnings. Like
+// commitSettings, it looks at role and database settings and at this session.
 const hiddenWarnings = `
 SELECT 'client_min_messages is error here, by ' || s.source
   FROM pg_catalog.pg_settings AS s

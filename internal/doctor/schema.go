@@ -15,8 +15,8 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
-// checkSchema compares the applied migrations with the program's. A database that has only the guard has no migrations, so
-// checkGuardVersion covers it.
+// checkSchema compares the database's schema version with the one that this program needs. A database with only the
+// guard has no schema version; checkGuardVersion checks such a database.
 func checkSchema(ctx context.Context, p *target) ([]Finding, error) {
 	if !p.guard && !p.payments {
 		return []Finding{SchemaMissing.newFinding("schemas guard and payments do not exist in this database")}, nil
@@ -113,7 +113,8 @@ SELECT n.name
           AND pg_catalog.has_function_privilege($1::pg_catalog.name, p.oid, 'EXECUTE'))
  ORDER BY 1`
 
-// wideSQL lists the excess privileges: any of PUBLIC, and those of payonce_app other than calling functions.
+// wideSQL lists the privileges that should not exist: any that PUBLIC has on our tables and functions, and any that
+// payonce_app has on a table, view or sequence.
 const wideSQL = `
 SELECT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE 'payonce_app' END || ' may ' || a.privilege_type || ' ' || o.name
   FROM (SELECT c.oid::pg_catalog.regclass::pg_catalog.text, c.relacl, false

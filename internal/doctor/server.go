@@ -12,8 +12,8 @@ import (
 const (
 	// oldestServer is the minimum server_version_num that the SQL functions need.
 	oldestServer = 150000
-	// clockTolerance is the allowed clock difference. It is well below the five minutes by which providers allow a
-	// signature's time to be off.
+	// clockTolerance is how far this machine's clock may differ from the database's. It is well below the five minutes
+	// by which providers allow a signature's timestamp to be off.
 	clockTolerance = 5 * time.Second
 )
 
@@ -63,8 +63,9 @@ func checkCrashSafety(ctx context.Context, p *target) ([]Finding, error) {
 	return found, nil
 }
 
-// commitSettings lists every value of synchronous_commit that a server could get here: each role's and database's setting,
-// and this session's if it has another source.
+// commitSettings lists every value of synchronous_commit that a payonce server could get in this database, and where
+// it is set. These are the role and database settings, plus this session's value if that comes from elsewhere, such as
+// postgresql.conf.
 const commitSettings = `
 SELECT s.setting, 'here, by ' || s.source
   FROM pg_catalog.pg_settings AS s
@@ -149,7 +150,8 @@ func checkWALLevel(ctx context.Context, p *target) ([]Finding, error) {
 	return []Finding{WALMinimal.newFinding("wal_level is minimal")}, nil
 }
 
-// checkPooler detects a pooler by the process ID that it announces for cancel requests, which is not the backend's.
+// checkPooler detects a connection pooler. When a client connects, it is sent a process ID for cancel requests. A
+// pooler makes that ID up, so it differs from pg_backend_pid().
 func checkPooler(ctx context.Context, p *target) ([]Finding, error) {
 	var backend uint32
 	if err := p.conn.QueryRow(ctx, `SELECT pg_catalog.pg_backend_pid()`).Scan(&backend); err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// standbysSQL lists the connections that stream WAL, except logical replication subscribers. A role without permission to
-// see them gets rows without a state.
+// standbysSQL lists the connections that stream WAL, except base backups and logical replication subscribers. If the
+// role may not see their details, state and sync_state are empty.
 const standbysSQL = `
 SELECT coalesce(r.application_name, ''), coalesce(r.state, ''), coalesce(r.sync_state, '')
   FROM pg_catalog.pg_stat_replication AS r

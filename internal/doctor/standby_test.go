@@ -16,7 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// A primary with two real standbys, in each arrangement that matters.
+// TestStandbys runs a primary with up to two real standbys, and checks the findings for each form of
+// synchronous_standby_names.
 func TestStandbys(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable(), pgtest.WithSetting("shared_preload_libraries", ""))
@@ -71,8 +72,8 @@ func TestStandbys(t *testing.T) {
 	synchronous("", "async", "async")
 }
 
-// startStandby makes a streaming standby of a server and connects to the same
-// database of it.
+// startStandby starts a streaming standby of server. It returns a connection to the standby's copy of the database
+// that primary is connected to.
 func startStandby(t *testing.T, server *pgtest.Instance, primary *pgx.Conn, name string) *pgx.Conn {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "payonce-standby-")

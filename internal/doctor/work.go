@@ -8,16 +8,18 @@ import (
 
 // Work that has waited longer than these limits is reported.
 const (
-	// purgeWait is twice the time between two purges of the nightly schedule.
+	// purgeWait is how long an expired key may remain undeleted. It allows for two nightly purges.
 	purgeWait = 48 * time.Hour
-	// doubtWait is many times longer than a lease, and equals the longest interval between two status queries.
+	// doubtWait is how long a key may be in doubt. It is far longer than a lease, and equals the reconciler's longest
+	// interval between two status queries.
 	doubtWait = time.Hour
-	// dueWait is long enough for many rounds of the reconciler.
+	// dueWait is how long a status query or a merchant webhook may be overdue. It allows for many rounds of the
+	// background jobs.
 	dueWait = 15 * time.Minute
 )
 
-// checkKeys checks both expired keys and keys in doubt. They share one check, because guard.stats scans the whole
-// table.
+// checkKeys checks both expired keys and keys in doubt. They share one call of guard.stats, because that function may
+// read many rows.
 func checkKeys(ctx context.Context, p *target) ([]Finding, error) {
 	var expired, inDoubt int64
 	var oldestExpired, doubtSince *time.Time
@@ -72,7 +74,8 @@ func checkPurgeJob(ctx context.Context, p *target) ([]Finding, error) {
 	return found, nil
 }
 
-// backlogSQL returns, for each kind of work, the count, the oldest time, and its age in seconds by the database's clock.
+// backlogSQL returns one row for each kind of waiting work. A row has the number of items, the time since which the
+// oldest has waited, and that wait in seconds by the database's clock.
 const backlogSQL = `
 SELECT w.number, w.since, extract(epoch FROM pg_catalog.clock_timestamp() - w.since)::pg_catalog.float8
   FROM payments.backlog() AS b

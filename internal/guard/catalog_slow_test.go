@@ -17,8 +17,8 @@ func TestPLpgSQLCheck(t *testing.T) {
 	run(t, conn, "CREATE EXTENSION plpgsql_check SCHEMA public")
 	require.Empty(t, rows(t, conn, complaints))
 
-	// plpgsql_check cannot follow dynamic statements or Citus's catalog; comments in those functions turn the
-	// warnings off.
+	// plpgsql_check cannot analyze dynamic SQL or queries of Citus's catalog. The functions that use them turn its
+	// warnings off with a special comment. Each such function must be listed here.
 	const optedOut = `SELECT p.proname::text FROM pg_proc AS p WHERE p.prosrc ~ '@plpgsql_check_options' ORDER BY 1`
 	require.Equal(t, []string{
 		"advance_counters", "build_node_source", "claim_order_lookup", "decide_attempt", "decide_charge", "get_node_role", "is_distributed", "is_local", "list_due",

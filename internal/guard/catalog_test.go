@@ -22,8 +22,8 @@ import (
 
 const ourSchemas = "('guard'::regnamespace, 'payments'::regnamespace)"
 
-// purge is a procedure that commits: PostgreSQL lets it be neither SECURITY
-// DEFINER nor have settings of its own.
+// purge is the one exception to the rule in looseFunctions. It is a procedure that commits, and PostgreSQL does not
+// allow such a procedure to be SECURITY DEFINER or to have SET clauses.
 const purge = "guard.purge(integer,integer,interval,double precision)"
 
 // rows collects the text of a one-column query.
@@ -68,8 +68,8 @@ func TestFunctionsArePinned(t *testing.T) {
 	}
 }
 
-// scanningFunctions lists the functions that look up one key or serve a request, and that
-// could keep a sequential scan that was planned while a table was small.
+// scanningFunctions lists the functions that look up one key or serve a request, but lack SET enable_seqscan = off.
+// Such a function could cache a sequential scan while a table is small, and keep using it after the table has grown.
 const scanningFunctions = `
 SELECT p.oid::regprocedure::text
   FROM pg_proc AS p
@@ -114,7 +114,7 @@ SELECT a.privilege_type || ' ' || o.name
  WHERE a.grantee = 0
  ORDER BY 1`
 
-// appTables are the tables, columns and sequences that payonce_app can touch.
+// appTables lists the tables and sequences on which payonce_app has any privilege, even on a single column.
 const appTables = `
 SELECT c.oid::regclass::text
   FROM pg_class AS c
@@ -125,8 +125,8 @@ SELECT c.oid::regclass::text
                 OR has_any_column_privilege('payonce_app', c.oid, 'SELECT, INSERT, UPDATE, REFERENCES')
        END`
 
-// wrongRights lists the functions on which payonce_app wrongly has or lacks EXECUTE. It
-// should have it on exactly those that are neither internal nor for operators.
+// wrongRights lists the functions on which payonce_app wrongly has or lacks EXECUTE. It must not have it on internal
+// functions, triggers or functions for operators ($1). It must have it on all others, and on the internal ones in $2.
 const wrongRights = `
 SELECT p.oid::regprocedure::text
   FROM pg_proc AS p
@@ -164,7 +164,7 @@ var (
 		"payments.statement_funds_status(date,date,text)", "payments.statement_list_signoffs(date,text)",
 		"payments.statement_record_signoff(text,text,date,boolean,text,text)", "payments.statement_list_signed_logs(date,date,text)",
 	}
-	// The procedure purge runs as its caller and calls these.
+	// These functions are internal, but payonce_app needs them: guard.purge calls them with its caller's privileges.
 	calledByPurge = []string{"guard.purge_batch(integer,timestamp with time zone,interval)", "guard.table_pages()"}
 )
 
@@ -266,7 +266,8 @@ func TestEverythingHasAComment(t *testing.T) {
 	}, rows(t, conn, uncommented))
 }
 
-// Each installed function has a file of its name under its schema's folder, and the reverse.
+// Each installed function has a source file with the same name under sql/<schema>, and each such file has an installed
+// function.
 func TestOneFunctionAFile(t *testing.T) {
 	t.Parallel()
 	var inFiles []string
@@ -281,8 +282,8 @@ func TestOneFunctionAFile(t *testing.T) {
 		SELECT p.pronamespace::regnamespace || '.' || p.proname FROM pg_proc AS p WHERE p.pronamespace IN `+ourSchemas))
 }
 
-// badParameters lists the parameters whose names do not mark them as parameters when they
-// appear in a statement.
+// badParameters lists the input parameters whose names do not start with p_. The prefix tells a parameter from a
+// column in a statement.
 const badParameters = `
 SELECT p.oid::regprocedure || ' ' || coalesce(nullif(a.name, ''), 'unnamed')
   FROM pg_proc AS p
@@ -326,7 +327,7 @@ var (
 	loop     = regexp.MustCompile(`(?is)\bFOR(?:EACH)?\s+(\w+)\s+(?:IN|SLICE)\b`)
 )
 
-// badVariables are those whose names do not begin with v_, or c_ for a constant.
+// badVariables returns the variables of a function body that lack their prefix: c_ for a constant, and v_ otherwise.
 func badVariables(body string) []string {
 	var bad []string
 	body = withoutText(body)
@@ -353,8 +354,8 @@ func badVariables(body string) []string {
 	return bad
 }
 
-// needlessIndexes start with the same columns as another, unique or longer
-// index of their table, which serves every query that they could.
+// needlessIndexes lists the indexes that another index of the same table makes redundant. An index is redundant if it
+// is not unique and the other index starts with its columns, or if it starts with the columns of a unique index.
 const needlessIndexes = `
 SELECT i.indexrelid::regclass::text
   FROM pg_index AS i
@@ -409,8 +410,8 @@ func TestIndexesOutliveTheOperatingSystem(t *testing.T) {
 	require.Equal(t, []string{"guard.of_words_pkey"}, rows(t, conn, languageIndexes))
 }
 
-// complaints are what plpgsql_check finds: errors, and warnings of every kind. The
-// functions of a released version keep parameters that they do not need.
+// complaints lists the errors and warnings of plpgsql_check. Functions that exist only for servers of an earlier
+// release must keep their unused parameters, so their extra and performance warnings are ignored.
 const complaints = `
 SELECT concat_ws(': ', p.oid::regprocedure, c.lineno, c.level, c.message, c.detail, c.hint)
   FROM pg_proc AS p

@@ -21,13 +21,13 @@ var (
 	namesMerchant = regexp.MustCompile(`\b(?:merchant|scope) = [pv]_|\bON CONFLICT\b`)
 	simpleCase    = regexp.MustCompile(`\bCASE\s+[a-z(]`)
 	noColumns     = regexp.MustCompile(`\b(?:SELECT|PERFORM)\s+FROM\s+` + shardedTable)
-	// A control keyword of PL/pgSQL is recognized by ending its line, which the THEN of a
-	// CASE expression does not.
+	// statementEnd splits a PL/pgSQL body at semicolons, and at each THEN or LOOP that ends a line. In our SQL, the
+	// THEN of a CASE expression never ends a line.
 	statementEnd = regexp.MustCompile(`;|\b(?:THEN|LOOP) *\n`)
 )
 
-// findRefusedPatterns lists what Citus refuses in a function body, or runs on all shards.
-// readers matches a call of a function that may read tables.
+// findRefusedPatterns names the patterns in a function body that Citus would refuse, or would run on all shards
+// instead of one. readers matches a call of any of our functions that may read tables.
 func findRefusedPatterns(body string, readers *regexp.Regexp) (found []string) {
 	for _, statement := range statementEnd.Split(withoutText(body), -1) {
 		tables := usesShards.FindAllStringSubmatch(statement, -1)
@@ -63,7 +63,7 @@ func TestSQLAvoidsWhatCitusRefuses(t *testing.T) {
 		`SELECT proname::text FROM pg_proc WHERE pronamespace IN `+ourSchemas+` AND prosrc ~ '(FROM|PERFORM|:=|RETURN) (guard|payments)\.'`), "|") + `)\(`)
 	const unrouted = "lock without merchant"
 	allowed := map[string][]string{
-		// These branches do not run on Citus.
+		// In these functions, the offending statements are in branches that do not run on Citus.
 		"guard.purge_batch":          {unrouted, unrouted, unrouted},
 		"guard.close_requests":       {unrouted},
 		"payments.operator_begun_by": {"recursion"},
@@ -71,14 +71,14 @@ func TestSQLAvoidsWhatCitusRefuses(t *testing.T) {
 		"payments.apply_late_changes": {unrouted},
 		"payments.detach_copy":        {unrouted, unrouted, unrouted, unrouted, unrouted},
 	}
-	// Functions that exist only for released servers are skipped, because those servers
-	// are gone before a database is distributed.
+	// Skip the functions that exist only for servers of an earlier release. Those servers are gone before a database
+	// is distributed.
 	for function, body := range bodies(t, conn, ` AND obj_description(p.oid, 'pg_proc') NOT LIKE 'Of schema version %'`) {
 		name, _, _ := strings.Cut(function, "(")
 		assert.Equal(t, allowed[name], findRefusedPatterns(body, readers), name)
 	}
-	// A delegated function is compiled on the workers before they have their own tables,
-	// so it must not declare variables of those row types.
+	// Citus runs these functions on the workers, and compiles them there before each worker's local tables exist. So
+	// they must not declare a variable with the row type of such a table.
 	for function, body := range bodies(t, conn, ` AND has_function_privilege('payonce_app', p.oid, 'EXECUTE')
 		AND ('p_node' = ANY (p.proargnames) OR p.proargnames[1] = 'p_merchant')`) {
 		assert.NotRegexp(t, `\bv_\w+ +(payments\.(recoveries|recovery_lists|servers|installation|reference_lookups)|guard\.continuity)\b`, body, function)

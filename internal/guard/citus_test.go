@@ -13,13 +13,13 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// CI has no Citus, so its rules for writing statements are checked on PostgreSQL's
-// parse tree: no volatile function, no STABLE function on a column, and no STABLE
-// function in CASE or COALESCE. Such a value must be put into a variable first. The
-// rules: https://github.com/citusdata/citus, multi_router_planner.c.
+// In a statement that writes, Citus refuses volatile functions, STABLE functions applied to a column, and STABLE
+// functions inside CASE or COALESCE. The result of such a call must be put into a variable first. See
+// multi_router_planner.c in https://github.com/citusdata/citus. These tests run without Citus, so they check the rules
+// on PostgreSQL's parse tree.
 
-// A statement that writes starts at one of these words; FOR UPDATE, DO UPDATE
-// and the like lock or belong to a statement that has started.
+// writingWord matches the keyword that starts a writing statement. noStatement matches text in which such a keyword
+// starts nothing: FOR UPDATE, KEY UPDATE, DO UPDATE and string literals.
 var (
 	writingWord = regexp.MustCompile(`(?i)\b(?:WITH|INSERT\s+INTO|UPDATE|DELETE\s+FROM|MERGE\s+INTO)\b`)
 	noStatement = regexp.MustCompile(`(?i)\b(?:FOR|KEY|DO)\s+UPDATE\b|'[^']*'`)
@@ -29,9 +29,9 @@ var (
 	variable    = regexp.MustCompile(`(?m)^\s*([vc]_\w+)\s+(?:CONSTANT\s+)?([\w.]+(?:\[\])?)\s*(?::=[^;]*)?;`)
 )
 
-// writingStatements are the SQL statements in a PL/pgSQL body that write, without
-// what stands before them, such as IF and its condition, and without their INTO.
-// No literal of these functions has a semicolon or a comment's dashes.
+// writingStatements extracts the SQL statements that write from a PL/pgSQL body. It removes the PL/pgSQL around them,
+// such as a leading IF condition or an INTO clause for variables. It assumes that no string literal contains ";" or
+// "--".
 func writingStatements(body string) []string {
 	var found []string
 	for chunk := range strings.SplitSeq(notStatic.ReplaceAllString(body, ""), ";") {
@@ -50,7 +50,8 @@ func writingStatements(body string) []string {
 	return found
 }
 
-// parsed is the tree that PostgreSQL makes of a statement with these variables.
+// parsed returns PostgreSQL's parse tree of a statement. variables declares the statement's variables, in the form of
+// a parameter list.
 func parsed(t *testing.T, conn *pgx.Conn, variables, statement string) string {
 	t.Helper()
 	probe := fmt.Sprintf(`
@@ -69,7 +70,7 @@ var isChoice = map[string]bool{"CASE": true, "CASEEXPR": true, "COALESCE": true,
 
 var treeToken = regexp.MustCompile(`\{(\w+)|\}|:(?:funcid|opfuncid) (\d+)`)
 
-// citusFaults are the calls in a statement's tree that Citus refuses.
+// citusFaults returns the function calls in a parse tree that Citus would refuse.
 func citusFaults(tree string, functions map[int]function) []string {
 	type node struct {
 		name    string
@@ -151,7 +152,8 @@ func TestCitusTakesEachStatementThatWrites(t *testing.T) {
 			variables = append(variables, declared[1]+" "+strings.Replace(declared[2], "record", "payments.cases", 1))
 		}
 		for _, statement := range writingStatements(s.Body) {
-			// Citus evaluates the values of a plain INSERT before it routes it.
+			// Skip statements that write no sharded table. Also skip a plain INSERT: Citus evaluates its values before
+			// it sends it to a worker, so it may call any function.
 			if !writesShards.MatchString(statement) || strings.HasPrefix(statement, "INSERT INTO payments.") && !strings.Contains(statement, "DO UPDATE") {
 				continue
 			}
@@ -168,8 +170,7 @@ func TestCitusTakesEachStatementThatWrites(t *testing.T) {
 		 WHERE c.relnamespace = 'guard'::regnamespace AND NOT g.tgisinternal`), "nor in a default or a trigger")
 
 	for statement, fault := range map[string]string{
-		// The first of these statements would keep every key from being completed
-		// on Citus.
+		// The first example is realistic: with it in guard.complete, no key could be completed on Citus.
 		"UPDATE guard.idempotency_keys AS k SET expires_at = k.expires_at + (v_now - k.locked_at)":             "timestamptz_pl_interval on a column",
 		"UPDATE guard.idempotency_keys AS k SET expires_at = v_now + (k.expires_at - k.locked_at)":             "timestamptz_pl_interval on a column",
 		"UPDATE guard.idempotency_keys AS k SET key = 'k' WHERE k.locked_at::text = ''":                        "a cast by way of text on a column",

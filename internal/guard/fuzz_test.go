@@ -12,7 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// notText is PostgreSQL's character_not_in_repertoire: a NUL, or no UTF-8.
+// notText is the SQLSTATE character_not_in_repertoire, which PostgreSQL raises for a NUL byte or invalid UTF-8.
 const notText = "22021"
 
 // FuzzClaim sends hostile text to claim. The text is either refused with
@@ -67,7 +67,7 @@ func FuzzClaim(f *testing.F) {
 	})
 }
 
-// refusal is the code with which claim must refuse a request, or empty.
+// refusal returns the SQLSTATE with which guard.claim must refuse a request, or "" if the request is valid.
 func refusal(request guard.Request) string {
 	for _, text := range []string{request.Scope, request.Key, request.Path} {
 		if strings.Contains(text, "\x00") || !utf8.ValidString(text) {

@@ -29,7 +29,7 @@ func TestGeneratedReference(t *testing.T) {
 		"Which pair of functions to use:", readTableOfPairs(t), strings.Join(functions, "\n\n"), "## Errors", generated.Table([]string{"SQLSTATE", "name", "meaning"}, states))
 }
 
-// readTableOfPairs returns the table with which the guard's script opens.
+// readTableOfPairs returns the Markdown table "Which pair of functions to use" from the opening comment of head.sql.
 func readTableOfPairs(t *testing.T) string {
 	head, err := os.ReadFile("guardsql/head.sql")
 	require.NoError(t, err)

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// FF-07: a holder that calls hold first in its transaction is not taken over
-// before that transaction ends, even when its lease is long over.
+// FF-07: once a transaction has called guard.hold, nobody can take its key over until that transaction ends, even if
+// the lease has expired.
 func TestHoldKeepsTakeoversOut(t *testing.T) {
 	t.Parallel()
 	for _, level := range []pgx.TxIsoLevel{pgx.ReadCommitted, pgx.RepeatableRead, pgx.Serializable} {

@@ -5,8 +5,9 @@ import (
 	"errors"
 )
 
-// CheckInstalled returns an error that says what to do unless the database has the newest
-// function that this package calls. A newer guard is fine: a service may share and upgrade it.
+// CheckInstalled returns an error with instructions if the guard is missing or too old. It looks for the newest SQL
+// function that this package calls. A newer guard is accepted, because another service may share the guard and upgrade
+// it.
 func CheckInstalled(ctx context.Context, db DB) error {
 	installed, err := scanBool(db.QueryRow(ctx, "SELECT pg_catalog.to_regprocedure('guard.close_requests(text[], text[], text[], int[], text[], bytea[])') IS NOT NULL"), "look for the guard")
 	if err == nil && !installed {

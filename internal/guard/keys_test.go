@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestKeyFunctions checks what the model in package guardmodel leaves out: the exact row, and the functions it lacks.
+// TestKeyFunctions covers what the model-based tests in package guardmodel do not: the exact contents of a key's row,
+// and the SQL functions that are not modelled.
 func TestKeyFunctions(t *testing.T) {
 	t.Parallel()
 	const (

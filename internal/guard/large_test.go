@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// largeTable has more pages than stats counts exactly. One key in a hundred is in
-// each state other than completed.
+// largeTable fills the key table beyond the size up to which guard.stats counts exactly. Of every 100 keys, one is
+// held, one is in doubt, one is expired, and the rest are completed.
 const largeTable = `
 INSERT INTO guard.idempotency_keys (scope, key, request_path, request_hash, fence, response_status, response_headers,
     response_body, locked_at, lease_until, completed_at, created_at, expires_at)
@@ -47,8 +47,7 @@ func TestManyKeys(t *testing.T) {
 	}
 }
 
-// The purge uses small batches while that is enough, and large batches if it would
-// not catch up otherwise.
+// The purge deletes a few expired keys in small batches, and switches to large batches when there are many.
 func TestPurgeChoosesItsPace(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)

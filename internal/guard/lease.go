@@ -10,30 +10,28 @@ import (
 )
 
 const (
-	// callWithin bounds one call, so that there is time to retry on another connection
-	// if this one stops responding.
+	// callWithin is the timeout of one database call. It is short, so that there is time to retry on another
+	// connection if the first stops responding.
 	callWithin = 2 * time.Second
-	// endWithin bounds the retries of the call that ends a claim. It allows for a
-	// restart or failover of the database.
+	// endWithin is how long Lease.End keeps retrying. It allows for a restart or failover of the database.
 	endWithin = 10 * time.Second
-	// A lease is extended each time 1/leasePart of it has passed.
+	// leasePart is how many times a lease is extended within its own length: every 20 seconds for a lease of 60.
 	leasePart = 3
 )
 
-// Lease holds a claim while its work is done: it is extended until the claim
-// ends, so that work which takes longer than expected is not taken over.
+// Lease keeps extending a claim while the work runs, so that slow work does not lose its key to a retry.
 type Lease struct {
-	// extending is held while the lease is extended.
+	// extending is locked while an extension runs.
 	extending   sync.Mutex
 	next        *time.Timer
 	over, ended bool
 }
 
-// KeepLease keeps extending a claim's lease by length until End is called. Work that
-// ends quickly needs only a timer, and no goroutine.
+// KeepLease renews a claim's lease at intervals, each time for the given length, until End is called. It uses a timer,
+// so work that ends before the first renewal costs no goroutine.
 func KeepLease(ctx context.Context, db DB, holder Holder, length time.Duration, log *slog.Logger) *Lease {
-	// An extension is never cancelled. The database might still run a cancelled one
-	// later, after the claim has ended.
+	// Do not let the caller cancel an extension. The database might still run the cancelled statement later, after the
+	// claim has ended.
 	ctx = context.WithoutCancel(ctx)
 	l := &Lease{}
 	l.extending.Lock()
@@ -65,10 +63,10 @@ func (l *Lease) stop() {
 	l.next.Stop()
 }
 
-// End stops extending the lease, and then retries call until the database responds;
-// ctx cannot cancel that. The extensions stop first, because an extension after the
-// key was abandoned would block the client's retry. The call is safe to repeat,
-// because it carries the fencing token.
+// End stops extending the lease, and then runs call, which ends the claim. It retries call for up to endWithin until
+// the database responds, even if ctx is cancelled. Repeating call is safe, because it carries the fencing token.
+//
+// The extensions stop first, because an extension after the key was abandoned would block the client's retry.
 func (l *Lease) End(ctx context.Context, call func(context.Context) error) error {
 	l.stop()
 	err := postgres.Retry(context.WithoutCancel(ctx), endWithin, callWithin, call)
@@ -79,8 +77,8 @@ func (l *Lease) End(ctx context.Context, call func(context.Context) error) error
 // Ended reports whether End has returned. It stays false if the work or End panicked.
 func (l *Lease) Ended() bool { return l.ended }
 
-// Insist retries call until the database responds, for up to the length of a lease. It
-// is for background calls that no client is waiting for.
+// Insist retries call until the database responds, for up to lease or endWithin, whichever is longer. It is for
+// background calls that no client is waiting for.
 func Insist(ctx context.Context, lease time.Duration, call func(context.Context) error) error {
 	return postgres.Retry(ctx, max(lease, endWithin), callWithin, call)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// bodies are the installed functions of schema guard that meet a condition, by
-// signature.
+// bodies maps the signature of each function in the schemas guard and payments to its body. condition is appended to
+// the query's WHERE clause.
 func bodies(t *testing.T, conn *pgx.Conn, condition string) map[string]string {
 	t.Helper()
 	result, err := conn.Query(t.Context(), `
@@ -84,10 +84,9 @@ func TestWithoutText(t *testing.T) {
 
 var called = regexp.MustCompile(`([a-zA-Z_][\w.]*)\s*\(`)
 
-// These patterns match what a function of the hot path must not contain. A
-// block that catches exceptions is a subtransaction; a sequence, an advisory
-// lock and a setting outlive the transaction, or tie it to the session; a
-// dynamic statement would hide from these checks.
+// These patterns check the functions of the hot path (see TestHotFunctionsKeepTheRules). The one named forbidden
+// matches what they must not contain. An EXCEPTION block costs a subtransaction. Sequences, advisory locks and
+// settings can outlive the transaction or tie it to one session. Dynamic SQL would escape these checks.
 var (
 	raises    = regexp.MustCompile(`(?i)\bRAISE\s+EXCEPTION\b`)
 	forbidden = regexp.MustCompile(`(?i)\bEXCEPTION\b|\b(?:nextval|currval|setval|lastval)\b|advisory|\bset_config\b` +
@@ -99,7 +98,7 @@ var (
 	insertsKey = regexp.MustCompile(`\(\s*scope, key, [\w,\s]+\)\s*VALUES\s*\(\s*p_scope, p_key, `)
 )
 
-// hotFaults are the rules that a function of the hot path breaks.
+// hotFaults returns the rules of the hot path that a function body breaks. hot names the functions that it may call.
 func hotFaults(body string, hot []string) []string {
 	code := raises.ReplaceAllString(withoutText(body), "RAISE")
 	var faults []string

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// The outcomes of guard.operator_take, beside Completed and Gone.
+// The outcomes of guard.operator_take, in addition to Completed and Gone.
 const (
 	Taken Outcome = "taken"
 	Held  Outcome = "held"
@@ -15,13 +15,13 @@ const (
 type Operation struct {
 	Scope string
 	Key   string
-	// Action is release or resolve.
+	// Action is "release" or "resolve".
 	Action string
 	// Actor names the person, 1 to 255 characters.
 	Actor string
-	// Reason says why, 1 to 1000 characters.
+	// Reason is the operator's explanation, 1 to 1000 characters.
 	Reason string
-	// Force takes the key also when a server is still working on it.
+	// Force takes the key over even if a server is still working on it.
 	Force bool
 }
 

@@ -35,8 +35,7 @@ func (n planNode) walk(visit func(planNode)) {
 	}
 }
 
-// explained is a session that keeps the plan of every statement, those inside
-// functions included.
+// explained is a database session that records the plan of every statement, including the statements inside functions.
 type explained struct {
 	*pgx.Conn
 	mutex sync.Mutex
@@ -127,8 +126,8 @@ func (n planNode) readsKey() bool {
 		strings.Contains(n.IndexCond, "scope = ") && strings.Contains(n.IndexCond, "key = ")
 }
 
-// keyCalls are ordered so that they reach every outcome of the functions for
-// one key. %d stands for the newest fencing token.
+// keyCalls calls the functions that work on one key, in an order that reaches each of their outcomes. %d stands for
+// the key's current fencing token.
 var keyCalls = []string{
 	`SELECT guard.complete('s', 'k', 1, 200, NULL, NULL)`,
 	`SELECT guard.is_held('s', 'k')`,
@@ -172,7 +171,7 @@ var keyCalls = []string{
 	`DELETE FROM guard.idempotency_keys WHERE scope = 's' AND key = 'k'`,
 }
 
-// fill makes the table as large as asked, with keys of the same scope.
+// fill inserts size keys, all in the scope that keyCalls uses.
 func fill(t *testing.T, conn *pgx.Conn, size int) {
 	t.Helper()
 	_, err := conn.Exec(t.Context(), `

@@ -22,12 +22,13 @@ const (
 const (
 	// purgeTimeout bounds one call. The purge commits each batch, so the next call continues its work.
 	purgeTimeout = 30 * time.Second
-	// purgeAgainAfter is the pause after a failure that a retry may cure.
+	// purgeAgainAfter is how soon a purge is retried after a temporary error.
 	purgeAgainAfter = 5 * time.Second
 )
 
-// Purge deletes expired keys now and after each interval until ctx ends, unless pg_cron's job is active
-// or the interval is 0. No response depends on it, so its errors are only logged.
+// Purge deletes expired keys immediately and then once per interval, until ctx ends. It skips a round while pg_cron's
+// purge job is active, and does nothing if interval is 0. Errors are only logged, because requests are answered
+// correctly even if expired keys remain.
 func Purge(ctx context.Context, pool *pgxpool.Pool, interval time.Duration, log *slog.Logger) {
 	for interval > 0 {
 		wait := interval
@@ -53,8 +54,8 @@ func purgeOnce(ctx context.Context, pool *pgxpool.Pool) error {
 	if scheduled {
 		return nil
 	}
-	// The purge procedure stops before the role's statement_timeout, even if expired keys remain. Read
-	// that timeout, to know when to call it again.
+	// The purge procedure stops before the role's statement_timeout, even if expired keys remain. So if a call takes
+	// at least half of that timeout, the loop below calls it again.
 	var limit float64
 	if err := pool.QueryRow(ctx, limitSQL).Scan(&limit); err != nil {
 		return fmt.Errorf("read statement_timeout: %w", err)
@@ -74,7 +75,8 @@ func purgeOnce(ctx context.Context, pool *pgxpool.Pool) error {
 	}
 }
 
-// SchedulePurge lets pg_cron purge expired keys, where it is loaded.
+// SchedulePurge creates the pg_cron job that purges expired keys. It does nothing unless pg_cron is loaded and
+// configured for this database.
 func SchedulePurge(ctx context.Context, conn *pgx.Conn) error {
 	var loaded bool
 	const sql = "SELECT pg_catalog.current_setting('cron.database_name', true) = pg_catalog.current_database()"

@@ -15,8 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// A role's statement_timeout ends each call of a large purge early: the next call
-// follows at once, not an interval later (FF-54).
+// FF-54: with many expired keys, guard.purge stops early to stay within the role's statement_timeout. Purge must then
+// call it again immediately, and not wait for the next interval.
 func TestPurgeGoesOnAfterStatementTimeout(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

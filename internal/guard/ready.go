@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// readySQL calls a guard function, because plain SQL may work where PL/pgSQL does not. On Citus it reads no shard,
-// so that one worker that is down does not take every server out of service.
+// readySQL calls a guard function, because a broken installation may run plain SQL but not PL/pgSQL. On Citus it reads
+// no shard. Otherwise one failed worker would make every payonce server report that it is not ready.
 const readySQL = `
 SELECT guard.is_distributed() OR guard.is_held(p_scope => 'readyz', p_key => 'readyz'),
        pg_catalog.current_setting('transaction_read_only') = 'on',
@@ -17,8 +17,8 @@ SELECT guard.is_distributed() OR guard.is_held(p_scope => 'readyz', p_key => 're
 
 var errReadOnly = errors.New("the database is read-only: it is a standby, or default_transaction_read_only is on")
 
-// Ready returns an error unless a claim could be committed. ctx must have a deadline, because a commit waits for
-// a synchronous standby without limit.
+// Ready checks that the database could commit a claim. ctx must have a deadline, because PostgreSQL waits forever for
+// a synchronous standby that does not respond.
 func Ready(ctx context.Context, db DB) error {
 	var readOnly, hasStandby bool
 	switch err := db.QueryRow(ctx, readySQL).Scan(nil, &readOnly, &hasStandby); {
@@ -29,8 +29,8 @@ func Ready(ctx context.Context, db DB) error {
 	case !hasStandby:
 		return nil
 	}
-	// The server's role may not see the state of a standby, and a frozen one still looks connected. So the probe commits
-	// an empty WAL record, which changes no table.
+	// Test the standby by committing an empty WAL message, which changes no table. Reading pg_stat_replication would
+	// not do: our role may be unable to see it, and a frozen standby still looks connected.
 	err := db.QueryRow(ctx, `SELECT pg_catalog.pg_logical_emit_message(true, 'payonce', '')`).Scan(nil)
 	if refused, ok := errors.AsType[*pgconn.PgError](err); err == nil || ok && refused.Code == "42501" {
 		return nil // without permission for that function, the standby cannot be tested

@@ -34,8 +34,8 @@ var (
   FROM guard.close_requests($1::text[], $2::text[], $3::text[], $4::int[], $5::text[], $6::bytea[])`}
 )
 
-// Attempt is one attempt at an HTTP request, from its claim to its result. It calls the same
-// functions as the packages. Through a postgres.Queue, concurrent attempts share statements.
+// Attempt is one attempt at an HTTP request, from its claim to its result. It calls the same SQL functions as the
+// client packages. If the DB is a postgres.Queue, the calls of concurrent attempts are merged into one statement.
 type Attempt struct {
 	Request
 
@@ -47,7 +47,8 @@ type Attempt struct {
 	Fence int64
 	// Recovered means that an earlier attempt did not finish.
 	Recovered bool
-	// CheckFirst means that the work may be done already: the key is recovered, or may have been lost in a failover.
+	// CheckFirst means that the work may be done already, so the caller must check before repeating it. Either an
+	// earlier attempt did not finish, or a failover may have lost the key.
 	CheckFirst bool
 	token      [16]byte
 }
@@ -84,11 +85,11 @@ func (a *Attempt) Open(ctx context.Context, db DB) (Result, error) {
 	return result, err
 }
 
-// Holder returns the proof of the attempt's claim.
+// Holder returns the scope, key and fencing token that identify the attempt's claim.
 func (a *Attempt) Holder() Holder { return Holder{Scope: a.Scope, Key: a.Key, Fence: a.Fence} }
 
-// Store stores the response, also after the lease has expired, unless another attempt is running or
-// has stored its own. The outcome is Completed, Replay or Conflict. It is safe to repeat.
+// Store stores the response, even if the lease has expired. It stores nothing if another attempt is running or has
+// stored its own response. The outcome is Completed, Replay or Conflict. It is safe to repeat.
 func (a *Attempt) Store(ctx context.Context, db DB, response Response) (Result, error) {
 	headers, err := EncodeHeaders(response.Headers)
 	if err != nil {
@@ -106,7 +107,8 @@ func (a *Attempt) Store(ctx context.Context, db DB, response Response) (Result, 
 	return row.decode()
 }
 
-// Release reports that the attempt had no effect. That frees the key, unless it was recovered.
+// Release reports that the attempt had no effect, which frees the key. But if Recovered is set, an earlier attempt may
+// have had an effect, so the key stays in doubt.
 func (a *Attempt) Release(ctx context.Context, db DB) error { return a.close(ctx, db, "no_effect") }
 
 // Abandon leaves the key in doubt.
@@ -123,7 +125,8 @@ func (a *Attempt) listCloseArguments(result string, status int, headers string, 
 	return []any{a.Scope, a.Key, strconv.FormatInt(a.Fence, 10), status, headers, body, a.Recovered, a.Path, a.Hash, result, a.TTL.Seconds()}
 }
 
-// Cancel undoes the claim that the last Open may have made although its result was lost.
+// Cancel is for use after Open has failed. The claim may have committed even though its result was lost. Cancel undoes
+// such a claim, so that a retry can start without waiting for the lease.
 func (a *Attempt) Cancel(ctx context.Context, db DB) error {
 	_, err := scanBool(db.QueryRow(ctx, cancelSQL, a.Scope, a.Key, a.token[:]), "cancel the claim")
 	return err
@@ -150,7 +153,7 @@ func (r *responseRow) decode() (Result, error) {
 	return result, nil
 }
 
-// WarmUp warms a connection up by claiming and completing an unused key. The caller rolls back.
+// WarmUp warms a connection up by claiming and completing an unused key. The caller must roll tx back.
 func WarmUp(ctx context.Context, tx pgx.Tx) error {
 	hash := sha256.Sum256(nil)
 	attempt := Attempt{Request: Request{Scope: "rehearsal", Key: rand.Text(), Path: "POST /", Hash: hash[:]}, Lease: time.Minute, TTL: time.Minute}

@@ -10,7 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// A commit waits for the standby only if its transaction has an ID. A replay without one could send a response that a failover loses.
+// A replay must wait for the synchronous standby. Otherwise it could send a response that a failover then loses. A
+// commit waits only if its transaction has an ID, so the test checks that a replay gets one.
 func TestReplayOfOpenRequestWaitsForTheStandby(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.WithSetting("synchronous_standby_names", "absent"), pgtest.WithSetting("synchronous_commit", "local"))

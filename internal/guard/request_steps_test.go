@@ -2,8 +2,8 @@ package guard_test
 
 import "testing"
 
-// TestRequestFunctions checks what TestAttempts in package guardmodel leaves out, such as stale attempts, claim tokens
-// and the previous hash.
+// TestRequestFunctions covers what TestAttempts in package guardmodel does not, such as attempts with a stale fencing
+// token, claim tokens, and a request that matches only by its previous hash.
 func TestRequestFunctions(t *testing.T) {
 	t.Parallel()
 	const (

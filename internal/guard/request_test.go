@@ -10,7 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// startBlocked runs a query that must wait for a lock, and returns a function that waits for its result or SQLSTATE.
+// startBlocked starts a query and returns once that query is waiting for a lock. The returned function waits for the
+// query's result or error text.
 func startBlocked(t *testing.T, db *pgtest.DB, sql string) (wait func() string) {
 	t.Helper()
 	conn, observer, done := db.Conn(t), db.Conn(t), make(chan string, 1)
@@ -29,7 +30,8 @@ func startBlocked(t *testing.T, db *pgtest.DB, sql string) (wait func() string) 
 	return func() string { return <-done }
 }
 
-// newPatientDB has no lock timeouts in its functions, so that a busy machine cannot change a race.
+// newPatientDB returns a database in which open_request and open_requests have no lock timeout. On a busy machine, a
+// timeout could change the outcome of the races that these tests stage.
 func newPatientDB(t *testing.T) (*pgtest.DB, *pgx.Conn) {
 	t.Helper()
 	db := pgtest.New(t)
@@ -60,7 +62,8 @@ func TestHandlersCommitRacesWithOtherCalls(t *testing.T) {
 			require.Equal(t, c.want, wait(), "%s, %+v", level, c)
 		}
 
-		// The takeover commits after the stalled holder's transaction has taken its snapshot.
+		// A retry takes the key over after the stalled request's transaction has taken its snapshot. That transaction
+		// must then be unable to record its commit.
 		run(t, conn, stall)
 		run(t, conn, "BEGIN ISOLATION LEVEL "+level+"; SELECT 1")
 		require.Equal(t, []string{"claimed"}, rows(t, db.Conn(t), retry))
@@ -84,7 +87,8 @@ func TestCancelWaitsForAnUncommittedClaim(t *testing.T) {
 	require.Empty(t, rows(t, conn, "SELECT key FROM guard.idempotency_keys"))
 }
 
-// If keys were inserted in the given order, each batch would lock its first key and then wait for the other batch's.
+// Two batches claim the same keys in opposite order. If open_requests inserted them in the order given, each batch
+// would lock its first key and later wait for the other batch's first key.
 func TestBatchesInOppositeOrderDoNotDeadlock(t *testing.T) {
 	t.Parallel()
 	open := func(keys string) string {

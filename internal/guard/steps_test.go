@@ -16,8 +16,8 @@ import (
 //go:embed testdata/steps.sql
 var stepHelpers string
 
-// step is SQL, in which a leading SELECT is left out, and its expected result: a SQLSTATE, "no rows", or the rows with
-// commas between them. A step that wants "" only has to succeed.
+// step is an SQL statement and its expected result. sql omits a leading SELECT. want is a SQLSTATE, "no rows", or the
+// rows separated by commas. If want is empty, the statement only has to succeed.
 type step struct{ sql, want string }
 
 const fromKeys = " FROM guard.idempotency_keys AS k"
@@ -26,7 +26,7 @@ var (
 	command  = regexp.MustCompile(`^(ALTER|CALL|DELETE|DROP|RELEASE|REVOKE|ROLLBACK|SAVEPOINT|SET|UPDATE) `)
 	sqlstate = regexp.MustCompile(`^(IK\d{3}|42883)$`)
 
-	// No row may be written between these two steps.
+	// A test puts snapshot before some steps and unchanged after them, to check that those steps write no row.
 	snapshot  = step{"remember(everything())", ""}
 	unchanged = step{"everything() = recall()", "t"}
 )

@@ -9,7 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// openUnder makes a durable claim for a tenant's schema. It returns the outcome and any body that came with it.
+// openUnder claims the key for a tenant's schema with open_request, which stores the claim as a row. It returns the
+// outcome, followed by the response body if there is one.
 func (e *entrant) openUnder(schema any) string {
 	e.t.Helper()
 	return e.query(`SELECT concat_ws(' ', outcome, encode(body, 'escape'))

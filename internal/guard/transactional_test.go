@@ -15,7 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// entrant is one session of an application that calls enter_request. Its key is the name of the test.
+// entrant is a database session of an application that calls enter_request. It usually uses the test's name as its
+// idempotency key.
 type entrant struct {
 	t                 *testing.T
 	conn              *pgx.Conn
@@ -36,7 +37,7 @@ func (e *entrant) exec(sql string) {
 	assert.NoError(e.t, err)
 }
 
-// enter leaves the transaction open only if the key was claimed.
+// enter begins a transaction and calls enter_request. It leaves the transaction open only if the key was claimed.
 func (e *entrant) enter() (outcome string) {
 	e.t.Helper()
 	e.exec("BEGIN")
@@ -85,8 +86,8 @@ func (e *entrant) openDurably() string {
 		e.key, []byte(e.body), e.lease)
 }
 
-// overtake makes session a enter and then stall until its lease is over and session b has entered
-// too.
+// overtake lets session a claim the key and stall. Once a's lease has expired, session b claims the same key. Both
+// transactions stay open.
 func overtake(t *testing.T, a, b *entrant) {
 	t.Helper()
 	a.lease, b.lease = 0.01, 0.01
@@ -319,7 +320,8 @@ func TestEnterRequestChecksItsArguments(t *testing.T) {
 	}
 }
 
-// A handler must not run where its result cannot be stored. A replay needs no write.
+// In a read-only transaction, a new key must fail, because the handler's result could not be stored. A replay still
+// works, because it needs no write.
 func TestReadOnlyTransactionClaimsNothing(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).AppConn(t)

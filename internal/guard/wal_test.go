@@ -31,7 +31,7 @@ func quiet(t *testing.T) *pgx.Conn {
 	return conn
 }
 
-// footprint is what a transaction left in the server.
+// footprint is what a transaction wrote in PostgreSQL.
 type footprint struct {
 	walBytes int64
 	// xid says whether the transaction needed a transaction ID, as every write
@@ -113,7 +113,8 @@ func TestReadingAnswersWriteNothing(t *testing.T) {
 			jsonb_build_object('provider', 'alipay', 'number', 'o', 'order_id', 'o', 'trade_no', 't', 'amount', 1, 'currency', 'EUR'))`
 
 	for _, answer := range answers {
-		// The first call reads the catalog, whose pages may be due for pruning.
+		// Run each call once before measuring. A first call reads the catalog, which may prune catalog pages and so
+		// write WAL.
 		run(t, conn, answer)
 	}
 	run(t, conn, "VACUUM")

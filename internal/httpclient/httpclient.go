@@ -3,8 +3,8 @@ package httpclient
 
 import "net/http"
 
-// Transport is http.DefaultTransport, but keeps the connections of a peak for reuse. The default
-// of two per host would give most concurrent requests a TLS handshake of their own.
+// Transport is like http.DefaultTransport, but keeps enough idle connections for peak traffic. With the default of two
+// per host, most concurrent requests would need a new TLS handshake.
 var Transport http.RoundTripper = func() *http.Transport {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = 2048, 512

@@ -7,11 +7,11 @@ import (
 )
 
 const (
-	// maxBacklog is the longest expected wait for the database at which new work is admitted.
+	// maxBacklog limits the expected wait for the database. While the wait is longer, new work is refused.
 	maxBacklog = 250 * time.Millisecond
-	// firstStepsInBacklog is how many first steps (see AdmitFirstStep), such as creating an order,
-	// may run during a backlog. If it were zero, clients that charge without a first step could
-	// starve the others.
+	// firstStepsInBacklog is how many requests under AdmitFirstStep, such as order creations, may run concurrently
+	// while the database is falling behind. If it were zero, clients that charge directly could starve the clients
+	// that create an order first.
 	firstStepsInBacklog = 16
 )
 
@@ -42,9 +42,8 @@ func (a *Admission) Admit(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// AdmitFirstStep is like Admit, for a request that another will follow, as a charge follows the
-// creation of its order. Under load these requests are refused first, so that the clients already
-// admitted can finish.
+// AdmitFirstStep is like Admit, for the first request of a sequence, such as creating an order before charging it.
+// Under load these requests are refused first, so that clients that are in the middle of a sequence can finish.
 func (a *Admission) AdmitFirstStep(next http.HandlerFunc) http.HandlerFunc {
 	return a.Admit(func(w http.ResponseWriter, r *http.Request) {
 		running := a.firstSteps.Add(1)
@@ -57,8 +56,8 @@ func (a *Admission) AdmitFirstStep(next http.HandlerFunc) http.HandlerFunc {
 	})
 }
 
-// refuseBusy responds that the server is busy. It writes only the access log, because an overloaded
-// server refuses many requests.
+// refuseBusy responds that the server is busy. It logs no error beyond the line in the access log, because an
+// overloaded server would flood its log.
 func refuseBusy(w http.ResponseWriter, r *http.Request) {
 	InfoOf(r.Context()).Outcome = ServerBusy.Code()
 	RetryAfter(w, time.Second)

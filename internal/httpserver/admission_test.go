@@ -11,7 +11,7 @@ import (
 
 func TestBacklogRefusesFirstStepsFirst(t *testing.T) {
 	t.Parallel()
-	// Each admitted request sends another before it ends.
+	// countAdmitted returns how many requests may run concurrently. The handler calls itself until a call is refused.
 	countAdmitted := func(admit func(http.HandlerFunc) http.HandlerFunc) (n int) {
 		var handler http.HandlerFunc
 		handler = admit(func(w http.ResponseWriter, r *http.Request) {

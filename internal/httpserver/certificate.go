@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/config/textfile"
 )
 
-// reloadInterval is the minimum time between two checks of the files.
+// reloadInterval is the minimum time between two checks for a renewed certificate.
 const reloadInterval = time.Second
 
 // certificate is a TLS key pair that is reloaded when its files change.
@@ -35,7 +35,7 @@ func newCertificate(certFile, keyFile string, log *slog.Logger) (*certificate, e
 	return c, nil
 }
 
-// load reads both files, and reports whether they have replaced the key pair.
+// load reads both files. If they hold a new, valid key pair, it starts using that pair and returns true.
 func (c *certificate) load() (replaced bool, err error) {
 	var pem [2]string
 	for i, path := range []string{c.certFile, c.keyFile} {

@@ -9,7 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/database/postgres"
 )
 
-// FailDatabase responds to a database error. It fails closed: without a claim on the key, no work is done.
+// FailDatabase responds to a request that met a database error: with 503 if a retry may succeed, and otherwise with
+// 500. payonce fails closed: it does no work without a claim on the key.
 func FailDatabase(w http.ResponseWriter, r *http.Request, log *slog.Logger, err error) {
 	if errors.Is(err, postgres.ErrBusy) {
 		refuseBusy(w, r)

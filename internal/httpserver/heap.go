@@ -5,12 +5,13 @@ import (
 	"runtime"
 )
 
-// heapReserve is the size of an allocation that counts as live memory but is never touched (a
-// ballast). A server's own live heap is a few megabytes, so at a peak Go would otherwise collect it
-// dozens of times a second. A higher GOGC would also multiply a large heap.
+// heapReserve is the size of a heap ballast: an allocation that counts as live memory but is never touched. A server's
+// real live heap is only a few megabytes, so at peak traffic Go would otherwise collect garbage dozens of times a
+// second. Raising GOGC would also help, but would multiply the memory use of a server whose heap is large.
 const heapReserve = 32 << 20
 
-// reserveHeap makes garbage collection rarer until release is called, unless the operator tunes it.
+// reserveHeap allocates the ballast and keeps it until release is called. It does nothing if GOGC or GOMEMLIMIT is
+// set.
 func reserveHeap() (release func()) {
 	var reserve []byte
 	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {

@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// minIdle is how long a connection must be idle before it may be closed, because its client may be
-// about to send the next request.
+// minIdle is how long a connection must be idle before it may be closed. If it was used more recently, its client may
+// be about to send the next request.
 const minIdle = time.Second
 
-// EvictIdle closes a server's idle connections whenever limit connections are open, until ctx ends.
-// Otherwise they would keep out probes and provider webhooks. Call it before serving.
+// EvictIdle closes a server's idle connections whenever the number of open connections reaches limit, until ctx ends.
+// Otherwise idle clients could occupy every slot, and keep out health checks and provider webhooks. Call it before
+// serving.
 func EvictIdle(ctx context.Context, server *http.Server, limit int) {
 	if limit <= 0 {
 		return

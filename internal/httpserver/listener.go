@@ -21,8 +21,8 @@ type ListenOptions struct {
 	Log            *slog.Logger
 }
 
-// Listen opens an address. With TLS, it requires version 1.2, offers HTTP/2 and reloads the certificate when its files
-// change. Without TLS, it logs a warning unless the address is a loopback address.
+// Listen listens on a TCP address. With TLS, it requires version 1.2 or later, offers HTTP/2 and reloads the
+// certificate when its files change. Without TLS, it logs a warning unless the address is a loopback address.
 func Listen(ctx context.Context, options ListenOptions) (net.Listener, error) {
 	if (options.CertFile == "") != (options.KeyFile == "") {
 		return nil, errors.New("--tls-cert and --tls-key are only possible together")

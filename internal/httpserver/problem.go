@@ -22,7 +22,7 @@ const (
 	RetrySameKey Retry = "same_key"
 	// RetryChanged means to correct the request. Its key was not used up.
 	RetryChanged Retry = "changed_request"
-	// RetryNewKey means that this key will always get the same response.
+	// RetryNewKey means that this key will always get the same response, so another try needs a new key.
 	RetryNewKey Retry = "new_key"
 	// RetryNever means that the request can never succeed.
 	RetryNever Retry = "never"
@@ -48,7 +48,7 @@ func (k Kind) Says(detail string) Kind {
 	return k
 }
 
-// WithRetry returns the same problem with other advice.
+// WithRetry returns a copy of k with different retry advice.
 func (k Kind) WithRetry(retry Retry) Kind {
 	k.retry = retry
 	return k

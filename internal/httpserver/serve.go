@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// HaltTimeout is how long halted requests may take to record their state.
+// HaltTimeout is how long requests may take to record their state after Shutdown.Halt has cancelled them.
 const HaltTimeout = 12 * time.Second
 
 // Shutdown describes the steps of a graceful shutdown, in order.
 type Shutdown struct {
 	// Drain makes the server report that it is not ready.
 	Drain func()
-	// DrainDelay is how long it keeps serving, so that load balancers can react.
+	// DrainDelay is how long the server keeps serving after Drain, so that load balancers can react.
 	DrainDelay time.Duration
 	// Timeout is how long running requests may take after the listener closes.
 	Timeout time.Duration

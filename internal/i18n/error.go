@@ -23,8 +23,8 @@ func (e *localError) Error() string { return e.english.Error() }
 
 func (e *localError) Unwrap() error { return e.english }
 
-// Explain translates an error into this language. Only errors and causes that were created by
-// Errorf are translated.
+// Explain returns an error's message in this language. Only errors that Errorf created can be translated. Any other
+// error, including a wrapped cause, keeps its original text.
 func (l Language) Explain(err error) string {
 	var local *localError
 	// If another error wraps the translatable one, return the untranslated text, so that the
@@ -35,7 +35,8 @@ func (l Language) Explain(err error) string {
 	return fmt.Sprintf(strings.ReplaceAll(local.text[l], "%w", "%s"), l.translate(local.args, true)...)
 }
 
-// translate replaces each Text, and each error if errorsToo, with its words in this language.
+// translate returns a copy of args in which each Text is replaced by its string in this language. If errorsToo is set,
+// it translates errors as well.
 func (l Language) translate(args []any, errorsToo bool) []any {
 	args = slices.Clone(args)
 	for i, arg := range args {

@@ -46,7 +46,8 @@ func (l Locale) Format(text Text, facts Facts) string {
 	return substitute(known, named, func(name string) string { return facts[name[1:len(name)-1]] })
 }
 
-// substitute replaces placeholders, with a space between Chinese and other scripts.
+// substitute replaces each placeholder with its value. It adds a space wherever a Chinese character would then touch a
+// non-Chinese letter, a digit or a currency sign.
 func substitute(text string, placeholders *regexp.Regexp, value func(placeholder string) string) string {
 	var said strings.Builder
 	from := 0
@@ -64,8 +65,8 @@ func substitute(text string, placeholders *regexp.Regexp, value func(placeholder
 	return said.String()
 }
 
-// Sentence is like Format, but capitalizes the first letter if the text begins with {provider}, whose
-// fallback name is in lower case.
+// Sentence is like Format, but capitalizes the first letter if the text begins with {provider}. The words that stand
+// in for an unknown provider's name are in lower case.
 func (l Locale) Sentence(text Text, facts Facts) string {
 	said := l.Format(text, facts)
 	if !strings.HasPrefix(text[l.Language], "{provider}") {
@@ -75,7 +76,8 @@ func (l Locale) Sentence(text Text, facts Facts) string {
 	return string(unicode.ToUpper(first)) + said[size:]
 }
 
-// gap returns the space that separates Chinese from other scripts.
+// gap returns a space if one character is Chinese and the other is a non-Chinese letter, a digit or a currency sign.
+// Otherwise it returns "".
 func gap(left, right rune) string {
 	han := func(r rune) bool { return unicode.Is(unicode.Han, r) }
 	other := func(r rune) bool {
@@ -87,7 +89,7 @@ func gap(left, right rune) string {
 	return ""
 }
 
-// Money writes an amount of minor units; empty where the currency is not known.
+// Money formats an amount that is given in minor units. It returns "" if currency is empty.
 func (l Locale) Money(amount int64, currency string) string {
 	if currency == "" {
 		return ""

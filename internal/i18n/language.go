@@ -20,10 +20,10 @@ const (
 // Tag is the language's BCP 47 tag.
 func (l Language) Tag() string { return Text{"en", "zh-CN"}[l] }
 
-// Code is its short name, as ParseLanguage reads it.
+// Code is the language's short name, which ParseLanguage accepts.
 func (l Language) Code() string { return Text{"en", "zh"}[l] }
 
-// Other is the language that a language switch offers.
+// Other returns the other of the two languages, for a link that switches to it.
 func (l Language) Other() Language { return (l + 1) % Languages }
 
 // ParseLanguage finds a language by its code.
@@ -46,7 +46,8 @@ func Negotiate(header string) Language {
 
 var verbs = regexp.MustCompile(`%(?:\[\d\])?[sd]`)
 
-// Sprintf is Locale.Format with positional arguments (%s, %d, %[2]s), for templates.
+// Sprintf fills in a text's positional arguments (%s, %d, %[2]s), for HTML templates. Like Locale.Format, it puts a
+// space between Chinese and other scripts.
 func (l Language) Sprintf(text Text, args ...any) string {
 	next := 0
 	return substitute(text[l], verbs, func(verb string) string {

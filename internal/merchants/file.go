@@ -17,10 +17,11 @@ import (
 	"github.com/payonce/payonce/internal/config/textfile"
 )
 
-// maxFile is enough for about 15,000 merchants with all four providers.
+// maxFile limits the size of the merchants file. It is enough for about 15,000 merchants with all four providers.
 const maxFile = 16 << 20
 
-// entry is a key of the file with its value. Its errors never quote a value, which may be a secret.
+// entry is one YAML key of the merchants file, with its value. Errors about an entry never quote the value, which may
+// be a secret.
 type entry struct {
 	key, path string
 	line      int
@@ -48,8 +49,8 @@ func readFile(path string) ([]entry, error) {
 	if content, err = textfile.Decode(content); err != nil {
 		return nil, err
 	}
-	// Invalid UTF-8 is replaced and not refused here, because comments may be in a Windows code page. A replacement
-	// character in a key or value is refused later.
+	// Accept invalid UTF-8 here, because the file's comments may be in a Windows code page. Invalid bytes become
+	// U+FFFD, and the method entries refuses that character in a key or value.
 	decoder := yaml.NewDecoder(bytes.NewReader(bytes.ToValidUTF8(content, []byte(string(utf8.RuneError)))))
 	var documents []entry
 	for {
@@ -89,7 +90,8 @@ func explainSyntax(err error) error {
 	return fmt.Errorf("%s (invalid YAML here or just below; use plain spaces, not tabs or non-breaking ones, and put Windows paths in single quotes)", cause)
 }
 
-// entries reads a mapping in file order, with anchors and merge keys resolved. If any keys are given, it refuses others.
+// entries reads a mapping in file order, with anchors and merge keys resolved. If known is not empty, any other key is
+// an error.
 func (e entry) entries(known ...string) ([]entry, error) {
 	if e.value.Kind != yaml.MappingNode && e.value.Tag != "!!null" {
 		return nil, e.errorf("expected a mapping of the form key: value")
@@ -124,7 +126,7 @@ func (e entry) entries(known ...string) ([]entry, error) {
 			return nil, one.errorf("not UTF-8; save the file as UTF-8")
 		}
 		if len(known) > 0 && !slices.Contains(known, one.key) {
-			// Without a space after the colon, the value becomes part of the key.
+			// YAML reads "name:value" without a space as one key. Cut the value off, because it may be a secret.
 			key, _, _ := strings.Cut(one.key, ":")
 			return nil, child(key, one.line).errorf("unknown key; expected one of %s, each followed by a colon and a space", strings.Join(known, ", "))
 		}

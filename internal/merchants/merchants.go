@@ -37,7 +37,7 @@ type Merchant struct {
 // unlisted merchants.
 type Set map[string]Merchant
 
-// Accounts is the argument of payments.Service.SetMerchants.
+// Accounts returns the listed merchants' provider accounts, in the form that payments.Service.SetMerchants takes.
 func (s Set) Accounts() map[string]payments.Account {
 	accounts := make(map[string]payments.Account, len(s))
 	for name, merchant := range s {
@@ -51,7 +51,7 @@ func (s Set) Accounts() map[string]payments.Account {
 	return accounts
 }
 
-// Endpoints is the argument of outbox.Sender.SetEndpoints.
+// Endpoints returns each merchant's webhook endpoint, in the form that outbox.Sender.SetEndpoints takes.
 func (s Set) Endpoints() outbox.Endpoints {
 	endpoints := make(outbox.Endpoints, len(s))
 	for name, merchant := range s {
@@ -60,7 +60,7 @@ func (s Set) Endpoints() outbox.Endpoints {
 	return endpoints
 }
 
-// Providers has the providers of each account.
+// Providers returns each merchant's providers. The entry "" holds the shared ones.
 func (s Set) Providers() map[string][]psp.Provider {
 	all := make(map[string][]psp.Provider, len(s))
 	for name, merchant := range s {
@@ -69,8 +69,9 @@ func (s Set) Providers() map[string][]psp.Provider {
 	return all
 }
 
-// CheckComplete refuses a set that leaves out a formerly listed merchant that can still charge:
-// its money would go to the shared accounts. previous is the set in use, or nil.
+// CheckComplete returns an error if a merchant was removed from the merchants file but still has an API key. Such a
+// merchant would count as unlisted, so its payments would go to the shared provider accounts. previous is the set that
+// is in use, or nil.
 func (s Set) CheckComplete(ctx context.Context, db guard.DB, previous Set) error {
 	var dropped []string
 	err := db.QueryRow(ctx, `SELECT payments.find_dropped_merchants(p_listed => $1::text[], p_listed_before => $2::text[])`,
@@ -89,11 +90,12 @@ func (s Set) CheckComplete(ctx context.Context, db guard.DB, previous Set) error
 type Source struct {
 	// Path is the merchants file; empty if there is none.
 	Path string
-	// Env configures the shared providers. With a file, it may configure none.
+	// Env configures the shared providers. If there is a merchants file, shared providers are optional.
 	Env providers.Environment
 	// Client makes the calls to providers; nil is the default client.
 	Client *http.Client
-	// NumberPrefix is that of the shared providers; nil if the caller does not know it.
+	// NumberPrefix is the prefix of the references that are sent to the shared providers. It is nil if the caller does
+	// not know it.
 	NumberPrefix *string
 	// Webhook is the endpoint of all unlisted merchants.
 	Webhook outbox.Receiver
@@ -101,7 +103,7 @@ type Source struct {
 	Simulated func(merchant string) (providers.Environment, error)
 }
 
-// Load reads the whole configuration, secrets included. An error in the file names its line.
+// Load reads the whole configuration, secrets included. An error about the file includes the line number.
 func (s Source) Load() (Set, error) {
 	shared, err := providers.Configured(s.Env, s.Client)
 	if err != nil && (s.Path == "" || !errors.Is(err, providers.ErrNoneConfigured)) {
@@ -227,8 +229,8 @@ func (s Source) loadProvider(e entry, use prefixUse, used prefixes) (psp.Provide
 	if err != nil {
 		return nil, err
 	}
-	// A reverse proxy may use any path. But if the URL has payonce's own webhook path, that
-	// path must name this merchant.
+	// Behind a reverse proxy, notify_url may have any path. But if it contains payonce's own path
+	// /webhooks/<provider>, it must end with this merchant's name.
 	if notify, err := url.Parse(values["notify_url"]); err == nil && strings.Contains(notify.Path, "/webhooks/"+e.key) {
 		if own := "/webhooks/" + e.key + "/" + use.merchant; !strings.HasSuffix(notify.Path, own) {
 			return nil, e.errorf("notify_url must end with %s", own)

@@ -29,7 +29,8 @@ const file = `merchants: # 商户
       stripe: {<<: *account, webhook_secret: whsec_hush2}
 `
 
-// loader returns a function that loads a file beside its secrets, and an environment with a Stripe account.
+// loader returns a function that writes a merchants file and loads it. The file's folder contains a webhook secret,
+// and the environment configures a shared Stripe account.
 func loader(t *testing.T) func(text string) (merchants.Set, error) {
 	t.Helper()
 	dir := t.TempDir()

@@ -8,7 +8,7 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 )
 
-// accountID identifies an account at a provider. It may hold a secret.
+// accountID identifies an account at a provider. The id may be a secret, such as a Stripe key.
 type accountID struct{ provider, id string }
 
 // identify returns the ID of a provider account, which is the value of the provider's first
@@ -21,10 +21,11 @@ func identify(provider string, lookup func(key string) string) accountID {
 
 type prefixUse struct{ merchant, prefix string }
 
-// prefixes records who uses each provider account.
+// prefixes lists, for each provider account, the merchants that use it and their reference prefixes.
 type prefixes map[accountID][]prefixUse
 
-// add refuses a prefix under which two merchants could send the same reference to one account.
+// add records that a merchant uses an account. It fails if this merchant's prefix starts with that of another merchant
+// on the account, or the reverse. The two merchants could then send the same reference.
 func (p prefixes) add(account accountID, use prefixUse) error {
 	for _, other := range p[account] {
 		if n := min(len(use.prefix), len(other.prefix)); strings.EqualFold(use.prefix[:n], other.prefix[:n]) {

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// exponents holds each currency's decimals from ISO 4217 list one. Display libraries use fewer for some
-// currencies, such as none for IDR, whose cents are out of use. Taking the exponent from such a library would
-// misread amounts by a factor of 100.
+// exponents holds each currency's number of decimals, from ISO 4217 List One. Formatting libraries use fewer for some
+// currencies, such as none for IDR, whose cents are out of use. Taking the exponent from such a library would misread
+// amounts by a factor of 100.
 var exponents = byCode(map[int]string{
 	0: "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX UYI VND VUV XAF XOF XPF",
 	2: "AED AFN ALL AMD AOA ARS AUD AWG AZN BAM BBD BDT BMD BND BOB BOV BRL BSD BTN BWP BYN BZD CAD CDF CHE " +

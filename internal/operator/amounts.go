@@ -7,14 +7,16 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// FinestCurrency has four decimals, the most that ISO 4217 gives a currency. Its minor unit can express any amount.
+// FinestCurrency has four decimals, the most that ISO 4217 gives a currency. So an amount in any currency can be
+// written as a whole number of its minor units.
 const FinestCurrency = "CLF"
 
-// AmountRange selects amounts by their value in major units, whatever their currency. Both bounds are inclusive and in
-// minor units of FinestCurrency. Zero means no bound.
+// AmountRange filters by face value, whatever the currency: a minimum of 10 matches both 10.00 EUR and 10 JPY. Both
+// bounds are inclusive and have four decimals, like FinestCurrency, so 10 is stored as 100000. Zero means no bound.
 type AmountRange struct{ Min, Max int64 }
 
-// encode returns p_amounts of payments.operator_orders, or nil for no filter.
+// encode returns the JSON for the SQL parameter p_amounts, or nil for no filter. The JSON maps each currency to the
+// range in its own minor units. The key "" covers all currencies with two decimals.
 func (r AmountRange) encode() *string {
 	if r == (AmountRange{}) {
 		return nil

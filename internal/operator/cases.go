@@ -41,7 +41,7 @@ func (c Case) Describe(locale i18n.Locale) casetext.Advice {
 	})
 }
 
-// MarshalJSON adds the action of the case's present advice.
+// MarshalJSON adds the member "action", which is the action that Describe recommends.
 func (c Case) MarshalJSON() ([]byte, error) {
 	type fields Case
 	return json.Marshal(struct {
@@ -117,7 +117,8 @@ func (d *Desk) ResolveCase(ctx context.Context, id int64, actor, reason string) 
 	return outcomes[0], nil
 }
 
-// ResolveCases is ResolveCase for each ID in turn. After an error, it also returns the results so far.
+// ResolveCases resolves each case in turn, as ResolveCase does. If one fails, it returns the error together with the
+// results so far.
 func (d *Desk) ResolveCases(ctx context.Context, ids []int64, actor, reason string) (outcomes []Resolved, err error) {
 	for _, id := range ids {
 		var resolved Resolved
@@ -132,7 +133,8 @@ func (d *Desk) ResolveCases(ctx context.Context, ids []int64, actor, reason stri
 	return outcomes, wrapError("confirm the resolution", d.awaitWitness(ctx))
 }
 
-// NoteRefund journals the actor and reason of a manual refund before it is made. It is idempotent.
+// NoteRefund journals who requested a refund in the console, and why. Call it before making the refund. It is
+// idempotent.
 func (d *Desk) NoteRefund(ctx context.Context, order Order, refundID, actor, reason string) error {
 	var none any
 	err := d.db.QueryRow(ctx, `
@@ -142,13 +144,15 @@ func (d *Desk) NoteRefund(ctx context.Context, order Order, refundID, actor, rea
 	return wrapError("record the operator of the refund", err)
 }
 
-// ExtraQueued is the only outcome of RefundExtra that changes anything. payments.operator_refund_extra lists the
-// others.
+// ExtraQueued is the only outcome of RefundExtra that changes anything. The SQL function
+// payments.operator_refund_extra documents the other outcomes.
 const ExtraQueued = "queued"
 
-// RefundExtra queues the refund of the extra payment that a case is about, which is a payment that its order did not
-// accept. returned is the value of State.Returned that the operator saw. If that value has changed since, nothing is
-// refunded.
+// RefundExtra queues a refund of the extra payment that a case reports. An extra payment is one that its order did not
+// accept, such as a second payment.
+//
+// Pass as returned the value of c.State.Returned that the operator saw. If that amount has changed since, the
+// operator's view is out of date, and nothing is refunded.
 func (d *Desk) RefundExtra(ctx context.Context, c Case, returned int64, actor string) (outcome, refundID string, err error) {
 	err = d.db.QueryRow(ctx, `
 		SELECT r ->> 'outcome', coalesce(r ->> 'refund_id', '')

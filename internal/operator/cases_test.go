@@ -11,9 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// manyCases creates a case for each order of three merchants: a large one, one whose
-// orders are all old, and a small one. Some cases are open, and some of those have a
-// deadline.
+// manyCases creates orders with one case each, for three merchants: "shop" has many orders, "season" has only old
+// ones, and "small" has few. Some cases are open, and some of those have a deadline.
 const manyCases = `
 INSERT INTO payments.orders (order_id, merchant, amount, currency, status, fast_path, created_at, updated_at)
 SELECT 'order-' || i, CASE WHEN i % 1000 = 0 THEN 'small' WHEN i <= 6000 THEN 'season' ELSE 'shop' END, 1000, 'CNY', 'pending', true, at, at

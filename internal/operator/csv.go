@@ -84,7 +84,8 @@ func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, 
 	return fmt.Errorf("there is no list %q", list)
 }
 
-// formatFee returns a fee of the case's detail with its currency's decimals, or "".
+// formatFee formats the fee that c.Detail holds under the given name, with the decimals of the case's currency. It
+// returns "" if there is no such fee.
 func (c Case) formatFee(name string) string {
 	text, _ := c.Detail[name].(string)
 	fee, err := statements.ParseAmount(text)
@@ -94,7 +95,8 @@ func (c Case) formatFee(name string) string {
 	return fee.Text(c.Currency)
 }
 
-// listCells returns the escaped cells of a purchase. Metadata is one JSON object, because a streamed file cannot know all keys in advance.
+// listCells returns the CSV cells for a purchase's subject, dispute and metadata. The metadata is one JSON object
+// rather than a column per key, because the header is written before the keys of all rows are known.
 func (p Purchase) listCells() []string {
 	var metadata strings.Builder
 	if len(p.Metadata) > 0 {

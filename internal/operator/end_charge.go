@@ -6,10 +6,12 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// ChargeEnded is the only outcome of EndCharge that changes anything. payments.operator_end_charge lists the others.
+// ChargeEnded is the only outcome of EndCharge that changes anything. The SQL function payments.operator_end_charge
+// documents the other outcomes.
 const ChargeEnded guard.Outcome = "ended"
 
-// EndCharge records a charge as closed unpaid without calling its provider. It uses the actor, reason and force of o.
+// EndCharge records that a charge was closed without payment. It does not call the provider. Of o, it uses only Actor,
+// Reason and Force.
 func (d *Desk) EndCharge(ctx context.Context, order Order, chargeID string, o guard.Operation) (guard.Outcome, error) {
 	var outcome guard.Outcome
 	err := d.db.QueryRow(ctx, `

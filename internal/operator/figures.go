@@ -29,7 +29,7 @@ func (s *Sum) Add(other Sum) {
 type Summary struct {
 	Sum
 
-	// Day is the index of the span in which they started.
+	// Day is the index of the time span, among those passed to Desk.Summaries, in which they started.
 	Day      int    `json:"day"`
 	Kind     string `json:"kind"`
 	Provider string `json:"provider"`
@@ -39,7 +39,7 @@ type Summary struct {
 	FailureCode string `json:"failure_code"`
 }
 
-// Summaries are figures that the servers compute in the background.
+// Summaries holds counts and sums of charges and refunds. The servers precompute them in the background.
 type Summaries struct {
 	// AsOf is the time up to which they include all changes. It is zero while they are first being computed.
 	AsOf time.Time `json:"as_of"`
@@ -105,14 +105,14 @@ func (t *Totals) add(row Summary, sum Sum) {
 const (
 	// totalPages is how many pages of csvPage rows Totals reads at most.
 	totalPages = 3
-	// maxSummarized is the longest range that Totals reads from the summaries: a leap year, plus a margin for a
+	// maxSummarized is the longest time range that Totals reads from the summaries: a leap year, plus a margin for a
 	// daylight saving change.
 	maxSummarized = 367 * 24 * time.Hour
 )
 
-// Totals adds up all rows of a list of orders, payments or refunds. A short list is read row by row. The totals of a
-// longer list of payments or refunds come from the summaries. That works only for a range of at most a year, without a
-// filter by amount or by dispute. Otherwise Totals.Known is false.
+// Totals adds up all rows of a list of orders, payments or refunds. A short list is read row by row. For a longer list
+// of payments or refunds, the totals come from the precomputed summaries, if the query spans at most a year and does
+// not filter by amount or dispute. For any other long list, Totals.Known is false.
 func (d *Desk) Totals(ctx context.Context, list List, q Query) (Totals, error) {
 	sql, kind, more := listOrdersSQL, "", []any{q.Amounts.encode()}
 	if list != ListOrders {

@@ -18,9 +18,11 @@ import (
 
 var yearOrders = flag.Int("orders", 10_000_000, "the larger number of orders in TestPagesOfAYear; the smaller is a hundredth of it")
 
-// addYear stores a year of orders with one charge and one email address each. Of 100 orders, 10 share another metadata value,
-// 10 have a failed charge, and 5 a refund. One in 1,000 has a resolved case. To save time, only the search index has the
-// metadata, the tables are unlogged, and their indexes are built afterwards.
+// addYear stores a year of orders, each with one charge and its own email address. 10% of the orders also have the
+// metadata value "website", 10% have a failed charge, 5% have a refund, and 0.1% have a case.
+//
+// To load faster, it writes the metadata only to the search index, makes the tables unlogged, and builds their indexes
+// last.
 func addYear(t *testing.T, conn *pgx.Conn, until time.Time, orders int) {
 	t.Helper()
 	pgtest.RunScript(t, conn, fmt.Sprintf(`

@@ -13,7 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// countPages returns the pages that each query of the start page and of a search reads.
+// countPages runs each query behind the console's start page and its search, and returns how many database pages each
+// query reads.
 func countPages(t *testing.T, conn *pgx.Conn, now time.Time) map[string]int {
 	t.Helper()
 	pages := map[string]int{}
@@ -36,13 +37,13 @@ func countPages(t *testing.T, conn *pgx.Conn, now time.Time) map[string]int {
 func TestFiguresAndSearchReadFewPages(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	// The summaries have a row for each period and status. Both runs have enough orders to fill every period, so their
-	// summaries have the same size.
+	// measure spreads the orders over one day and counts the pages read. The summaries have one row per period and
+	// status. Both runs have enough orders to fill every period, so their summaries are equally large.
 	measure := func(orders int) map[string]int {
 		conn := pgtest.New(t).Conn(t)
 		addHistory(t, conn, now, 24*time.Hour/time.Duration(orders), 1, orders)
 		runBatches(t, conn, "update_summaries()")
-		// A search for an unknown text reads the newest 5,000 refunds.
+		// A search that matches no ID reads the newest 5,000 refunds. Add refunds, so that both runs have that many.
 		pgtest.RunScript(t, conn, `
 			INSERT INTO payments.movements (movement_id, kind, of_id, order_id, merchant, idempotency_key, fence, provider, number, amount, currency,
 			                                status, created_at, updated_at)
@@ -54,7 +55,7 @@ func TestFiguresAndSearchReadFewPages(t *testing.T) {
 	few, many := measure(5000), measure(50_000)
 	for name := range few {
 		t.Logf("%s: %d pages, then %d", name, few[name], many[name])
-		// An index may gain a level.
+		// Allow a few more pages for ten times the orders, because an index may be one level deeper.
 		require.LessOrEqual(t, many[name], few[name]*3/2+5, name)
 	}
 }

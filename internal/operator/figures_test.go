@@ -12,8 +12,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// addHistory stores one order with one charge per step of time, from first to last steps before until. Each order has
-// an email address of its own and a value that all share. Every tenth charge is pending, and every seventh failed.
+// addHistory stores an order with one charge for each i from first to last, created i steps before until. Each order's
+// metadata has a unique email address and the shared value "website". Every tenth charge is pending, and every seventh
+// has failed.
 func addHistory(t *testing.T, conn *pgx.Conn, until time.Time, step time.Duration, first, last int) {
 	t.Helper()
 	pgtest.RunScript(t, conn, fmt.Sprintf(`
@@ -33,7 +34,8 @@ func addHistory(t *testing.T, conn *pgx.Conn, until time.Time, step time.Duratio
 		DROP TABLE seed`, last, first, until.Unix(), step.Milliseconds()))
 }
 
-// runBatches calls a function of the background work until nothing is left, and returns how many calls that took.
+// runBatches calls the SQL function of a background job until it reports that no work is left. It returns the number
+// of calls.
 func runBatches(t *testing.T, conn *pgx.Conn, call string) (calls int) {
 	t.Helper()
 	for more := true; more; calls++ {
@@ -58,7 +60,7 @@ func TestSummariesFollowHistoryAndLateChanges(t *testing.T) {
 	conn, app, desk := db.Conn(t), db.AppConn(t), deskOf(t, db)
 	now := time.Now()
 	addHistory(t, conn, now, 100*time.Second, 1, 3500)
-	// A day in Kathmandu starts at a quarter past an hour of UTC.
+	// Use Kathmandu's time zone, whose days start at 18:15 UTC, to test bounds that are not whole hours.
 	zone := time.FixedZone("", (5*60+45)*60)
 	from, _, err := operator.Day(now.In(zone).AddDate(0, 0, -9).Format(time.DateOnly), zone)
 	require.NoError(t, err)
@@ -94,7 +96,7 @@ func TestSummariesFollowHistoryAndLateChanges(t *testing.T) {
 	}
 	require.Equal(t, []string{"order-1", "order-2"}, findOrders(t, desk, "website")[:2], "the newest of many")
 
-	// Buyers pay days later, including one whose charge was already closed.
+	// Two charges are paid days after they started. The charge of order 2002 had already been closed.
 	for _, i := range []int{3000, 2002} {
 		_, err := conn.Exec(t.Context(), `
 			SELECT payments.record_evidence(p_merchant => 'shop', p_order_id => $1, p_movement_id => $2,

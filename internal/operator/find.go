@@ -66,7 +66,8 @@ func (d *Desk) Find(ctx context.Context, text string, limit int) ([]Found, []Key
 	return found, keys, err
 }
 
-// search returns orders, newest first.
+// search finds orders by a metadata value or by the start of an ID, and returns the newest first. The parameter by is
+// "metadata" or "prefix".
 func (d *Desk) search(ctx context.Context, by, text string, limit int) ([]Found, error) {
 	var found []Found
 	err := d.queryJSON(ctx, &found, `SELECT payments.operator_search(p_text => $1::text, p_by => $2::text, p_limit => $3::int)`,

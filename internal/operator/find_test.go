@@ -19,8 +19,8 @@ const (
 	intent = "pi_3MtwBwLkdIwHu7ix28a3tqPa"
 )
 
-// paidAndBack pays an order and refunds a part of it, starts another charge that gets no
-// response, and applies a webhook for an unknown order.
+// paidAndBack pays an order and refunds a part of it, starts a charge for a second order that stays pending, and
+// applies a webhook for an unknown order.
 const paidAndBack = `
 SELECT payments.start_charge('shop', 'Key-1', 'POST /v1/charges', sha256('x'), 'Order-1', 'ch_01a2939da68b7905b38e47c4c18737a7',
 			'alipay', 1234, 'CNY', 'px-Order-1', 'stem', true);
@@ -84,7 +84,7 @@ func TestFind(t *testing.T) {
 	require.Len(t, keys, 1, "keys are found by how they begin")
 }
 
-// A key's charge is still found after the key was purged.
+// The order that a key belongs to is still found after the key was purged.
 func TestKeyAfterItsEnd(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -99,8 +99,8 @@ func TestCSV(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
 	conn := db.Conn(t)
-	// A real server creates an order at the time that is in its charge's ID, so make the
-	// test's orders match.
+	// A charge ID contains a timestamp, and in production the order is created at that time. The test's IDs are fixed,
+	// so set the orders' creation times to match them.
 	pgtest.RunScript(t, conn, paidAndBack+`;
 		UPDATE payments.orders SET created_at = payments.charge_time(p_charge_id => coalesce(paid_charge_id, open_charge_id))`)
 	desk := deskOf(t, db)

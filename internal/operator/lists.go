@@ -13,7 +13,7 @@ import (
 // ErrCursor reports an invalid Query.After.
 var ErrCursor = errors.New("invalid page cursor: start with the first page")
 
-// pageTime is how long a page keeps searching when few rows match, before it returns what it has found.
+// pageTime limits how long fillPage searches when few rows match. After that, it returns a page that is not full.
 const pageTime = 50 * time.Millisecond
 
 // Query selects the rows of a list. An empty field matches all.
@@ -51,7 +51,8 @@ func Day(text string, zone *time.Location) (from, until time.Time, err error) {
 	return StartOfDay(year, month, day, zone), StartOfDay(year, month, day+1, zone), nil
 }
 
-// StartOfDay returns the first instant of a date, also where the clocks skip midnight. Like time.Date, it normalizes the day.
+// StartOfDay returns the first instant of a date, even if daylight saving time skips midnight on that date. As in
+// time.Date, day may be out of range: 32 January is 1 February.
 func StartOfDay(year int, month time.Month, day int, zone *time.Location) time.Time {
 	start := time.Date(year, month, day, 0, 0, 0, 0, zone)
 	if start.Day() != time.Date(year, month, day, 12, 0, 0, 0, time.UTC).Day() {
@@ -103,7 +104,8 @@ type PaymentLine struct {
 	FailureMessage *string   `json:"failure_message"`
 	CreatedAt      time.Time `json:"created_at"`
 	UpdatedAt      time.Time `json:"updated_at"`
-	// Submitted means that a pending charge awaits its money, and Manual that a refund was paid outside the provider.
+	// Submitted means that a pending charge waits for a voucher, bank transfer or bank debit to settle. Manual means
+	// that a refund was paid outside the provider.
 	Submitted bool `json:"submitted,omitempty"`
 	Manual    bool `json:"manual,omitempty"`
 	// Reason is why a refund was made.

@@ -16,8 +16,8 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// manyOrders is a year of one shop's orders, with every possible outcome, and a
-// few orders of a second shop.
+// manyOrders creates 3,000 orders, one per hour, that are paid, refunded, pending, processing or closed. Most belong
+// to "shop", and a few to "small".
 const manyOrders = `
 WITH seed AS (
     SELECT i, 'order-' || i AS order_id, CASE WHEN i % 50 = 0 THEN 'small' ELSE 'shop' END AS merchant,
@@ -84,8 +84,7 @@ func listed(t *testing.T, conn *pgx.Conn, sql string, q operator.Query) []string
 	return append([]string{}, found...)
 }
 
-// The pages of a list together contain each expected row once, newest first, even
-// while new rows are being added.
+// The pages of a list together contain each expected row once, newest first.
 func TestLists(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

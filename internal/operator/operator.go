@@ -102,7 +102,7 @@ type Event struct {
 // Fact is one detail of an event or a case.
 type Fact struct{ Name, Value string }
 
-// Facts lists details by name.
+// Facts formats the entries of a detail map as text, sorted by name.
 func Facts(detail map[string]any) []Fact {
 	facts := make([]Fact, 0, len(detail))
 	for _, name := range slices.Sorted(maps.Keys(detail)) {
@@ -238,7 +238,7 @@ type Order struct {
 	// OpenChargeID is the charge that the buyer is asked to pay.
 	OpenChargeID *string `json:"open_charge_id"`
 	Refunded     int64   `json:"refunded"`
-	// Refundable is what a new refund may take, after every repayment and dispute that is known.
+	// Refundable is the most that can still be refunded, after all known refunds, repayments and disputes.
 	Refundable int64 `json:"refundable"`
 	// ExpiresAt is when the order closes if it is unpaid. Nil means never.
 	ExpiresAt   *time.Time `json:"expires_at"`
@@ -259,7 +259,7 @@ type Order struct {
 	Story    []Event    `json:"story"`
 }
 
-// Movement is a charge or a refund.
+// Movement is a charge, a refund or a dispute.
 type Movement struct {
 	ChargeID       string  `json:"charge_id"`
 	RefundID       string  `json:"refund_id,omitempty"`
@@ -282,7 +282,8 @@ type Movement struct {
 	SavedMethod string `json:"saved_method,omitempty"`
 	Advice      string `json:"failure_advice,omitempty"`
 	NeedsBuyer  bool   `json:"needs_buyer,omitempty"`
-	// Origin says who started it. OriginManual marks a repayment outside the provider.
+	// Origin says who started the movement, such as "client" for an API request. It is OriginManual for a repayment
+	// that was made outside the provider.
 	Origin string `json:"origin,omitempty"`
 	// Superseded marks a refund attempt that another attempt has replaced.
 	Superseded bool              `json:"superseded,omitempty"`

@@ -1,5 +1,4 @@
-// Package guardsql writes the guard alone, without the payments on top of it,
-// as one plain SQL file for psql.
+// Package guardsql generates one plain SQL file that installs the guard without the payments schema.
 package guardsql
 
 import (
@@ -24,26 +23,27 @@ var head string
 //go:embed begin.sql
 var begin string
 
-// guardMigration names the migrations that make the guard's tables, types and
-// roles. They run again with each install and must be harmless then.
+// guardMigration matches the file names of the migrations that create the guard's tables, types and roles. Every
+// install runs them again, so they must be idempotent.
 var guardMigration = regexp.MustCompile(`^\d+_guard(_\w+)?\.sql$`)
 
-// downMigration separates the two directions of a tern migration.
+// downMigration is the line in a tern migration file that separates the upgrade from the downgrade.
 const downMigration = "---- create above / drop below ----"
 
 // Options adapt the generated SQL file to its database.
 type Options struct {
-	// Schema takes the place of guard, in a database where that name is taken.
+	// Schema is another name for the schema guard, for a database in which that name is taken.
 	Schema string
 	// Role is the role that is granted the rights that a service needs. It must already exist. If Role is empty,
 	// the role payonce_app is created and used.
 	Role string
-	// NoTransaction leaves BEGIN and COMMIT to the migration that the file is part of.
+	// NoTransaction omits BEGIN and COMMIT, so that the file can run inside the transaction of the user's own
+	// migration.
 	NoTransaction bool
 }
 
-// Print writes the SQL that installs the guard of this program, or brings an
-// older guard up to it, in one transaction.
+// Print writes the SQL that installs this program's version of the guard, or upgrades an older version, in one
+// transaction.
 func Print(w io.Writer, options Options) error {
 	return write(w, migrations.Files, sql.Files, Version, options)
 }
@@ -153,8 +153,9 @@ func (o Options) rename(file string) (string, error) {
 	return file, nil
 }
 
-// makeRoleOptional lets an owner without CREATEROLE install the guard for its own use. The first migration requires
-// the role because the payment server does, and a released migration cannot be edited.
+// makeRoleOptional lets an owner without CREATEROLE install the guard for its own use. The first migration raises an
+// error if it cannot create payonce_app, because the payment server needs that role. A released migration cannot be
+// edited, so this function turns that error into a notice in the generated file.
 func makeRoleOptional(tables string) string {
 	const complaint = ` 'role payonce_app does not exist and % may not create it'`
 	return strings.Replace(tables, "RAISE EXCEPTION"+complaint, "RAISE NOTICE"+complaint, 1)

@@ -26,7 +26,7 @@ func TestInstallWithFewRights(t *testing.T) {
 
 	exec1(t, conn, `DO $do$ BEGIN EXECUTE format('GRANT CREATE ON DATABASE %I TO plain', current_database()); END $do$`)
 
-	// A managed database often has one role, which may not create others.
+	// A managed database often provides only one role, which may not create other roles. The install must work for it.
 	for _, options := range []Options{{}, {NoTransaction: true}, {Role: "plain"}} {
 		install(t, plain, printed(t, options))
 		output, err = psql(t, plain, `SELECT outcome FROM guard.enter_request('s', 'k', 'POST /', sha256(''));

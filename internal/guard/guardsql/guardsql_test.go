@@ -288,8 +288,8 @@ func psql(t *testing.T, url, file string) (output string, err error) {
 	return string(combined), err
 }
 
-// dump is schema guard as pg_dump writes it, without the random key that a
-// dump has since 15.14.
+// dump returns pg_dump's output for the schema guard. It removes the \restrict lines of pg_dump 15.14 and later,
+// because they contain a random key.
 func dump(t *testing.T, db *pgtest.DB) string {
 	t.Helper()
 	output, err := exec.CommandContext(t.Context(), "pg_dump", "--schema-only", "--schema=guard", "--dbname="+db.URL).CombinedOutput()
@@ -339,7 +339,7 @@ func newOwner(t *testing.T) role {
 	return owner
 }
 
-// in is the URL of a database as this role.
+// in returns the URL with which this role connects to db.
 func (r role) in(db *pgtest.DB) string {
 	database, err := url.Parse(db.URL)
 	if err != nil {
@@ -349,8 +349,7 @@ func (r role) in(db *pgtest.DB) string {
 	return database.String()
 }
 
-// migrated is a database as the migrations make it, without the constraints
-// that the other tests run with.
+// migrated returns a new database to which all migrations have been applied.
 func migrated(t *testing.T) *pgtest.DB {
 	t.Helper()
 	db := pgtest.Empty(t)

@@ -6,7 +6,7 @@
 --
 -- Install:   psql -v ON_ERROR_STOP=1 -f this_file mydb
 -- Use:       GRANT payonce_app TO my_service;  then guard.claim, guard.complete
---            (not needed where payonce sql --role my_service printed this file)
+--            (skip the GRANT if this file came from payonce sql --role my_service)
 -- Manual:    \x  and then  \df+ guard.*
 --
 -- Which pair of functions to use:
@@ -20,15 +20,17 @@
 -- | a request in a transaction that cannot commit a claim      | enter_request | store_request  |
 -- | nothing new: this pair serves the packages of release 0.3  | begin_request | finish_request |
 --
--- Run it as the role that shall own schema guard. That role needs CREATE on the
--- database, or an empty schema guard of its own. If it may not create the role
--- payonce_app, only the owner can use the guard until that role exists and this file
--- has run again. Where schema guard exists, everything is done as its owner, whoever
--- runs the file.
+-- Run this file as the role that will own the schema guard. That role needs CREATE
+-- on the database, or must already own an empty schema guard. If the schema exists,
+-- everything is created as its owner, whoever runs the file.
 --
--- All of it is one transaction. It may run again, it brings an older guard up
--- to this version in place while traffic goes on, it keeps every key, and it
--- refuses to replace a newer version.
+-- The file creates the role payonce_app. If you lack the right to create roles, only
+-- the owner can use the guard. To change that, have the role created and run the file
+-- again.
+--
+-- The file runs in one transaction and is safe to run again. It upgrades an older
+-- guard in place while requests continue, and keeps every key. It refuses to replace
+-- a newer version.
 --
 -- Uninstall: SELECT guard.unschedule_purge();  -- where pg_cron runs the purge
 --            DROP SCHEMA guard CASCADE;        -- with every key and response

@@ -66,8 +66,8 @@ func TestNamesThatCannotBe(t *testing.T) {
 	}
 }
 
-// The file is a single statement. It becomes part of any surrounding transaction,
-// and changes none of that transaction's settings.
+// With NoTransaction, the file is a single statement. It becomes part of any surrounding transaction, and changes none
+// of that transaction's settings.
 func TestInstallInsideAMigration(t *testing.T) {
 	t.Parallel()
 	file := printed(t, Options{NoTransaction: true})

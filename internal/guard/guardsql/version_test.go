@@ -18,7 +18,8 @@ var lastRelease = struct {
 	checksum                    string
 }{26, 14, "66b3f63138146e95"}
 
-// Without a new version, an older package could install its SQL over the changed one.
+// If the guard's SQL has changed since the last release, its version must be raised. Otherwise a package of that
+// release could install its old SQL over the new one.
 func TestChangedSQLHasANewVersion(t *testing.T) {
 	t.Parallel()
 	require.GreaterOrEqual(t, lastRelease.schemaVersion, upgrade.Releases[len(upgrade.Releases)-1].Schema, "update lastRelease")

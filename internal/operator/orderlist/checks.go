@@ -12,8 +12,9 @@ const spreadsheetDigits = 15
 
 var scientific = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
 
-// checkRounding refuses IDs that a spreadsheet has rounded: IDs such as 2.02612E+15, or long numbers that all end in
-// zeros. One in ten IDs ends in a zero by chance, so if only a few IDs end in zeros, it returns only a warning.
+// checkRounding returns an error if a spreadsheet has rounded the IDs. The signs are an ID such as 2.02612E+15, or
+// long numeric IDs that all have only zeros after their 15th digit. One in ten IDs ends in a zero by chance, so fewer
+// than six such zeros in total cause only a warning.
 func checkRounding(ids []string) (warnings []string, err error) {
 	const advice = "export the file again with that column formatted as text"
 	zeros, example, intact := 0, "", false
@@ -42,7 +43,8 @@ var (
 	digitRun        = regexp.MustCompile(`[0-9]+`)
 )
 
-// ResembleAny reports whether an ID has the form of a known one: the same runs of letters, digits and punctuation, and about its length.
+// ResembleAny reports whether any of ids looks like one of the known IDs. Two IDs look alike if they have the same
+// pattern of words, numbers and punctuation, and their lengths differ by at most two.
 func ResembleAny(ids, known []string) bool {
 	type form struct {
 		runs   string

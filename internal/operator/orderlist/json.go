@@ -34,7 +34,7 @@ func (c *collector) readJSON(text string) error {
 	}
 }
 
-// explainJSONError names the line of the fault in the document that begins at start.
+// explainJSONError returns an error with the line number of the syntax error in the JSON document at text[start:].
 func explainJSONError(text string, start int) error {
 	err := json.Unmarshal([]byte(text[start:]), new(any))
 	at := len(text)
@@ -57,8 +57,9 @@ func (c *collector) readDocument(document any, isOneOfMany bool, n int) error {
 	return c.readItem(document, n)
 }
 
-// findLists returns the arrays in a wrapper, such as {"data": {"orders": […]}}. A line of JSON Lines may be an order
-// with arrays of its own, so in such a line only a member named orders counts.
+// findLists returns the arrays in a wrapper object, such as {"data": {"orders": […]}}. If onlyOrders is set, it
+// returns only arrays named "orders". That is for JSON Lines, where the object may be an order with arrays of its own,
+// such as tags.
 func findLists(object map[string]any, onlyOrders bool) (lists [][]any) {
 	for _, name := range slices.Sorted(maps.Keys(object)) {
 		switch value := object[name].(type) {

@@ -1,8 +1,8 @@
-// Package orderlist reads the order IDs that a shop exports for a recovery: a list, a table or JSON.
+// Package orderlist reads the order IDs that a shop exports so that payonce can look for lost payments after a
+// database failure. The file is a list, a table or JSON.
 //
-// A missed ID hides a lost payment, whereas a needless one costs a few queries. So if a file is ambiguous, the
-// result has every possible interpretation (a "reading") and a warning. A file in which an ID could be missed is
-// refused.
+// A missed ID hides a lost payment, whereas a needless one costs a few queries. So if a file is ambiguous, the result
+// has every possible interpretation (a "reading") and a warning. A file in which an ID could be missed is refused.
 package orderlist
 
 import (
@@ -24,7 +24,8 @@ import (
 
 const maxFile = 64 << 20
 
-// orderColumns are the names of a column or a JSON member with order IDs, without case and punctuation.
+// orderColumns lists the names that identify a column or JSON member as holding order IDs. They are in lower case and
+// without punctuation.
 var orderColumns = []string{
 	"orderid", "orderids", "outtradeno", "merchantorderno", "merchantorderid", "商户订单号", "商家订单号", "orderno", "ordernumber", "invoiceno",
 	"订单号", "订单编号",
@@ -99,7 +100,8 @@ func (c *collector) add(cells ...string) []string {
 	return slices.Compact(readings)
 }
 
-// addCell adds a cell that should be one ID, and reports whether it has any.
+// addCell adds the readings of a cell that should hold one ID, and warns if there are several. It reports whether
+// there was at least one.
 func (c *collector) addCell(cell string) bool {
 	readings := c.add(cell)
 	if len(readings) > 1 {

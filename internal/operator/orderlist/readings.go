@@ -18,14 +18,15 @@ func isOrderID(text string) bool {
 func isForeign(r rune) bool { return r < ' ' || r > '~' }
 
 var (
-	// formattedNumber is a whole number with thousands separators, or with zeros as decimals.
+	// formattedNumber matches a whole number that may have thousands separators or zero decimals, such as 100,200.00.
 	formattedNumber = regexp.MustCompile(`^(?:(\d{1,3}(?:(?:[,.' ]\d{2})*[,.' ]\d{3})+)|(\d+))(?:[.,]0{1,2})?$`)
 	spacedNumber    = regexp.MustCompile(`\b\d{1,3}( \d{3})+\b`)
 	notDigit        = regexp.MustCompile(`\D`)
 )
 
 // listReadings returns the IDs that a cell may stand for. An ID may contain any printable ASCII character, so the
-// cell itself is one of them. The others are its words, also without a label, a number sign or a number's formatting.
+// whole cell is one candidate. Each word in the cell is another, both as written and without a leading # or number
+// formatting. For example, "Order: #100,200" also yields 100200.
 func listReadings(cell string) []string {
 	cell = unquoteCell(cell)
 	if isOrderID(cell) && !strings.ContainsFunc(cell, func(r rune) bool { return !isAlphanumeric(r) && r != '-' && r != '_' }) {
@@ -58,7 +59,7 @@ func isAlphanumeric(r rune) bool {
 	return !isForeign(r) && (unicode.IsLetter(r) || unicode.IsDigit(r))
 }
 
-// unquoteCell removes what keeps a spreadsheet from reading a cell as a number: ="1", `1, '1 or a tab.
+// unquoteCell removes the marks that exports add so that spreadsheets keep a number as text: ="1", `1, '1 or a tab.
 func unquoteCell(cell string) string {
 	cell = strings.TrimSpace(cell)
 	for _, quotes := range [][2]string{{`="`, `"`}, {"'", "'"}, {"`", ""}} {

@@ -11,21 +11,23 @@ import (
 )
 
 const (
-	// headerLines is how far down a header may be. Providers' exports begin with a few lines of description.
+	// headerLines is how many lines are searched for the header. Providers' exports begin with a few lines of
+	// description.
 	headerLines = 20
-	// separators are ordered by how unlikely they are within a cell.
+	// separators are tried in this order. The first is the least likely to occur inside a cell.
 	separators = "\t|;,"
 	digits     = "0123456789"
 )
 
 var (
-	// decoration is a line of psql, mysql, Excel or Markdown that has no data.
+	// decoration matches a line without data, such as a table border or a row count in the output of psql, mysql,
+	// Excel or Markdown.
 	decoration = regexp.MustCompile("^\\s*([-+|: ]{3,}|\\(\\d+ (rows?|行记录)\\)|sep=.|```[a-z]*)?\\s*$")
 	// remark matches a comment line before or after a provider's table, but not an ID such as #1001 or #A17.
 	remark = regexp.MustCompile(`^#(\D*$|[^!-~]|-)`)
 )
 
-// readTable reads the columns with a known name, or else every cell.
+// readTable reads the columns whose names are in orderColumns. If it finds no such header, it reads every cell.
 func (c *collector) readTable(lines []string) error {
 	for at, line := range lines[:min(len(lines), headerLines)] {
 		separator := findSeparator(line)
@@ -61,7 +63,8 @@ func (c *collector) addLine(line string) bool {
 type table struct {
 	header    []string
 	separator rune
-	// inSummary means that the totals of a provider's bill have begun, which have a header of their own.
+	// inSummary is true in the totals section at the end of a provider's statement. That section has its own header
+	// and no order IDs.
 	inSummary bool
 }
 
