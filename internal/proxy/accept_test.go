@@ -15,8 +15,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Whatever a client sends in Accept-Encoding, it gets a coding only if it has
-// said that it accepts it.
+// For any Accept-Encoding header, a content coding counts as accepted only if the header allows it.
 func TestAcceptedCodings(t *testing.T) {
 	t.Parallel()
 	space := rapid.SampledFrom([]string{"", " ", "\t "})
@@ -55,8 +54,8 @@ func TestAcceptedCodings(t *testing.T) {
 	})
 }
 
-// A body that was compressed with any codings is decoded unchanged. Any other
-// body is either refused or decoded, and nothing panics.
+// Decoding restores the original body for any combination of codings. A body with the wrong Content-Encoding causes no
+// panic, and does not grow beyond the limit.
 func TestUnpackAnything(t *testing.T) {
 	t.Parallel()
 	pack := map[string]func(io.Writer) io.WriteCloser{

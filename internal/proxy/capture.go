@@ -17,8 +17,8 @@ import (
 	"github.com/payonce/payonce/internal/httpserver"
 )
 
-// alwaysStored are the headers that every replay has. Without the CORS headers, a browser hides the response from
-// the page.
+// alwaysStored are the response headers that are stored for replay on every route. They include the CORS headers,
+// without which a browser would hide the replay from the page.
 var alwaysStored = []string{
 	"Content-Type", "Content-Encoding", "Content-Disposition", "Content-Language", "Content-Location", "Content-Range",
 	"Location", "Etag", "Last-Modified", "Link", "Allow", "Vary",
@@ -48,8 +48,8 @@ func capture(body io.Reader, expected, limit int64) (read []byte, whole bool, er
 	return buffer.Bytes(), int64(buffer.Len()) <= limit, nil
 }
 
-// isTruncated detects truncation in a response that ends only when its connection closes. Detection is possible
-// only for JSON and compressed content.
+// isTruncated reports whether a response was cut off. It is for a response with no length and no chunks, which ends
+// when its connection closes. There, truncation can be detected only in JSON or compressed content.
 func isTruncated(response *http.Response, body []byte) bool {
 	if response.ContentLength >= 0 || len(response.TransferEncoding) > 0 || len(body) == 0 {
 		return false
@@ -66,7 +66,7 @@ func isTruncated(response *http.Response, body []byte) bool {
 	return errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// restoreBody restores the part of a response's body that capture has read.
+// restoreBody puts the bytes that capture has read back into the response, so that the client gets the whole body.
 func restoreBody(response *http.Response, read []byte, whole bool) {
 	rest := response.Body
 	if !whole {
@@ -97,7 +97,7 @@ func (r *Rule) stored(response *http.Response, body []byte) guard.Response {
 	return guard.Response{Status: response.StatusCode, Headers: headers, Body: body}
 }
 
-// tombstone returns the problem response that is stored for retries when the upstream's response is too large to
+// tombstone returns the error response (answer_not_stored) that retries get if the upstream's response is too large to
 // store.
 func (r *Rule) tombstone(response *http.Response) (guard.Response, error) {
 	gone := answerNotStored.Detail(fmt.Sprintf("The work was done, and the service responded with status %d. The response was larger "+
@@ -144,7 +144,8 @@ func disableSniffing(header http.Header) {
 	}
 }
 
-// toText converts a header's bytes to JSON text as ISO 8859-1 (RFC 9110, section 5.5). fromText reverses it.
+// toText decodes a header value as ISO 8859-1 (RFC 9110, section 5.5), so that any bytes can be stored as a JSON
+// string. fromText reverses it.
 func toText(value string) string {
 	text, err := charmap.ISO8859_1.NewDecoder().String(value)
 	if err != nil {

@@ -10,8 +10,7 @@ import (
 
 var unknown = want{status: 409, code: "outcome_unknown", header: map[string]string{"Retry-After": "60"}}
 
-// doubtCases test what happens after work is left in doubt, and after a holder
-// dies.
+// doubtCases test what happens after a key is left in doubt, or after the request that holds it loses its lease.
 func doubtCases() map[string]conformance {
 	lost := reaction{cut: true}
 	firstLost := want{status: 502, code: "outcome_unknown", header: map[string]string{"Retry-After": "1"}}

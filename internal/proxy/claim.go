@@ -9,15 +9,15 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// lockWait is a little more than the time for which open_request waits for a lock.
+// lockWait is a little longer than the lock_timeout of the SQL function guard.open_request.
 const lockWait = 400 * time.Millisecond
 
 // claim claims the attempt's key. If the database's response is lost, the claim may have been made anyway, so it is
 // cancelled in the background. Otherwise a retry would find the key in doubt although nothing ran.
 func (p *Proxy) claim(ctx context.Context, attempt *guard.Attempt) (guard.Result, error) {
 	result, err := attempt.Open(ctx, p.claims.For(attempt.Key))
-	// Each call waits only briefly for a lock, such as a migration's, so it is retried. The retries stop once too
-	// little time is left for another lock timeout, because a call that hits the deadline has an unknown result.
+	// A claim gives up quickly if it has to wait for a lock, such as a migration's, so retry it. Stop when the next
+	// wait could run past the deadline, because a call that hits the deadline has an unknown result.
 	for deadline, _ := ctx.Deadline(); postgres.IsLockTimeout(err) && time.Until(deadline) > lockWait; {
 		result, err = attempt.Open(ctx, p.claims.For(attempt.Key))
 	}
@@ -27,8 +27,8 @@ func (p *Proxy) claim(ctx context.Context, attempt *guard.Attempt) (guard.Result
 	return result, err
 }
 
-// retryInBackground repeats a database call that got no result, for at most the length of a lease. The client does not
-// wait for it.
+// retryInBackground runs call in the background if err is a retryable database error. It repeats the call until it
+// succeeds, for at most the length of a lease. The client does not wait for it.
 func (p *Proxy) retryInBackground(ctx context.Context, err error, attempt *guard.Attempt, call func(context.Context) error) {
 	if !postgres.IsRetryable(err) {
 		return
@@ -57,8 +57,8 @@ func (x *exchange) complete(response guard.Response) (result guard.Result, err e
 	return result, err
 }
 
-// release reports that this attempt had no effect. If the key was taken over from an earlier attempt, the guard keeps
-// it in doubt, because that attempt may have had an effect.
+// release frees the key, because this attempt had no effect. If the key was taken over from an earlier attempt, the
+// guard keeps it in doubt instead, because that attempt may have had an effect.
 func (x *exchange) release() {
 	x.info.Outcome = "released"
 	if x.attempt.Recovered {
@@ -80,7 +80,8 @@ func (x *exchange) abandon() {
 	}
 }
 
-// abandonIfOpen ends a claim that a panic would otherwise leave held.
+// abandonIfOpen leaves the key in doubt if the claim has not ended yet. It is deferred, so that a panic does not leave
+// the key held.
 func (x *exchange) abandonIfOpen() {
 	if !x.lease.Ended() {
 		x.abandon()

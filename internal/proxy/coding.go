@@ -20,7 +20,8 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// maxCodings bounds the memory that a header can demand: each coding needs a decoder with its own buffers.
+// maxCodings limits how many codings a Content-Encoding header may list. Each coding needs a decoder with its own
+// buffers, so a long list could exhaust memory.
 const maxCodings = 3
 
 // unpack decodes content codings, which are listed in the order in which they were applied (RFC 9110, section
@@ -55,9 +56,10 @@ func unpack(codings string, body []byte) (io.Reader, error) {
 	return content, nil
 }
 
-// inflate decodes deflate in the zlib format, or without the zlib header, as some services send it.
+// inflate decodes the deflate coding. It accepts both the standard zlib format and the raw form that some services
+// send.
 func inflate(packed *bufio.Reader) (io.Reader, error) {
-	const method, window = 0x0f, 8 // of the first byte, in a zlib header
+	const method, window = 0x0f, 8 // in a zlib header, the low four bits of the first byte are 8
 	if head, err := packed.Peek(2); err == nil && head[0]&method == window && (int(head[0])<<8|int(head[1]))%31 == 0 {
 		return zlib.NewReader(packed)
 	}
@@ -70,8 +72,8 @@ func codingName(name string) string {
 	return strings.TrimPrefix(name, "x-") // x-gzip is gzip
 }
 
-// accepts reports whether a client accepts all of these codings. A client without Accept-Encoding accepts none,
-// because few such clients decompress.
+// accepts reports whether a client accepts all of these codings. A client that sends no Accept-Encoding is assumed to
+// accept none, because such clients rarely decompress.
 func accepts(header http.Header, codings string) bool {
 	weights := map[string]float64{"identity": 1, "": 1}
 	for element := range strings.SplitSeq(strings.Join(header.Values("Accept-Encoding"), ","), ",") {

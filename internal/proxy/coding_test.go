@@ -115,8 +115,8 @@ func codingCases() map[string]conformance {
 	return cases
 }
 
-// The released proxy hashed a compressed body without decoding it. Those keys
-// are still replayed to a client that sends the same bytes.
+// An earlier version of the proxy hashed a compressed request body without decoding it. A key stored by that version
+// is still replayed to a client that sends the same bytes.
 func TestCompressedRequestOfTheReleasedProxy(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t, routes)

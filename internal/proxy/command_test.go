@@ -53,9 +53,9 @@ func conformanceOfCommand(t *testing.T, program string) {
 // process is a running `payonce proxy`.
 type process struct {
 	command *exec.Cmd
-	// log has the lines that it logged, and is closed when it has ended.
+	// log delivers the process's log lines, and is closed when its output ends.
 	log chan map[string]any
-	// stderr is where the lines come from.
+	// stderr is the pipe from which the log lines are read.
 	stderr io.Closer
 }
 
@@ -94,7 +94,7 @@ func (s *setup) start(program, upstreamURL, routes string, flags ...string) *pro
 	return it
 }
 
-// logged waits for a message.
+// logged waits for a log line with the given message, and returns it.
 func (p *process) logged(t *testing.T, message string) map[string]any {
 	t.Helper()
 	for late := time.After(patience); ; {

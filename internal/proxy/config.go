@@ -69,9 +69,11 @@ type Rule struct {
 	Guard Mode `yaml:"guard"`
 	// KeyTTL is how long a response is replayed. It is at least Lease and at most 3650 days.
 	KeyTTL time.Duration `yaml:"key_ttl"`
-	// Lease is how long a claim outlives a dead proxy, at most one day. It is extended while the upstream works.
+	// Lease is how long a key stays claimed after its proxy dies, and is at most one day. A running proxy keeps
+	// extending the lease while it waits for the upstream.
 	Lease time.Duration `yaml:"lease"`
-	// Timeout bounds the upstream request until its response is complete or exceeds AnswerLimit.
+	// Timeout limits how long the upstream may take to send its whole response. Once a response exceeds AnswerLimit,
+	// the rest of it has no time limit.
 	Timeout time.Duration `yaml:"timeout"`
 	// Wait is how long a duplicate waits for the request that holds its key, before it gets 409.
 	Wait time.Duration `yaml:"wait"`
@@ -80,8 +82,8 @@ type Rule struct {
 	FingerprintFields []string    `yaml:"fingerprint_fields"`
 
 	Scope Scope `yaml:"scope"`
-	// Anonymous lets requests with neither the scope's header nor a cookie share
-	// one scope.
+	// Anonymous accepts requests that do not identify their caller, meaning that they have neither the scope's header
+	// nor a cookie. All such requests share one scope.
 	Anonymous bool `yaml:"anonymous"`
 
 	// StoreHeaders are stored in addition to the default headers.
@@ -109,7 +111,7 @@ type Route struct {
 
 // Config is the content of a routes file.
 type Config struct {
-	// Service keeps the keys of several proxied services in one database apart.
+	// Service names the upstream. The name is part of every scope, so several services can share one database.
 	Service string `yaml:"service"`
 	// PreserveHost forwards the client's Host header.
 	PreserveHost bool `yaml:"preserve_host"`
@@ -143,7 +145,8 @@ func ParseConfig(content []byte) (Config, error) {
 	if foreign == nil {
 		return parse(text)
 	}
-	// If non-ASCII bytes occur only in comments, the file means the same in any encoding.
+	// The file is not UTF-8, which is harmless if its non-ASCII bytes occur only in comments. To find out, replace
+	// those bytes in two different ways, and check that both versions parse to the same result.
 	config, err := parse(replaceNonASCII(text, 'x'))
 	other, otherErr := parse(replaceNonASCII(text, 'y'))
 	if fmt.Sprint(err) != fmt.Sprint(otherErr) || !reflect.DeepEqual(config, other) {
@@ -171,14 +174,15 @@ func parse(text []byte) (Config, error) {
 		return Config{}, fmt.Errorf("read the routes file: %w", textfile.ExplainYAML(text, err))
 	}
 	if known == nil {
-		// A failed deployment can leave an empty file. Using the defaults would change the scopes, so retries would pay
-		// again.
+		// Reject an empty file, which a failed deployment can leave behind. Falling back to the defaults could change
+		// the scopes, and a retry would then miss its key and pay again.
 		return Config{}, errors.New("read the routes file: it is empty; write {} to use the defaults")
 	}
 	if err := strict.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
 		return Config{}, errors.New("read the routes file: it has more than one YAML document")
 	}
-	// All names are valid. Decode again on top of the defaults, so that each route inherits them.
+	// The strict pass has ruled out unknown settings. Decode again on top of the defaults, so that each route inherits
+	// them.
 	var lines struct {
 		Defaults yaml.Node   `yaml:"defaults"`
 		Routes   []yaml.Node `yaml:"routes"`
@@ -234,7 +238,8 @@ func (r *Route) check() error {
 	return r.Rule.check()
 }
 
-// pathPattern returns the regular expression for a path. mux panics if the path has capturing groups of its own.
+// pathPattern returns the regular expression for a route's path. It turns a panic into an error, because the mux
+// router panics if the path contains a capturing group.
 func pathPattern(path string) (pattern string, err error) {
 	defer func() {
 		if wrong := recover(); wrong != nil {

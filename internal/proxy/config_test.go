@@ -20,7 +20,7 @@ func TestConfigDefaults(t *testing.T) {
 	require.Equal(t, proxy.DefaultConfig(), config)
 }
 
-// The same file, as editors on Windows save it.
+// A routes file is read correctly in the encodings that editors on Windows use.
 func TestRoutesInOtherEncodings(t *testing.T) {
 	t.Parallel()
 	const text = "# 支付\nservice: shop\n"
@@ -47,7 +47,7 @@ func TestRoutesInOtherEncodings(t *testing.T) {
 	require.ErrorContains(t, err, "line 2: the text is not UTF-8 but looks like GBK")
 }
 
-// A route begins as a copy of the defaults, and changes only itself.
+// A route inherits the defaults. Its own settings affect neither the defaults nor other routes.
 func TestRoutesInherit(t *testing.T) {
 	t.Parallel()
 	config, err := proxy.ParseConfig([]byte(`

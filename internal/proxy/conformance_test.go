@@ -11,14 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// step is one thing that happens in a case: a request unless operator or letGo
-// is set. The method is POST, the path /pay, the key the case's name.
+// step is one action in a test case. It sends a request, unless operator, letGo or collect is set. By default the
+// request is POST /pay, with the case's name as its idempotency key.
 type step struct {
 	method, path, body string
 	// header has additional headers. An "Idempotency-Key" entry without a value
 	// sends no key.
 	header http.Header
-	// raw is sent to the socket instead; KEY in it stands for the case's name.
+	// raw, if set, is written to the socket as the whole request. KEY in it is replaced with the case's name.
 	raw string
 	// done means that the client stops sending after raw.
 	done bool
@@ -124,8 +124,8 @@ func (u *upstream) arrived(name string) chan struct{} {
 	return u.arrive[name]
 }
 
-// performed retries a step, as clients do, while an earlier request is still
-// running, unless the step expects that conflict.
+// performed sends a step's request. Like a real client, it retries while the response is key_in_progress, unless the
+// step expects that response.
 func (s *setup) performed(ctx context.Context, name string, step step) (answer, error) {
 	got, err := s.perform(ctx, name, step)
 	for until := time.Now().Add(patience); got.code() == "key_in_progress" && step.want.code != "key_in_progress" &&

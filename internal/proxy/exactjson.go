@@ -22,8 +22,9 @@ const (
 	leastNormal = 0x1p-1022
 )
 
-// parseExactJSON parses JSON, but rejects what parsers may round or drop (RFC 7493): a duplicate name, a number of more
-// than 15 digits, and invalid UTF-8. Otherwise two different amounts could share a canonical form.
+// parseExactJSON parses JSON, but rejects anything that a parser may round or drop (RFC 7493): duplicate names,
+// numbers of more than 15 digits, and invalid UTF-8. Otherwise requests with two different amounts could get the same
+// fingerprint.
 func parseExactJSON(body []byte) (any, error) {
 	if !utf8.Valid(body) {
 		return nil, errNotExact

@@ -71,8 +71,8 @@ func (x *exchange) run(body []byte) {
 	reverse.ServeHTTP(x.w, withBody(x.r.WithContext(x.sent.watch(ctx)), body))
 }
 
-// withBody restores the buffered body. It drops the headers for an HTTP/2 upgrade or an expectation, which concern
-// only the client and the proxy.
+// withBody gives the request its buffered body back. It also drops the Expect and HTTP/2 upgrade headers, which
+// concern only the connection between the client and the proxy.
 func withBody(r *http.Request, body []byte) *http.Request {
 	r.Header = r.Header.Clone()
 	for _, name := range []string{"Upgrade", "Http2-Settings", "Expect"} {
@@ -130,9 +130,9 @@ func (x *exchange) handleResponse(response *http.Response) error {
 	}
 	restoreBody(response, body, whole)
 	if !whole {
-		// The claim has ended, and only the client's download remains. Marking the length as unknown makes
-		// ReverseProxy flush each part at once, so the client gets everything that arrived if the upstream breaks off.
-		// The Content-Length header is still sent.
+		// The response is too large to buffer, so the rest is streamed to the client. Marking its length as unknown
+		// makes ReverseProxy flush each part immediately. If the upstream breaks off, the client then has everything
+		// that arrived. The Content-Length header is still sent.
 		response.ContentLength = -1
 		x.timer.Stop()
 		context.AfterFunc(x.r.Context(), func() { x.stop(x.r.Context().Err()) })
@@ -140,7 +140,7 @@ func (x *exchange) handleResponse(response *http.Response) error {
 	return nil
 }
 
-// store stores the response, or a tombstone if it is too large.
+// store stores the response for replay. If the response is too large, it stores an error response instead.
 func (x *exchange) store(response *http.Response, body []byte, whole bool) error {
 	stored := x.rule.stored(response, body)
 	if !whole {
@@ -189,7 +189,7 @@ func (x *exchange) handleError(w http.ResponseWriter, _ *http.Request, err error
 	x.unknown(late)(w)
 }
 
-// unknown returns the response for a request whose result is unknown.
+// unknown returns a function that writes the outcome_unknown response. late means that the cause was a timeout.
 func (x *exchange) unknown(late bool) func(w http.ResponseWriter) {
 	kind := outcomeUnknownBroke
 	if late {

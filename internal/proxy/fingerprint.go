@@ -26,9 +26,9 @@ func requestPath(r *http.Request) string {
 	return path
 }
 
-// fingerprint hashes what a retry must repeat: the query, and the body or the part that the rule selects. With Raw
-// and no query it is the SHA-256 of the body. A body is always compared as Raw if it is not JSON, is ambiguous
-// JSON, or has none of the selected fields.
+// fingerprint hashes the parts of a request that a retry must repeat: the query string and the body. The rule may
+// select only some JSON fields of the body. With the mode Raw and no query string, the result is the body's SHA-256.
+// The other modes fall back to Raw if the body is not JSON, is ambiguous JSON, or has none of the selected fields.
 func (r *Rule) fingerprint(request *http.Request, body []byte) []byte {
 	form, query := "", request.URL.RawQuery
 	body = removeBoundary(request.Header.Get("Content-Type"), body)
@@ -73,11 +73,12 @@ func (r *Rule) canonical(body []byte) ([]byte, error) {
 	return canonical, nil
 }
 
-// errNoField prevents all bodies without the selected fields from sharing one fingerprint.
+// errNoField makes fingerprint compare the raw body. Otherwise all bodies that lack the selected fields would have the
+// same fingerprint.
 var errNoField = errors.New("the body has none of the fingerprint_fields")
 
-// selectFields returns an object of the fields that are present, keyed by their pointers. A missing field differs from a
-// null one.
+// selectFields returns a JSON object that maps each pointer to its value. A missing field is left out, so that it
+// differs from a null one.
 func selectFields(value any, pointers []string) ([]byte, error) {
 	fields := map[string]any{}
 	for _, text := range pointers {

@@ -14,8 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// A gRPC service behind the proxy works where it is not guarded: calls, errors,
-// which come in trailers, and streams.
+// gRPC works through the proxy on an unguarded route. This includes streams, and errors, which gRPC sends in trailers.
 func TestUnguardedGRPC(t *testing.T) {
 	t.Parallel()
 	s := newService(t)

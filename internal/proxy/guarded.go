@@ -23,7 +23,8 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 	info := httpserver.InfoOf(r.Context())
 	info.Scope, info.KeyHash = request.Scope, httpserver.ShortHash(request.Key)
 
-	// A client's disconnect must not cancel the call and leave a claim that nobody holds.
+	// A client's disconnect must not cancel the database call, because the key could end up claimed with no request
+	// working on it.
 	ctx := context.WithoutCancel(r.Context())
 	attempt := &guard.Attempt{Request: request, Recovers: rule.UpstreamIdempotent, Lease: rule.Lease, TTL: rule.KeyTTL}
 	claim, err := p.claimOrWait(r, rule.Wait, func() (guard.Result, error) {
@@ -34,8 +35,8 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 		if err != nil || claim.Outcome != guard.Mismatch || r.Header.Get("Content-Encoding") == "" {
 			return claim, err
 		}
-		// An earlier release hashed the compressed body, so try that hash too. It needs a separate call, because the
-		// downstream key depends on which hash matches.
+		// The key may have been stored by an earlier version of the proxy, which hashed the body without decompressing
+		// it. Try that hash too. This is a separate call, because downstreamKey must use the hash that matched.
 		attempt.Hash = rule.fingerprint(r, body)
 		return p.claim(bounded, attempt)
 	})
@@ -49,7 +50,8 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 		respondWithoutClaim(w, r, claim)
 		return
 	}
-	// The metrics count a key in doubt as a takeover that ends at once.
+	// In the metrics, a request that finds its key in doubt counts as a claim that takes the key over and ends
+	// immediately.
 	p.metrics.Claim(metrics.Proxied, string(guard.Claimed))
 	if claim.Recovered {
 		p.metrics.TakeOver(metrics.Proxied, metrics.Request)
@@ -123,8 +125,9 @@ func refuseStream(r *http.Request) *httpserver.Problem {
 	return &refused
 }
 
-// acceptsOnlyEventStream reports whether a client accepts only server-sent events. Other clients are served, and if the
-// upstream streams to them, the stream is stored whole or not at all.
+// acceptsOnlyEventStream reports whether a client accepts nothing but server-sent events. A client that also accepts
+// other types is not refused. If the upstream sends it a stream anyway, the stream is buffered and stored like any
+// other response.
 func acceptsOnlyEventStream(accept []string) bool {
 	streams := 0
 	types := strings.Split(strings.Join(accept, ","), ",")

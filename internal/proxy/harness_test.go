@@ -45,7 +45,7 @@ type reaction struct {
 	raw string
 	// cut closes the connection afterwards. reset does so with a TCP reset.
 	cut, reset bool
-	// hold waits until the test lets go, before anything is written.
+	// hold delays the response until the test calls letGo.
 	hold bool
 }
 
@@ -148,7 +148,7 @@ type setup struct {
 	client   *http.Client
 	// url and address are the proxy's.
 	url, address string
-	// handler is nil where the proxy is a process of its own.
+	// handler is nil if the proxy runs in a separate process.
 	handler *proxy.Proxy
 	tracing *tracing.Tracing // nil: none
 	// tune, if set, changes the configuration of the proxy's database pool.
@@ -200,8 +200,8 @@ func (s *setup) serve(upstreamURL, routes string, log *slog.Logger) {
 	s.url, s.address = server.URL, server.Listener.Addr().String()
 }
 
-// newClient returns a client that follows no redirects, decompresses no bodies
-// and never resends a request, which net/http does on a reused connection.
+// newClient returns a client that follows no redirects and decompresses no bodies. It also reuses no connections,
+// because net/http may resend a request on a reused connection.
 func newClient(t *testing.T) *http.Client {
 	t.Helper()
 	transport := &http.Transport{DisableCompression: true, DisableKeepAlives: true}
@@ -299,7 +299,8 @@ func (s *setup) inspect(name string) (scope, state string, fence int64) {
 	return scope, state, fence
 }
 
-// operate does what an operator does to the key of a case.
+// operate performs the named action on a case's key. An action either resolves the key as an operator would, or lets
+// time pass.
 func (s *setup) operate(name, what string) {
 	s.t.Helper()
 	scope, _, fence := s.inspect(name)

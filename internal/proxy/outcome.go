@@ -28,7 +28,7 @@ func (m *Action) UnmarshalYAML(node *yaml.Node) error {
 	return oneOf(node, "an end", *m, Store, Release, InDoubt)
 }
 
-// These are the results without a complete response.
+// These are the ways in which an upstream request can end without a complete response.
 const (
 	// notSent means that no byte of the request was sent. Routes cannot override its action.
 	notSent = "not sent"
@@ -43,8 +43,8 @@ type end struct {
 	action  Action
 }
 
-// ends maps each response to its action, and the first match applies. The action depends on whether the work may have
-// been done, which the status class alone does not show.
+// ends lists the default action for each upstream status, and the first match applies. The action depends on whether
+// the work may have been done, so some statuses differ from the rest of their class.
 var ends = []end{
 	{"307", is(http.StatusTemporaryRedirect), Release},
 	{"308", is(http.StatusPermanentRedirect), Release},
@@ -75,8 +75,9 @@ func isBusy(status int, header http.Header) bool {
 	return status == http.StatusServiceUnavailable && header.Get("Retry-After") != ""
 }
 
-// classifyResponse returns the action for a complete response: the route's setting for the status, then for its
-// class, then the default. A status outside 200 to 599 leaves the key in doubt.
+// classifyResponse returns the action for a complete response. It prefers the route's setting for the exact status,
+// then the route's setting for the status class, then the default in ends. A status outside 200 to 599 leaves the key
+// in doubt.
 func (r *Rule) classifyResponse(status int, header http.Header) Action {
 	for _, name := range []string{strconv.Itoa(status), strconv.Itoa(status/100) + "xx"} {
 		if action, ok := r.Ends[name]; ok {

@@ -288,9 +288,9 @@ func TestRefundedPaymentWasPaid(t *testing.T) {
 	require.Equal(t, sgd(1000), asked.Paid)
 }
 
-// FF-51: a payment that differs from the request is reported as a success with an amount
-// other than the order's, whatever amount 2C2P reports, so that the caller opens a case.
-// A late payment counts as paid.
+// Some codes say that the buyer paid, but not as requested. The adapter then reports a success whose amount never
+// equals the order's, so that the caller opens a case. If 2C2P gives the order's amount or an unreadable one, the
+// adapter reports zero. A late payment counts as a normal payment (FF-51 in docs/reference/fault-patterns.md).
 func TestQueryOfAPaymentThatIsNotAsAsked(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -310,8 +310,8 @@ func TestQueryOfAPaymentThatIsNotAsAsked(t *testing.T) {
 	}
 }
 
-// If 2C2P itself does not know a payment's outcome, the payment needs review once its
-// page has expired. A query that was rejected or got no response is repeated instead.
+// If 2C2P still does not know a payment's outcome after an hour, Close reports a payment of amount zero, which opens a
+// case. If the query itself is rejected or its response is unreadable, the charge just stays in doubt.
 func TestUnclearPaymentIsForAPersonInTheEnd(t *testing.T) {
 	t.Parallel()
 	old := trade("order1", 1000)
@@ -371,8 +371,8 @@ func TestPageEndsWithTheOrder(t *testing.T) {
 	require.Equal(t, "5009", provider.Query(t.Context(), trade("order1", 1000)).Code)
 }
 
-// The simulator accepts amounts as documented: payment amounts have no decimals for IDR,
-// and maintenance amounts have two decimals for every currency.
+// The adapter formats amounts as 2C2P documents, which the simulator enforces. A payment in IDR has no decimals, and a
+// refund has two decimals even in a currency that has none.
 func TestAmountsAsDocumented(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)

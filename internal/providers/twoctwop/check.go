@@ -18,8 +18,8 @@ const unusedReference = "payonce0check0nobodys0invoice"
 // portal is where a merchant finds the keys (reference-jwt-with-key).
 const portal = "2C2P's merchant portal, Account, Options"
 
-// Check implements psp.Checker. It queries a payment that does not exist, and its refunds. This tests both the secret
-// key and the RSA keys.
+// Check implements psp.Checker. It queries a payment that does not exist, which tests the secret key. It then queries
+// that payment's refunds, which tests the RSA keys.
 func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	var troubles []psp.Trouble
 	if p.mixesEnvironments() {

@@ -29,10 +29,10 @@ const (
 	codeChargebackFailed   = "4132"
 	// codeLate is a payment that was made after the page had expired.
 	codeLate = "5017"
-	// codeConverted is payonce's own code for a refund of a payment that 2C2P converted.
+	// codeConverted is payonce's own code. It rejects the refund of a payment that 2C2P converted to another currency.
 	codeConverted = "payonce_converted_payment"
 
-	// The result codes of payment maintenance have two digits.
+	// The payment maintenance API, which handles refunds and voids, has two-digit result codes.
 	resultSuccess         = "00"
 	resultStatusInvalid   = "12"
 	resultNoTransaction   = "16"
@@ -40,8 +40,9 @@ const (
 	resultAllRefunded     = "49"
 )
 
-// mismatchCodes mean that the buyer paid, but not as requested: too much, too little, in part, or with a
-// conditional approval. The paid amount is undocumented, so these need review (response-code-payment).
+// mismatchCodes mean that the buyer paid, but not as requested: too much, too little, in part, or with a conditional
+// approval (response-code-payment). 2C2P does not document which amount it reports with these codes, so a person must
+// review the payment.
 var mismatchCodes = []string{"4008", "4010", "4011", "4016", "5015", "5016"}
 
 // pageEnded are the failure codes after which the buyer cannot try again on the page.
@@ -53,8 +54,9 @@ var blamedFields = map[string]string{"9009": "amount", "9010": "currency", "9058
 // lowBalance lists the codes that reject a refund until the merchant's balance suffices.
 var lowBalance = []string{"46", "48"}
 
-// outcomes holds what a code means in a payment token response, in a status query or webhook, and in the response to a
-// refund or void. The zero value, in doubt, applies where the code is not documented for that operation.
+// outcomes holds a code's meaning in three places: token for a payment token response, payment for a status query or
+// webhook, and refund for the response to a refund or void. Where 2C2P does not document the code, the field is left
+// unset, which means psp.InDoubt.
 type outcomes struct{ token, payment, refund psp.Verdict }
 
 // codes classifies the response codes. An unlisted code is in doubt.
@@ -132,7 +134,7 @@ var codes = map[string]outcomes{
 
 	codeNotFound: {payment: psp.NotFound},
 
-	// Payments that were refused or given up: no money moved.
+	// The payment was declined or abandoned, so no money moved.
 	codeCancelled: {payment: psp.Terminal},
 	"0004":        {payment: psp.Terminal},
 	"4001":        {payment: psp.Terminal},
@@ -271,7 +273,7 @@ var codes = map[string]outcomes{
 	"9042": {token: psp.Transient},
 	"9900": {token: psp.Transient},
 
-	// Payment maintenance succeeded, is in progress, or has an unknown outcome.
+	// The refund or void succeeded, is in progress, or has an unknown outcome.
 	resultSuccess: {refund: psp.Succeeded},
 	"42":          {refund: psp.Pending},
 	"29":          {},
@@ -308,7 +310,7 @@ var codes = map[string]outcomes{
 	"54":                  {refund: psp.Terminal},
 	"97":                  {refund: psp.Terminal},
 
-	// Payment maintenance rejected the request before processing it.
+	// The refund or void was rejected before processing. A retry may succeed.
 	"03": {refund: psp.Transient},
 	"13": {refund: psp.Transient},
 	"14": {refund: psp.Transient},

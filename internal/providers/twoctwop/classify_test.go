@@ -38,8 +38,8 @@ func TestRefusedForNow(t *testing.T) {
 	}
 }
 
-// No code that describes a payment's state is transient, because a payment that
-// may have been made must not be retried.
+// No code about a payment's state is classified as Transient. That would allow a retry, although the payment may have
+// been made.
 func TestOnlyTheGateIsTransient(t *testing.T) {
 	t.Parallel()
 	for code, means := range codes {

@@ -15,13 +15,13 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// ParseNotification implements psp.Provider. A payment webhook is a token signed with the merchant's secret
-// key (api-payment-response-backend). A refund webhook is signed and encrypted like a payment maintenance
-// response. Every authentic webhook is accepted whatever its code, because 2C2P documents no retries.
+// ParseNotification implements psp.Provider. A payment webhook is a JWT signed with the merchant's secret key
+// (api-payment-response-backend). A refund webhook is signed and encrypted with the RSA keys, like the response to a
+// refund. An authentic webhook is accepted whatever its code, because 2C2P may never send it again.
 //
-// An invoice may have several attempts, each with its own tranRef. The payment has the key
-// 2c2p:{invoiceNo}:{tranRef}. Other events add the response code, so that a payment is not dropped as a
-// duplicate of an earlier pending event.
+// The buyer may try several times to pay one invoice, and each try has its own tranRef. A successful payment has the
+// de-duplication key webhook:2c2p:{invoiceNo}:{tranRef}. Other events append their response code, so that the payment
+// is not dropped as a duplicate of an earlier pending event.
 func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []byte) (psp.Notification, error) {
 	if sealed, ok := bytes.CutPrefix(body, []byte(refundNotification)); ok {
 		return p.refundEvent(ctx, string(sealed))
@@ -49,7 +49,7 @@ func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []
 	if m.RespCode != codeSuccess {
 		n.Key += ":" + m.RespCode
 	}
-	// A payment without a readable amount needs review.
+	// If the amount is unreadable or unreliable, Money stays zero, so that a person reviews the payment.
 	amount, err := m.money()
 	readable := err == nil && amount.Amount > 0
 	if readable && !slices.Contains(mismatchCodes, m.RespCode) {
@@ -72,8 +72,8 @@ func isDispute(event psp.Event) bool {
 	return event == psp.EventDisputeOpened || event == psp.EventDisputeWon
 }
 
-// refreshDispute queries a chargeback's current state, because a webhook has no timestamp. If the query
-// fails, the webhook is used as it is, because 2C2P may not send it again.
+// refreshDispute queries a chargeback's current state, because a webhook has no timestamp and may be out of date. If
+// the query fails, the webhook is used as it is, because 2C2P may not send it again.
 func (p *Provider) refreshDispute(ctx context.Context, n psp.Notification) psp.Notification {
 	queriedAt := clock.Now()
 	if current, err := p.inquire(ctx, n.Number); err == nil && isDispute(eventOf(current.RespCode)) {
@@ -82,9 +82,9 @@ func (p *Provider) refreshDispute(ctx context.Context, n psp.Notification) psp.N
 	return n
 }
 
-// eventOf maps a code to an event. A code with an unknown outcome is recorded and triggers a status query. A declined
-// card changes nothing, because the buyer may try again on the same page, and the decline may belong to an earlier
-// charge. A status query decides the charge's outcome instead.
+// eventOf maps a webhook's code to an event. A code with an unknown outcome becomes EventWaiting, which triggers a
+// status query. A declined card becomes EventOther and does not fail the charge: the buyer may try another card on the
+// same page, and the decline may even belong to an earlier charge.
 func eventOf(code string) psp.Event {
 	switch {
 	case code == codeSuccess, code == codeSettled, code == codeLate, slices.Contains(mismatchCodes, code):
@@ -150,8 +150,8 @@ func lookupError(err error, code string) error {
 	return fmt.Errorf("%w: %w", psp.ErrLookupFailed, cmp.Or(err, errors.New("2c2p: responded with code "+code)))
 }
 
-// refundOf looks up a refund by 2C2P's ID. That ID also identifies a refund made in 2C2P's portal, which has
-// no merchant reference.
+// refundOf finds the refund that a webhook names by 2C2P's ID, and returns our reference for it. A refund made in
+// 2C2P's portal has no such reference, so 2C2P's ID is returned instead.
 func (p *Provider) refundOf(ctx context.Context, reported outcome, payment message) (string, error) {
 	over, err := payment.money()
 	if err != nil {
@@ -173,8 +173,8 @@ func (p *Provider) refundOf(ctx context.Context, reported outcome, payment messa
 	return reported.RefundReferenceNo, nil
 }
 
-// Acknowledge implements psp.Provider. 2C2P documents no particular response, and records a failed delivery
-// as code 9999 (response-code-payment).
+// Acknowledge implements psp.Provider. 2C2P does not document what the response to a webhook must contain. It records
+// a failed delivery as code 9999 (response-code-payment).
 func (p *Provider) Acknowledge() psp.Acknowledgement {
 	return psp.Acknowledgement{Status: http.StatusOK, ContentType: "text/plain", Body: []byte("OK")}
 }

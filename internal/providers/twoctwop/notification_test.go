@@ -33,8 +33,8 @@ func parse(t *testing.T, provider *twoctwop.Provider, body string) (psp.Notifica
 	return provider.ParseNotification(t.Context(), http.Header{}, []byte(body))
 }
 
-// The sample of developer.2c2p.com/docs/api-payment-response-backend. It is
-// signed with the key that jwt.io shows by default.
+// The adapter parses the sample webhook at developer.2c2p.com/docs/api-payment-response-backend. That sample is signed
+// with jwt.io's default key.
 func TestPublishedNotification(t *testing.T) {
 	t.Parallel()
 	made := psptest.Keys(t)
@@ -53,8 +53,8 @@ func TestPublishedNotification(t *testing.T) {
 	}, n)
 }
 
-// The sample of developer.2c2p.com/docs/json-web-tokens-jwt is a request for a payment
-// token, signed with the same secret. It must not be accepted as a webhook.
+// Our requests and 2C2P's webhooks are signed with the same secret, but a request must not be accepted as a webhook.
+// The test uses the sample request at developer.2c2p.com/docs/json-web-tokens-jwt.
 func TestARequestIsNoNotification(t *testing.T) {
 	t.Parallel()
 	made := psptest.Keys(t)
@@ -154,8 +154,8 @@ func TestRefundNotifications(t *testing.T) {
 	require.Error(t, err, "2C2P cannot be asked for the currency")
 }
 
-// FF-51: a payment that differs from the request is reported with an unknown amount, so
-// that the caller opens a case.
+// If the buyer did not pay as requested, the webhook is reported with an unknown amount, so that the caller opens a
+// case (FF-51 in docs/reference/fault-patterns.md).
 func TestPaidOtherwise(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)

@@ -6,7 +6,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// inFlightWindow is payonce's own assumption.
+// inFlightWindow is payonce's own assumption: 2C2P documents no limit.
 const inFlightWindow = 10 * time.Minute
 
 // Policy implements psp.Provider. 2C2P states neither an in-flight window nor a rate

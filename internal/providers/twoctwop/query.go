@@ -19,8 +19,8 @@ const timeLayout = "20060102150405"
 // unclearLimit is how long 2C2P may report an unknown result before a case is opened.
 const unclearLimit = time.Hour
 
-// inquire queries a payment. A response must be signed and name the invoice, except for "not found": 2C2P leaves
-// invoiceNo null in that response, and it proves nothing by itself.
+// inquire queries a payment. A response that reports the payment's state must be signed and name our invoice. "Not
+// found" is exempt: 2C2P leaves invoiceNo null in that response, and payonce does not treat it as proof by itself.
 func (p *Provider) inquire(ctx context.Context, invoiceNo string) (message, error) {
 	response, err := p.call(ctx, p.inquiryURL, jwt.MapClaims{"merchantID": p.merchantID, "invoiceNo": invoiceNo, "locale": "en"})
 	if unsigned := (*errUnsigned)(nil); errors.As(err, &unsigned) && unsigned.code == codeNotFound {
@@ -56,16 +56,17 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	case result.Verdict == psp.Terminal && !slices.Contains(pageEnded, payment.RespCode) && !pageExpired(trade):
 		result.Verdict, result.TradeNo = psp.Pending, "" // the next card gets another tranRef
 	case payment.RespCode == codePending:
-		// A payment that is still pending after the page has expired was started outside the page, such as at a
-		// counter. The second call of pageExpired is for a charge that is already submitted, which has no ExpiresAt.
+		// If a payment is still pending after its page has expired, the buyer chose to pay elsewhere, such as at a
+		// counter. A charge that is stored as submitted has no ExpiresAt. The page must therefore count as expired
+		// without ExpiresAt too, so that later queries give the same result.
 		result.Submitted = pageExpired(trade) && pageExpired(psp.Trade{StartedAt: trade.StartedAt, SentAt: trade.SentAt})
 	}
 	return result
 }
 
-// Close implements psp.Provider. 2C2P's cancel call no longer works (api-cancel-transaction),
-// so Close waits for the page to expire. A payment that was started, such as at a counter,
-// stays open until 2C2P reports its end.
+// Close implements psp.Provider. 2C2P has discontinued its cancel call (api-cancel-transaction), so a charge counts as
+// closed only once its page has expired. If the buyer has begun a payment, such as one at a counter, the charge stays
+// open until 2C2P reports the outcome.
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	result := p.Query(ctx, trade)
 	switch {
@@ -79,8 +80,8 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	return result
 }
 
-// pageExpired reports whether all payment tokens of the charge have expired. An early ExpiresAt is not enough by
-// itself, because 2C2P may have rejected that expiry and applied its default.
+// pageExpired reports whether all payment tokens of the charge have expired. Even if ExpiresAt has passed, tokenTTL
+// must have passed too, because 2C2P may have rejected our expiry and applied its default.
 func pageExpired(trade psp.Trade) bool {
 	passed := func(at time.Time) bool { return !clock.Now().Before(at.Add(psp.CloseGrace)) }
 	if !trade.ExpiresAt.IsZero() && passed(trade.ExpiresAt) {
@@ -99,7 +100,8 @@ func (p *Provider) paymentTime(payment message) time.Time {
 	return at.UTC()
 }
 
-// reportMismatch reports a payment of another or an unknown amount, which opens a case.
+// reportMismatch reports a success with an amount that differs from the order's, so that the caller opens a case. If
+// 2C2P gives the order's own amount or no readable amount, the reported amount is zero.
 func reportMismatch(result psp.Result, payment message, trade psp.Trade) psp.Result {
 	result.Verdict, result.Paid = psp.Succeeded, money.Money{Currency: trade.Money.Currency}
 	if amount, err := payment.money(); err == nil && amount != trade.Money {
@@ -108,8 +110,8 @@ func reportMismatch(result psp.Result, payment message, trade psp.Trade) psp.Res
 	return result
 }
 
-// addPaidAmount sets the paid amount. If 2C2P reports two amounts, it prefers the one that equals the order's.
-// An unreadable amount leaves the charge in doubt.
+// addPaidAmount sets the paid amount. With multi-currency pricing, 2C2P reports two amounts, and the one that equals
+// the order's is preferred. An unreadable amount leaves the charge in doubt.
 func addPaidAmount(result psp.Result, payment message, trade psp.Trade) psp.Result {
 	amount, err := payment.money()
 	if trade.Money.Amount > 0 && payment.fxMoney() == trade.Money {

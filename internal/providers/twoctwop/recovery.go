@@ -9,13 +9,13 @@ import (
 
 var _ psp.RefundLister = (*Provider)(nil)
 
-// refundKey de-duplicates the reports of one state of a refund.
+// refundKey returns the de-duplication key of a refund event. Each status of a refund has its own key.
 func refundKey(invoiceNo, referenceNo, status string) string {
 	return "webhook:2c2p:" + invoiceNo + ":" + referenceNo + ":" + status
 }
 
-// ListRefunds implements psp.RefundLister. It leaves out the refunds of a converted payment,
-// whose currency is unknown.
+// ListRefunds implements psp.RefundLister. It lists nothing for a payment that 2C2P converted to another currency,
+// because the currency of those refunds is unknown.
 func (p *Provider) ListRefunds(ctx context.Context, trade psp.Trade) ([]psp.Notification, error) {
 	if trade.Money.Amount == 0 { // a payment of an unknown amount already has a case
 		return nil, nil

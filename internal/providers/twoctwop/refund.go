@@ -20,8 +20,8 @@ const maxNotifyURL = 250
 
 // Refund implements psp.Provider. Result.Paid is the refunded amount.
 //
-// A payment can be refunded only after settlement. Before that it can only be voided in full
-// (payment-maintenance-how-it-works), so a full refund that 2C2P does not accept yet becomes a void.
+// 2C2P refunds a payment only after settlement. Before that, the payment can only be voided in full
+// (payment-maintenance-how-it-works). If 2C2P rejects a full refund as too early, Refund therefore sends a void.
 func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	if len(request.RefundID) > maxRefundID {
 		return psp.Result{Verdict: psp.Terminal, Message: "the refund id is longer than the 100 characters that 2c2p takes"}
@@ -39,7 +39,8 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	}
 	result := p.sendRefund(ctx, asked, request)
 	if result.Code == resultAllRefunded {
-		// The cause may be an earlier request for this refund whose response was lost.
+		// 2C2P says that the payment is fully refunded. That may be the work of an earlier request for this same
+		// refund, whose response was lost.
 		if reported := p.QueryRefund(ctx, request); reported.Verdict != psp.NotFound && reported.Verdict != psp.InDoubt {
 			return reported
 		}
@@ -53,8 +54,8 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	return p.sendRefund(ctx, asked, request)
 }
 
-// checkRefundCurrency declines to refund a payment that 2C2P converted. A refund names no currency, and 2C2P does not
-// document whether it would use the original or the converted one.
+// checkRefundCurrency rejects the refund of a payment that 2C2P converted to another currency. A refund request has no
+// currency field, and 2C2P does not document which of the two currencies it would assume.
 func (p *Provider) checkRefundCurrency(ctx context.Context, request psp.RefundRequest) *psp.Result {
 	payment, err := p.inquire(ctx, request.Trade.Number)
 	if err == nil && payment.CurrencyCode == "" && payment.RespCode != codeNotFound {
@@ -74,8 +75,8 @@ func (p *Provider) checkRefundCurrency(ctx context.Context, request psp.RefundRe
 	return nil
 }
 
-// actionOf builds a maintenance request. A refund request has the refund's amount, and every other request
-// has the payment's amount (payment-maintenance-refund-status-inquiry).
+// actionOf builds a payment maintenance request for the amount over. Callers pass the refund's amount for a refund,
+// and the payment's amount for any other request (payment-maintenance-refund-status-inquiry).
 func actionOf(kind string, request psp.RefundRequest, over money.Money) (action, error) {
 	amount, err := actionAmount(over)
 	return action{InvoiceNo: request.Trade.Number, ActionAmount: amount, ProcessType: kind}, err
@@ -95,7 +96,7 @@ func (p *Provider) sendRefund(ctx context.Context, asked action, request psp.Ref
 	return classifyRefundStatus(result, reported.Status, reported.RefundReferenceNo, request)
 }
 
-// classifyRefundStatus leaves a refund with an unknown status in doubt.
+// classifyRefundStatus sets the result from the status of a refund or void. An unknown status leaves it in doubt.
 func classifyRefundStatus(result psp.Result, status, reference string, request psp.RefundRequest) psp.Result {
 	result.Verdict, result.Code, result.TradeNo = statuses[status], status, reference
 	result.Ended = result.Verdict == psp.Terminal
@@ -106,9 +107,9 @@ func classifyRefundStatus(result psp.Result, status, reference string, request p
 	return result
 }
 
-// QueryRefund implements psp.Provider. 2C2P lists an invoice's refunds with the reference that each carried
-// in userDefined1. NotFound means that none of them can be this refund. A listed refund with the same amount
-// and no reference could be ours, and leaves the result in doubt.
+// QueryRefund implements psp.Provider. It lists the invoice's refunds, and looks for our reference in their
+// userDefined1. A listed refund with the same amount and no reference could be ours, so it leaves the result in doubt.
+// NotFound means that no listed refund can be ours.
 func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	asked, err := actionOf(processRefundStatus, request, request.Trade.Money)
 	if err != nil {
@@ -138,8 +139,8 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 	return result
 }
 
-// findRecord finds a refund by 2C2P's id, or else by our reference. Released versions reused references, so
-// among several matches it prefers a refund that has not failed.
+// findRecord finds a refund by 2C2P's ID, or else by our reference. Several refunds can match, because earlier
+// versions of payonce reused references. In that case it prefers a refund that has not failed.
 func findRecord(records []record, request psp.RefundRequest) *record {
 	var found *record
 	for _, made := range records {
@@ -166,9 +167,9 @@ func classifyRecord(result psp.Result, made record, request psp.RefundRequest) p
 	return classifyRefundStatus(result, made.Status, made.ReferenceNo, request)
 }
 
-// unnamedRefundDoubt is how long a listed refund without a reference is treated as possibly ours. Such a
-// refund was probably made in the portal, and after this time the settlement file has shown it to an
-// operator.
+// unnamedRefundDoubt is how long a listed refund without a reference is treated as possibly ours. Such a refund was
+// probably made in the portal. By the end of this time, it has appeared in the settlement file, so an operator knows
+// of it.
 const unnamedRefundDoubt = 72 * time.Hour
 
 // couldBe reports whether a listed refund might be the requested one.

@@ -27,8 +27,7 @@ func TestRefunds(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 2)
 }
 
-// Before the acquirer's cut-off, a refund becomes a void, which is possible
-// only for the full amount.
+// An unsettled payment cannot be refunded. A full refund is sent as a void instead, and a partial refund fails.
 func TestUnsettledPaymentIsVoided(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, func(_ *twoctwop.Config, o *pspsim.Options) { o.Unsettled = true })

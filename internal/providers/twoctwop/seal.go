@@ -9,7 +9,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 )
 
-// The kinds of payment maintenance (payment-maintenance-how-it-works).
+// These are the request types of 2C2P's payment maintenance API (payment-maintenance-how-it-works).
 const (
 	processRefund       = "R"
 	processVoid         = "V"
@@ -19,7 +19,8 @@ const (
 // maintenanceVersion is the version in 2C2P's samples. Earlier versions have no idempotencyID.
 const maintenanceVersion = "4.3"
 
-// action is a request of payment maintenance (payment-maintenance-refund-guide).
+// action is a request to the payment maintenance API: a refund, a void or a refund query
+// (payment-maintenance-refund-guide).
 type action struct {
 	XMLName       xml.Name `xml:"PaymentProcessRequest"`
 	Version       string   `xml:"version"`

@@ -67,7 +67,7 @@ func speaking(t *testing.T, answer func(path string) string) *twoctwop.Provider 
 	return provider
 }
 
-// signed is a token in its envelope, signed as 2C2P signs for our merchant.
+// signed returns a 2C2P response or webhook body with the given claims, signed with the merchant's secret key.
 func signed(t *testing.T, claims string) string {
 	t.Helper()
 	made := psptest.Keys(t)
@@ -105,8 +105,8 @@ func private(t *testing.T, text string) *rsa.PrivateKey {
 	return key.(*rsa.PrivateKey)
 }
 
-// speakingXML makes an adapter that trusts psptest.OtherKeys as 2C2P's, and whose payment
-// maintenance requests get text as the response, signed and encrypted.
+// speakingXML creates an adapter for a fake 2C2P that answers every refund, void and refund query with the XML that
+// text returns. The fake signs and encrypts that XML with keys that the adapter accepts.
 func speakingXML(t *testing.T, text func() string) *twoctwop.Provider {
 	t.Helper()
 	return speakingSealed(t, jose.PS256, jose.RSA_OAEP, jose.A256GCM, text)

@@ -12,9 +12,9 @@ import (
 
 var statementZone = time.FixedZone("Asia/Bangkok", 7*60*60)
 
-// Positions in the reconciliation report, counted from 1 (developer.2c2p.com,
-// batch-services-reconcile-report-non-ipp and -ipp). The installment (IPP) layout has
-// nine more columns after column 41.
+// These are column numbers in 2C2P's reconciliation report, counted from 1 (batch-services-reconcile-report-non-ipp,
+// batch-services-reconcile-report-ipp). The report has a plain layout and an installment (IPP) layout, which has nine
+// extra columns after column 41.
 const (
 	countColumn          = 2
 	recordTypeColumn     = 3
@@ -79,14 +79,15 @@ var (
 	schemeCode    = regexp.MustCompile(`^[A-Za-z]`)
 )
 
-// isTransactionID also accepts an ID that a spreadsheet has changed, so that the reader can report the
-// damaged ID.
+// isTransactionID reports whether a cell looks like a transaction ID. It also accepts an ID that a spreadsheet has
+// reformatted, such as 1.23E+11, so that the statement reader can report the damage.
 func isTransactionID(cell string) bool {
 	return transactionID.MatchString(cell) || statements.IsFormattedNumber(cell)
 }
 
-// findTransactionID tells the two layouts apart by content, because their widths vary with the version.
-// Where the plain layout has the card scheme, the installment layout has a number.
+// findTransactionID returns a row's transaction ID, whose column depends on the layout. The number of columns does not
+// show the layout, because it varies with the report's version. Instead, schemeColumn does: it holds a card scheme in
+// the plain layout, and a number in the installment layout.
 func findTransactionID(r statements.Row) string {
 	if id := r.Cell(ippTransactionColumn); isTransactionID(id) && !schemeCode.MatchString(r.Cell(schemeColumn)) {
 		return id

@@ -55,7 +55,7 @@ func (t *looseText) UnmarshalJSON(value []byte) error {
 	return nil
 }
 
-// reference is 2C2P's transaction ID, or else the card host's.
+// reference returns 2C2P's transaction ID. If there is none, it returns the card processor's reference number.
 func (m message) reference() string {
 	if m.TranRef != "" {
 		return m.TranRef
@@ -77,8 +77,8 @@ func (m message) otherIDs() (ids []string) {
 // money reads the amount exactly.
 func (m message) money() (money.Money, error) { return m.Amount.money(m.CurrencyCode) }
 
-// fxMoney is the second amount of a payment with multi-currency pricing, or zero
-// (api-payment-response-back-end-parameter).
+// fxMoney returns the amount in the second currency of a payment with multi-currency pricing. It is zero for any other
+// payment (api-payment-response-back-end-parameter).
 func (m message) fxMoney() money.Money {
 	amount, err := m.FxAmount.money(m.FxCurrencyCode)
 	if err != nil {
@@ -95,8 +95,7 @@ type statusError struct {
 
 func (e statusError) Error() string { return "2c2p: responded " + e.status }
 
-// sign writes a token: HS256 with the merchant's secret key
-// (json-web-tokens-jwt).
+// sign returns a JWT that is signed with the merchant's secret key, using HS256 (json-web-tokens-jwt).
 func (p *Provider) sign(claims jwt.MapClaims) (string, error) {
 	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(p.secret)
 	if err != nil {

@@ -38,7 +38,7 @@ var maintenanceURLs = map[string]string{
 	sandboxBase:                 "https://demo2.2c2p.com/2C2PFrontend/PaymentAction/2.0/action",
 }
 
-// defaultZone is Singapore's, where 2C2P is.
+// defaultZone is the UTC offset of Singapore, where 2C2P is based.
 const defaultZone = "+08:00"
 
 // Config is one merchant at 2C2P.
@@ -46,14 +46,12 @@ type Config struct {
 	MerchantID string
 	// SecretKey signs payment requests and verifies responses and webhooks.
 	SecretKey string
-	// PrivateKey is the merchant's RSA key for payment maintenance, PEM of
-	// PKCS#1 or PKCS#8.
+	// PrivateKey is the merchant's RSA key for refunds and voids, as PEM (PKCS#1 or PKCS#8).
 	PrivateKey string
-	// PublicKey is 2C2P's RSA key for payment maintenance, PEM of PKIX or of a
-	// certificate.
+	// PublicKey is 2C2P's RSA key for refunds and voids, as PEM (a PKIX key or a certificate).
 	PublicKey string
-	// BaseURL is empty for production. MaintenanceURL is empty where BaseURL is one of
-	// 2C2P's own.
+	// BaseURL defaults to 2C2P's production server. MaintenanceURL may be left empty if BaseURL is one of 2C2P's own
+	// servers.
 	BaseURL        string
 	MaintenanceURL string
 	// TimeZone is the merchant's UTC offset, such as +07:00, in which 2C2P interprets a payment page's
@@ -134,7 +132,8 @@ func New(config Config) (*Provider, error) {
 	}, nil
 }
 
-// addresses returns both URLs of one environment, so that charges and refunds never go to different ones.
+// addresses returns the base URL and the maintenance URL. A missing maintenance URL is derived from the base URL, so
+// that charges and refunds go to the same environment by default.
 func addresses(config Config) (base, maintenance string, err error) {
 	base = strings.TrimSuffix(cmp.Or(config.BaseURL, productionBase), "/")
 	maintenance = cmp.Or(config.MaintenanceURL, maintenanceURLs[base])

@@ -21,26 +21,25 @@ import (
 	"github.com/wechatpay-apiv3/wechatpay-go/core/consts"
 )
 
-// A merchant verifies with WeChat Pay's public key, with its platform certificates, or with both while
-// migrating to the key. WeChat Pay chooses one for each webhook (page 4012154180). Certificates are
-// downloaded when a signature names one.
+// WeChat Pay's signatures are verified either with its public key or with one of its platform certificates. While a
+// merchant migrates from certificates to the public key, each webhook may use either (page 4012154180). The
+// certificates are downloaded when a signature names an unknown one.
 
 const (
 	// renewAfter is the maximum age of the certificate list. A new certificate is listed a day before it is
 	// used.
 	renewAfter = 12 * time.Hour
-	// downloadInterval limits downloads, because anybody can send a signature that names an unknown
-	// certificate.
+	// downloadInterval is the least time between two downloads. Without it, anybody could force a download by sending
+	// a webhook that names an unknown certificate.
 	downloadInterval = 10 * time.Second
 	// downloadTime keeps a download within WeChat Pay's webhook timeout.
 	downloadTime = 4 * time.Second
 )
 
-// publicKeyPrefix begins the id of a public key; certificates have a hexadecimal number.
+// publicKeyPrefix starts the ID of a public key. The ID of a certificate is a hexadecimal number instead.
 const publicKeyPrefix = "PUB_KEY_ID_"
 
-// certificates are WeChat Pay's platform certificates. It implements the SDK's
-// core.CertificateGetter.
+// certificates caches WeChat Pay's platform certificates. It implements the SDK's core.CertificateGetter.
 type certificates struct {
 	client *core.Client // verifies no signature: the download is encrypted with the APIv3 key
 	opener cipher.AEAD
@@ -92,8 +91,8 @@ func (c *certificates) GetNewestSerial(ctx context.Context) string {
 	return c.known.GetNewestSerial(ctx)
 }
 
-// renew downloads the certificate list, unless a download was just tried or another goroutine has completed
-// one.
+// renew downloads the certificate list. It does nothing if a download was tried within downloadInterval, or if another
+// goroutine has meanwhile fetched the certificate with this serial number.
 func (c *certificates) renew(ctx context.Context, serial string) {
 	c.renewing.Lock()
 	defer c.renewing.Unlock()
@@ -178,7 +177,7 @@ func readCertificate(text []byte) (*x509.Certificate, error) {
 	return certificate, nil
 }
 
-// verifier verifies with whichever key the signature names.
+// verifier returns a verifier that uses the public key or the certificate that each signature names.
 func (c *certificates) verifier(publicKeyID string, publicKey *rsa.PublicKey) auth.Verifier {
 	if publicKey == nil {
 		return verifiers.NewSHA256WithRSAVerifier(c)

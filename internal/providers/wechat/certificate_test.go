@@ -57,8 +57,8 @@ func TestCertificatesOnly(t *testing.T) {
 	require.Equal(t, psp.Succeeded, provider.Query(t.Context(), trade("order-1", 1000)).Verdict, "answers keep to the one that we name")
 }
 
-// While a merchant migrates to the public key, WeChat Pay may sign each webhook for either
-// key (page 4012154180).
+// While a merchant migrates from certificates to the public key, each webhook may need either of them to verify it
+// (page 4012154180).
 func TestChangeOver(t *testing.T) {
 	t.Parallel()
 	address, received := inbox(t)
@@ -95,8 +95,8 @@ func TestNoCertificates(t *testing.T) {
 	require.Equal(t, map[string]int{"wechat/certificates": 1}, simulator.Requests())
 }
 
-// Anybody can send a webhook that names an unknown certificate, so several such webhooks
-// cause only one download.
+// Several webhooks that name unknown certificates cause only one download. Otherwise anybody could force downloads by
+// sending such webhooks.
 func TestForgedSerialsAreNotAllLookedFor(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -109,8 +109,8 @@ func TestForgedSerialsAreNotAllLookedFor(t *testing.T) {
 	require.Equal(t, 1, simulator.Requests()["wechat/certificates"])
 }
 
-// A merchant has one application for each front end, and a buyer's openid belongs to one of
-// them.
+// A merchant can have several WeChat applications, such as an official account and a mini program. A charge can choose
+// among the configured ones, because a buyer's openid is valid in only one application.
 func TestApplications(t *testing.T) {
 	t.Parallel()
 	address, received := inbox(t)

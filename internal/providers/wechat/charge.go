@@ -21,8 +21,8 @@ import (
 
 const currency = "CNY"
 
-// maxDescription is in bytes. Page 4012791877 allows 127 characters and earlier editions name no unit, so 127
-// bytes satisfy both.
+// maxDescription limits an order's description, in bytes. Page 4012791877 allows 127 characters, and earlier editions
+// of that page say 127 without a unit. Counting bytes satisfies both.
 const maxDescription = 127
 
 var (
@@ -47,8 +47,9 @@ const (
 	fieldStoreID    = "store_id"
 )
 
-// The payment methods: a QR code, a page or mini program inside WeChat, an app, a mobile browser, and the
-// payment code that a buyer shows at a till.
+// These are the payment methods. "native" is a QR code that the buyer scans, and "codepay" is a payment code that the
+// buyer shows at a till. "jsapi" is a page or mini program inside WeChat, "app" is the merchant's app, and "h5" is a
+// mobile browser.
 const (
 	methodNative  = "native"
 	methodJSAPI   = "jsapi"
@@ -64,7 +65,8 @@ func methodOf(request psp.ChargeRequest) string {
 	return cmp.Or(request.Method, methodNative)
 }
 
-// subjectOf falls back to the merchant reference, because WeChat Pay requires a description.
+// subjectOf returns the request's subject in a form that WeChat Pay accepts. WeChat Pay requires a description, so an
+// empty subject is replaced with the merchant reference.
 func subjectOf(request psp.ChargeRequest) string {
 	return cmp.Or(fitText(request.Subject, maxDescription), request.Number)
 }
@@ -147,8 +149,8 @@ func validateMethod(request psp.ChargeRequest) error {
 // beijing is a fixed zone for time_expire, because a resent order must have identical parameters.
 var beijing = time.FixedZone("CST", 8*60*60)
 
-// expiry returns the earlier of the order's and the request's expiry. If it is nil, WeChat Pay expires the
-// order after a week.
+// expiry returns the order's expiry or the request's time_expire field, whichever is earlier. It returns nil if
+// neither is set, and WeChat Pay then expires the order after a week.
 func expiry(request psp.ChargeRequest) (*time.Time, error) {
 	var at *time.Time
 	if !request.ExpiresAt.IsZero() {
@@ -187,11 +189,12 @@ func payableUntil(request psp.ChargeRequest, now time.Time) time.Time {
 	return last
 }
 
-// Charge implements psp.Provider. It creates an order for the buyer to pay, so it returns Succeeded only for a
-// payment code, or if the order was already paid. The caller must compare Paid with the order's amount.
+// Charge implements psp.Provider. It normally creates an order that the buyer has yet to pay. It returns Succeeded
+// only if it debited a payment code, or if the order was already paid. The caller must compare Result.Paid with the
+// order's amount.
 //
-// Except for a payment code, resending the same parameters returns the same order and reissues what the buyer needs to pay (page
-// 4012791877).
+// If the same parameters are sent again, WeChat Pay keeps the order and issues a new QR code, link or prepay_id (page
+// 4012791877). This does not apply to a payment code.
 func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
 	if err := p.Validate(request); err != nil {
 		return psp.Result{Verdict: psp.Terminal, Code: "invalid_request", Message: err.Error()}
@@ -254,8 +257,9 @@ func (p *Provider) paidAlready(ctx context.Context, request psp.ChargeRequest, r
 	return reported
 }
 
-// resolveUsedReference queries the order that already has this reference. If it is paid, that payment is
-// returned. If it is unpaid, the charge needs another reference. Otherwise the rejection stands.
+// resolveUsedReference queries the order that already has this reference. If that order was paid with the requested
+// amount, it returns the payment. If the order is unpaid, the result says that the charge needs another reference. If
+// the query fails, the charge is in doubt. In any other case it returns the rejection.
 func (p *Provider) resolveUsedReference(ctx context.Context, request psp.ChargeRequest, refusal psp.Result) psp.Result {
 	if refusal.Verdict != psp.Terminal {
 		return refusal
@@ -286,17 +290,19 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	})
 	if err != nil {
 		result := p.failure(ctx, askingOrder, response, err)
-		// The request for a payment code may still arrive. A second request under the same reference would prove
-		// nothing, so the reference is used up.
+		// Even if WeChat Pay does not know the order, a payment-code debit may still be in flight. Resending it would
+		// not reveal what became of the first request, so a retry needs a new reference.
 		result.Spent = trade.Direct && result.Verdict == psp.NotFound
 		return result
 	}
 	return p.readOrder(reported, response, trade)
 }
 
-// readOrder classifies an order that WeChat Pay reports. An unpaid payment code ends only with a reversal, because the
-// documentation never says that NOTPAY or PAYERROR is final. In those states the buyer sees no password prompt, so the
-// reversal does not have to wait for passwordTime.
+// readOrder classifies an order that WeChat Pay reports.
+//
+// A payment-code order in the state NOTPAY or PAYERROR stays pending until it is reversed, because WeChat Pay does not
+// document either state as final. The buyer sees no password prompt in those states, so the reversal may follow after
+// earliestReversal instead of passwordTime.
 func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIResult, trade psp.Trade) psp.Result {
 	if text(reported.OutTradeNo) != trade.Number || text(reported.Mchid) != p.config.MchID {
 		return psp.Result{Err: errors.New("wechat: the response is about another order")}
@@ -319,13 +325,14 @@ func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIR
 		return awaitBuyer(result, trade, earliestReversal)
 	}
 	result.Prompting = state == stateUserPaying
-	// A delayed request could only create an unpaid order, which moves no money without the buyer.
+	// The order is unpaid (NOTPAY). A request that is still in flight cannot move money, because only the buyer can
+	// pay the order.
 	result.Barred = result.Verdict == psp.NotFound
 	return result
 }
 
-// paid adds the order's total, part of which a coupon may have covered. An unreadable amount leaves the
-// charge in doubt.
+// paid sets the paid amount to the order's total, including any part that a coupon covered. An unreadable amount
+// leaves the charge in doubt.
 func paid(result psp.Result, amount *payments.TransactionAmount) psp.Result {
 	if amount == nil || amount.Total == nil || *amount.Total < 1 || text(amount.Currency) != currency {
 		result.Verdict, result.Err = psp.InDoubt, errors.New("wechat: the response has no amount in CNY")

@@ -166,7 +166,7 @@ func TestRequestFields(t *testing.T) {
 	require.Equal(t, platformKeyID, s.requests()[0].header.Get("Wechatpay-Serial"), "the key that the answer is to be signed with")
 }
 
-// Amounts are fen on both sides.
+// payonce and WeChat Pay both count in fen, so amounts pass unchanged.
 func TestAmountsToTheLastFen(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -249,8 +249,8 @@ func transaction(t *testing.T, change map[string]any) told {
 	return told{status: http.StatusOK, body: string(body)}
 }
 
-// If WeChat Pay rejects a charge as already paid or its reference as used, the
-// result of the following query decides the outcome.
+// If WeChat Pay rejects a charge because the order is already paid or the reference is in use, the adapter queries the
+// order. That query decides the outcome.
 func TestPaidAlready(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -348,9 +348,9 @@ func TestUnbelievedAnswersAreInDoubt(t *testing.T) {
 	}
 }
 
-// The SDK lets an error body overwrite the fields that it read from the
-// response. A genuine signature that is embedded in the body must not be
-// accepted as the signature of that body.
+// The SDK decodes an error's JSON body into the same struct that holds the response's status, headers and body. A
+// forged body can thus overwrite those fields with a different, validly signed response. The adapter must not trust
+// it.
 func TestRefusalThatCarriesAnotherAnswer(t *testing.T) {
 	t.Parallel()
 	inner := `{"code":"PARAM_ERROR"}`
@@ -368,8 +368,8 @@ func TestRefusalThatCarriesAnotherAnswer(t *testing.T) {
 	require.Equal(t, psp.InDoubt, s.provider.Query(t.Context(), trade("order-1", 1000)).Verdict, "nor is the status the body's")
 }
 
-// WeChat Pay does not sign the rejection of a request that fails
-// authentication.
+// WeChat Pay does not sign the 401 for a request that fails authentication. The adapter still trusts it to mean that
+// the charge or refund was not processed.
 func TestUnsignedRefusalAtTheGate(t *testing.T) {
 	t.Parallel()
 	for _, code := range []string{"SIGN_ERROR", "SOMETHING_NEW"} {

@@ -17,8 +17,9 @@ var _ psp.Checker = (*Provider)(nil)
 // platform is where a merchant finds the settings.
 const platform = "WeChat Pay's merchant platform (pay.weixin.qq.com)"
 
-// Check implements psp.Checker. Only an order shows whether an application belongs to the merchant, so it
-// creates one of 0.01 yuan for each application. The QR code is never shown, and the order is closed at once.
+// Check implements psp.Checker. It creates an order of 0.01 yuan for each configured application, because no other
+// call shows whether an application belongs to the merchant. The QR code is never shown, and the order is closed
+// immediately.
 func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	var troubles []psp.Trouble
 	if err := p.checkSealKey(ctx); err != nil {

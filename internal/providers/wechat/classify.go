@@ -26,7 +26,7 @@ const (
 	codeOrderNotExist     = "ORDER_NOT_EXIST"
 	codeOrderNotExistOld  = "ORDERNOTEXIST"
 	codeResourceNotExists = "RESOURCE_NOT_EXISTS"
-	// An earlier request under the same reference can cause these for a payment code.
+	// A payment-code debit can get these codes if an earlier request used the same reference.
 	codeOrderReversed   = "ORDERREVERSED"
 	codeBuyerMismatch   = "BUYER_MISMATCH"
 	codeAuthCodeInvalid = "AUTH_CODE_INVALID"
@@ -42,9 +42,9 @@ const (
 	stateRevoked    = "REVOKED"
 )
 
-// outcomes holds what a code means for a charge and for a refund. The zero value, in doubt, applies where the code is
-// not documented for that operation. again means that the refund may be resent under the same reference once the
-// merchant has fixed the cause.
+// outcomes holds what a code means for a charge and for a refund. Where WeChat Pay does not document the code, the
+// field is left unset, which means psp.InDoubt. again means that the refund may be resent under the same reference
+// once the merchant has fixed the cause.
 type outcomes struct {
 	charge, refund psp.Verdict
 	again          bool
@@ -56,8 +56,8 @@ var (
 	notProcessed = outcomes{charge: psp.Transient, refund: psp.Transient}
 )
 
-// codes classifies the error codes. An unlisted code is in doubt. Editions of the same page spell some codes
-// differently. docs/psp/wechat-reference.md lists the sources.
+// codes classifies the error codes. An unlisted code is in doubt. Some codes appear in two spellings, because WeChat
+// Pay's documentation has used both. docs/psp/wechat-reference.md lists the sources.
 var codes = map[string]outcomes{
 	// WeChat Pay itself does not know the outcome, so a status query is needed.
 	"SYSTEM_ERROR": {},
@@ -65,7 +65,7 @@ var codes = map[string]outcomes{
 	"BANK_ERROR":   {},
 	"BANKERROR":    {},
 
-	// The order can no longer be created and may be paid, so a status query is needed.
+	// WeChat Pay says that the order is already paid, so a status query must find that payment.
 	codeOrderPaid: {},
 
 	// These are unexpected for a new order or refund, so a status query is needed.
@@ -109,7 +109,8 @@ var codes = map[string]outcomes{
 	"TRADE_OVERDUE":         {refund: psp.Terminal},
 	"USER_ACCOUNT_ABNORMAL": {refund: psp.Terminal},
 
-	// Rejected before processing. A rate-limited refund may still be in progress, so it needs a status query.
+	// The request was rejected before processing. The rate-limit codes leave a refund in doubt, because the refund may
+	// be in progress all the same.
 	"APPID_MCHID_NOT_MATCH": {charge: psp.Transient},
 	"FREQUENCY_LIMITED":     {charge: psp.Transient},
 	"MCH_NOT_EXISTS":        notProcessed,
@@ -120,9 +121,10 @@ var codes = map[string]outcomes{
 }
 
 // tradeStates maps a trade_state to an outcome (pages 4012791859, 4012556352). An unlisted state is in doubt. REFUND
-// means that the order was paid and then partly or fully refunded. An unpaid order is NotFound, so that the charge is
-// resent. A query does not return the code or link that the buyer needs to pay, whereas a resend returns it for the
-// same order. readOrder states what differs for a payment code.
+// means that the order was paid and then partly or fully refunded.
+//
+// An unpaid order (NOTPAY) is deliberately NotFound, so that the charge is resent. Only a resend returns the QR code
+// or link that the buyer needs; a query does not. For a payment code, readOrder overrides some of these outcomes.
 var tradeStates = map[string]psp.Verdict{
 	"SUCCESS":       psp.Succeeded,
 	"REFUND":        psp.Succeeded,
@@ -184,7 +186,8 @@ func classifyRejection(op operation, r refusal) psp.Result {
 	case refunding:
 		result.Verdict, result.Again = known.refund, known.again
 	case reversing:
-		// A reversal uses the verdicts of a charge. Any verdict but InDoubt means that the reversal was not applied.
+		// A reversal's codes are classified like those of a charge. If the outcome is not InDoubt, the reversal was
+		// not applied.
 		if result.Verdict = known.charge; r.code == codeOrderNotExist || r.code == codeOrderNotExistOld {
 			result.Verdict = psp.NotFound
 		}
@@ -200,8 +203,8 @@ func classifyRejection(op operation, r refusal) psp.Result {
 	return result
 }
 
-// failure classifies an error. The SDK verifies only successful responses, so rejections are verified here.
-// WeChat Pay signs every response to a correctly signed request.
+// failure classifies the error of a call. It verifies the signature of a rejection, because the SDK verifies only
+// successful responses. WeChat Pay signs every response to a correctly signed request.
 func (p *Provider) failure(ctx context.Context, op operation, response *core.APIResult, err error) (result psp.Result) {
 	defer func() { result = annotate(result, response) }()
 	var reported *core.APIError
@@ -211,8 +214,8 @@ func (p *Provider) failure(ctx context.Context, op operation, response *core.API
 	case !errors.As(err, &reported) || response == nil || response.Response == nil:
 		return psp.Result{Verdict: psp.InDoubt, Err: err}
 	}
-	// The response body can overwrite any field of the SDK's error, so only the code and message are taken
-	// from there.
+	// The SDK decodes the response body into its error, so the body can overwrite any field there. The status and
+	// headers are therefore taken from the HTTP response itself.
 	result = classifyRejection(op, refusal{status: response.Response.StatusCode, code: reported.Code, message: reported.Message})
 	if response.Response.Header.Get(headerSignature) == "" {
 		return unsigned(result)
@@ -227,8 +230,9 @@ func (p *Provider) failure(ctx context.Context, op operation, response *core.API
 	return result
 }
 
-// unsigned classifies a rejection without a signature, which WeChat Pay omits if the request's signature is
-// wrong. No other unsigned response is trusted.
+// unsigned classifies a rejection that has no signature. WeChat Pay omits the signature if our request's signature is
+// wrong. An unsigned rejection is therefore trusted only if it says that the request was not processed. Any other
+// leaves the result in doubt.
 func unsigned(result psp.Result) psp.Result {
 	if result.Verdict != psp.Transient {
 		result.Verdict, result.Again = psp.InDoubt, false
@@ -236,7 +240,7 @@ func unsigned(result psp.Result) psp.Result {
 	return result
 }
 
-// annotate adds what the response's headers say about the call.
+// annotate copies the request ID and Retry-After from the response's headers to the result.
 func annotate(result psp.Result, call *core.APIResult) psp.Result {
 	if call != nil && call.Response != nil {
 		result.RequestID, result.RetryAfter = call.Response.Header.Get("Request-Id"), psp.RetryAfter(call.Response.Header)

@@ -86,8 +86,7 @@ func TestWrongKeyMaterial(t *testing.T) {
 	})
 }
 
-// The requests go to the base URL and nowhere else, signed as if there were no
-// prefix.
+// Requests go only to the base URL. Its path is put in front of the API's paths, but is not part of the signed text.
 func TestBaseURL(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, map[string]told{

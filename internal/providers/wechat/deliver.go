@@ -31,11 +31,11 @@ const (
 	toMerchant = "MERCHANT_BANK_CARD"
 )
 
-// bankType is a bank's debit card, such as ICBC_DEBIT.
+// bankType matches WeChat Pay's code for a bank's debit cards, such as ICBC_DEBIT.
 var bankType = regexp.MustCompile(`^[A-Z]{2,12}_DEBIT$`)
 
-// Deliver implements psp.Deliverer. The fields are type, bank_type, bank_account and
-// real_name; all but the type are for a card of the buyer's.
+// Deliver implements psp.Deliverer. The field "type" is toBuyer or toMerchant. toBuyer also needs the fields
+// bank_type, bank_account and real_name.
 func (p *Provider) Deliver(ctx context.Context, request psp.RefundRequest, fields map[string]string) psp.Result {
 	reported := p.QueryRefund(ctx, request)
 	if !reported.Undelivered {

@@ -16,14 +16,14 @@ import (
 )
 
 const (
-	// backupPeriod is how long requests start at the backup domain after the primary failed.
+	// backupPeriod is how long requests go to the backup domain first after the primary domain has failed.
 	backupPeriod = time.Minute
 	// silenceLimit is how long a domain may drop packets before the other one is tried.
 	silenceLimit = 2 * time.Second
 )
 
-// backupURL returns the backup address, or "" if there is none. It defaults to WeChat Pay's backup domain only for
-// WeChat Pay's own server, so that requests meant for a proxy or a test server never go there.
+// backupURL returns the backup address, or "" if there is none. WeChat Pay's backup domain is the default only if
+// BaseURL is WeChat Pay's own server. Requests meant for a proxy or a test server must not end up at WeChat Pay.
 func (c Config) backupURL() string {
 	if c.BaseURL == "" || strings.TrimSuffix(c.BaseURL, "/") == consts.WechatPayAPIServer {
 		return cmp.Or(c.BackupURL, consts.WechatPayAPIServerBackup)
@@ -49,9 +49,11 @@ func (c Config) newHTTPClient() (*http.Client, error) {
 	return client, nil
 }
 
-// failover switches between WeChat Pay's two domains (page 4012075113). It retries a request on the other domain only
-// if the request was never sent or moves no money. Any other request is not retried, because a rejected retry would
-// hide that the first attempt may have been applied. Its failure only switches the domain for the next request.
+// failover switches between WeChat Pay's two domains (page 4012075113). It retries a failed request on the other
+// domain only if the request was never sent or moves no money.
+//
+// A request that may have moved money is not retried. If the retry were rejected, the caller would see a failure
+// although the first try may have succeeded. In that case only the next request goes to the other domain.
 type failover struct {
 	primary, backup http.RoundTripper
 	primaryFailedAt atomic.Pointer[time.Time]
@@ -92,8 +94,8 @@ func failFast(request *http.Request) *http.Request {
 	}))
 }
 
-// movesMoney is false for queries, and for creating and closing an order that waits for its buyer, which WeChat Pay
-// de-duplicates.
+// movesMoney reports whether a request can move money. Queries cannot. Neither can creating or closing an order that
+// the buyer has yet to pay, and WeChat Pay de-duplicates those two calls.
 func movesMoney(request *http.Request) bool {
 	path := request.URL.Path
 	return request.Method != http.MethodGet &&

@@ -48,7 +48,8 @@ func TestPrimaryDomainDropsPackets(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			// Multipath TCP, the default of Go's listeners, has no socket filters.
+			// Go's listeners use Multipath TCP by default. It is turned off, because dropPackets needs a socket
+			// filter, which Multipath TCP does not support.
 			var plain net.ListenConfig
 			plain.SetMultipathTCP(false)
 			listener, err := plain.Listen(t.Context(), "tcp", "127.0.0.1:0")

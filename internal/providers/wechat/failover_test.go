@@ -16,8 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// twoDomains puts two servers before one simulator. Dials to the primary or the backup
-// fail while its flag is set.
+// twoDomains serves one simulator at a primary and a backup address. Connections to an address fail while primaryDown
+// or backupDown is set for it.
 type twoDomains struct {
 	provider                *wechat.Provider
 	simulator               *pspsim.Simulator

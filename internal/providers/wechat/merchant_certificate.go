@@ -17,7 +17,8 @@ var _ psp.CertificateHolder = (*Provider)(nil)
 // CertificateExpiry implements psp.CertificateHolder.
 func (p *Provider) CertificateExpiry() time.Time { return p.certExpiry }
 
-// readCert reads the merchant's API certificate, which must match the private key, and also CertSerial if that is set.
+// readCert reads the merchant's API certificate. The certificate must match the private key. If CertSerial is set, it
+// must be that certificate's serial number.
 func (c Config) readCert(key *rsa.PrivateKey) (serial string, expiry time.Time, err error) {
 	cert, err := utils.LoadCertificate(c.Cert)
 	if err != nil {

@@ -27,7 +27,8 @@ const (
 	headerSerial    = "Wechatpay-Serial"
 )
 
-// headerAlgorithm is optional. The default algorithm is the only one that is used with a public key.
+// headerAlgorithm is an optional header. If it is present, it must be signatureAlgorithm, which is WeChat Pay's
+// default and the only algorithm used with a public key.
 const (
 	headerAlgorithm    = "Wechatpay-Signature-Type"
 	signatureAlgorithm = "WECHATPAY2-SHA256-RSA2048"
@@ -54,7 +55,7 @@ var refundEvents = map[string]string{
 	"REFUND.SUCCESS": refundSuccess, "REFUND.CLOSED": refundClosed, "REFUND.ABNORMAL": refundAbnormal,
 }
 
-// newAEAD is AEAD_AES_256_GCM (page 4012071382).
+// newAEAD returns the AEAD_AES_256_GCM cipher for the APIv3 key (page 4012071382).
 func newAEAD(apiV3Key string) (cipher.AEAD, error) {
 	block, err := aes.NewCipher([]byte(apiV3Key))
 	if err != nil {
@@ -127,11 +128,11 @@ type webhookContent struct {
 	} `json:"amount"`
 }
 
-// ParseNotification implements psp.Provider. The signature covers the raw JSON body, whose content is
-// encrypted with the APIv3 key (pages 4012791861, 4013071196).
+// ParseNotification implements psp.Provider. The signature covers the raw JSON body, whose content is encrypted with
+// the APIv3 key (pages 4012791861, 4013071196).
 //
-// A payment has the key wechat:{transaction_id}. A refund appends its refund_id and, unless it succeeded, its
-// status, because an undelivered refund may succeed later.
+// A payment has the de-duplication key webhook:wechat:{transaction_id}. A refund's key also has the refund_id. If the
+// refund has not succeeded, the key has its status too, so that a later success is not dropped as a duplicate.
 func (p *Provider) ParseNotification(ctx context.Context, header http.Header, body []byte) (psp.Notification, error) {
 	if err := p.checkHeader(header); err != nil {
 		return psp.Notification{}, err
@@ -203,8 +204,8 @@ func (p *Provider) checkHeader(header http.Header) error {
 	return nil
 }
 
-// checkContent rejects a webhook that is for another merchant or lacks a required field. A refund webhook has
-// neither an app ID nor a currency.
+// checkContent rejects a webhook that is for another merchant or lacks a required field. The app ID and currency are
+// checked only if present, because a refund webhook has neither.
 func (p *Provider) checkContent(reported webhookContent) error {
 	switch {
 	case reported.MchID != p.config.MchID:
@@ -260,8 +261,8 @@ func refunded(n psp.Notification, eventType string, reported webhookContent) (ps
 	return n, nil
 }
 
-// Acknowledge implements psp.Provider. WeChat Pay requires only the status 200 or 204 (page 4012791861). The
-// body is the one from earlier editions of that page.
+// Acknowledge implements psp.Provider. WeChat Pay requires only the status 200 or 204 (page 4012791861). The body is
+// what earlier editions of that page required.
 func (p *Provider) Acknowledge() psp.Acknowledgement {
 	return psp.Acknowledgement{Status: http.StatusOK, ContentType: "application/json", Body: []byte(`{"code":"SUCCESS"}`)}
 }

@@ -105,7 +105,7 @@ func TestNotifications(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 2)
 }
 
-// FF-26: the acknowledgement must have exactly these bytes.
+// The acknowledgement must have exactly these bytes (FF-26 in docs/reference/fault-patterns.md).
 func TestFF26_WeChatAcknowledgement(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)

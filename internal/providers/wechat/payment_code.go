@@ -19,15 +19,16 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// The official SDK has neither of these calls, so this file builds their bodies (page 4012382150).
+// These are the paths for debiting a payment code and for reversing that debit (page 4012382150). The official SDK has
+// neither call, so this file builds the requests.
 const (
 	codePayPath   = "/v3/pay/transactions/codepay"
 	reverseSuffix = "/reverse"
 )
 
 var (
-	// paymentCode accepts any prefix from 10 to 19, because WeChat Pay's pages disagree about the highest prefix in
-	// use.
+	// paymentCode matches a buyer's 18-digit payment code. It accepts any prefix from 10 to 19, because WeChat Pay's
+	// pages disagree about the highest prefix in use.
 	paymentCode = regexp.MustCompile(`^1[0-9]{17}$`)
 	storeID     = regexp.MustCompile(`^[A-Za-z0-9]+$`)
 )
@@ -40,8 +41,8 @@ func validatePaymentCode(fields map[string]string) error {
 	case !storeID.MatchString(fields[fieldStoreID]):
 		return &psp.FieldError{Field: fieldStoreID, Problem: "must be your own code for the store, in letters and digits, for method codepay"}
 	}
-	// A reversal must name the same app ID as its payment. The app ID is not stored, so both calls use the first
-	// configured one.
+	// The request cannot choose an app ID. A reversal must name the same app ID as its payment, and payonce does not
+	// store it, so both calls use the first configured one.
 	for _, name := range []string{fieldAppID, fieldClientIP, fieldTimeExpire} {
 		if fields[name] != "" {
 			return &psp.FieldError{Field: name, Problem: "is not for method codepay"}
@@ -72,7 +73,8 @@ type codePayRequest struct {
 	} `json:"scene_info"`
 }
 
-// codeResponse is the body of a 2xx. It has an order, or an error code: a password prompt may arrive in either form.
+// codeResponse is the body of a 2xx response, which holds either an order or an error code. USERPAYING, which means
+// that the buyer is entering a password, may arrive as either.
 type codeResponse struct {
 	payments.Transaction
 
@@ -95,8 +97,8 @@ func (p *Provider) post(ctx context.Context, op operation, path string, body any
 	return reported, response, failed, err
 }
 
-// payByCode debits the buyer who shows a payment code. The caller must never repeat it under the same reference after an
-// unknown result, because WeChat Pay does not promise to return the first result.
+// payByCode debits the buyer's payment code. If the result is unknown, the caller must not resend the debit under the
+// same reference, because WeChat Pay does not promise to return the first result.
 func (p *Provider) payByCode(ctx context.Context, request psp.ChargeRequest) psp.Result {
 	code := request.Fields[fieldAuthCode]
 	body := codePayRequest{
@@ -130,8 +132,9 @@ var (
 	ambiguousCodes = []string{codeInvalidRequest, codeAuthCodeInvalid, codeAuthCodeError, codeTradeError}
 )
 
-// examineCodeRejection queries the merchant reference after a rejection that an earlier request could have caused, such
-// as a request whose row was lost in a failover. The rejection does not say whether that earlier request moved money.
+// examineCodeRejection handles a rejected payment-code debit. Some rejections can be caused by an earlier request
+// under the same reference, such as one whose row was lost in a database failover. They do not say whether that
+// request moved money, so the order is queried.
 func (p *Provider) examineCodeRejection(ctx context.Context, trade psp.Trade, rejection psp.Result) psp.Result {
 	isUsed := slices.Contains(usedReferenceCodes, rejection.Code)
 	if !isUsed && !slices.Contains(ambiguousCodes, rejection.Code) {
@@ -150,8 +153,8 @@ func (p *Provider) examineCodeRejection(ctx context.Context, trade psp.Trade, re
 	return rejection
 }
 
-// awaitBuyer marks a payment by payment code as waiting for its buyer. It must be reversed unless it is paid within the
-// given time after its request.
+// awaitBuyer marks a payment-code debit as waiting for its buyer. The argument within is how long after the request
+// the buyer may pay. After that, the debit must be reversed.
 func awaitBuyer(result psp.Result, trade psp.Trade, within time.Duration) psp.Result {
 	result.Verdict, result.Debiting, result.PayableUntil = psp.Pending, true, lastSentAt(trade).Add(within)
 	return result
@@ -164,16 +167,16 @@ func lastSentAt(trade psp.Trade) time.Time {
 	return trade.StartedAt
 }
 
-// closePaymentCode closes nothing itself. It queries the charge, and reports whether the caller may reverse it.
-// That needs a known state other than a failure, and the wait that WeChat Pay advises must have passed.
+// closePaymentCode only queries the charge, and sets Reversible if the caller may reverse it. The charge is reversible
+// if the query succeeded, the charge has not already failed, and earliestReversal has passed since its request.
 func (p *Provider) closePaymentCode(ctx context.Context, trade psp.Trade) psp.Result {
 	status := p.Query(ctx, trade)
 	status.Reversible = status.Verdict != psp.Terminal && status.Verdict != psp.InDoubt && clock.Now().Sub(lastSentAt(trade)) >= earliestReversal
 	return status
 }
 
-// reverse closes an unpaid order and refunds a paid one. The response does not say which happened, so a query must
-// confirm how the charge ended.
+// reverse sends a reversal, with which WeChat Pay closes an unpaid order or refunds a paid one. The response does not
+// say which happened, so reverse then queries the order.
 func (p *Provider) reverse(ctx context.Context, trade psp.Trade) psp.Result {
 	path := "/v3/pay/transactions/out-trade-no/" + url.PathEscape(trade.Number) + reverseSuffix
 	_, _, failed, _ := p.post(ctx, reversing, path, map[string]string{"appid": p.appIDs[0], "mchid": p.config.MchID})
@@ -187,8 +190,8 @@ func (p *Provider) reverse(ctx context.Context, trade psp.Trade) psp.Result {
 		// WeChat Pay says that the payment has failed, and that there is nothing to reverse.
 		result = psp.Result{Verdict: psp.Terminal, Code: result.Code, Message: result.Message, RequestID: result.RequestID}
 	case isRefused && result.Code == stateNotPaid:
-		// This reference may belong to a QR code order whose row was lost. Such an order can only be closed, and a
-		// close never moves money.
+		// WeChat Pay refused to reverse an unpaid order. It may be a QR code order whose row our database lost. Such
+		// an order can be closed but not reversed, and trying a close is safe, because it never moves money.
 		result = p.closeOrder(ctx, trade)
 	case failed != nil:
 		result = *failed
@@ -200,7 +203,8 @@ func (p *Provider) reverse(ctx context.Context, trade psp.Trade) psp.Result {
 	return result
 }
 
-// reversed reports an order that a reversal has ended. It has a transaction ID only if the buyer had paid.
+// reversed returns the result for an order that a reversal has ended. The result has a transaction ID only if the
+// buyer had paid.
 func reversed(status psp.Result, trade psp.Trade) psp.Result {
 	result := psp.Result{
 		Verdict: psp.Terminal, Reversed: true, Code: stateRevoked, TradeNo: cmp.Or(status.TradeNo, trade.TradeNo), Mark: status.Mark,

@@ -136,7 +136,7 @@ func (p *Provider) prepayApp(
 	})
 }
 
-// appID is the application that the buyer uses, which the openid belongs to.
+// appID returns the application in which the buyer pays. The buyer's openid is valid only in that application.
 func (p *Provider) appID(request psp.ChargeRequest) string {
 	return cmp.Or(request.Fields[fieldAppID], p.appIDs[0])
 }
@@ -157,7 +157,7 @@ func given(request psp.ChargeRequest, name string) *string {
 	return nil
 }
 
-// only builds the data for the client's next step, if that is a single value.
+// only returns the data for the client's next step as a map with one entry. It fails if the value is missing.
 func only(name string, value *string, response *core.APIResult) (map[string]string, *core.APIResult, error) {
 	if text(value) == "" {
 		return nil, response, errNoNextStep
@@ -165,13 +165,14 @@ func only(name string, value *string, response *core.APIResult) (map[string]stri
 	return map[string]string{name: *value}, response, nil
 }
 
-// names are a payment method's field names for the parts of the client's signature.
+// names holds the field names under which a payment method expects the signature and the signed values.
 type names struct{ timestamp, nonce, signed, signature string }
 
-// signForClient adds the parameters that the client passes to WeChat. They are signed here, because the
-// client must not have the merchant's key (pages 4012791857 and 4012365339 for JSAPI, 4013070351 and
-// 4012365340 for apps). The signed text has one line each for the app ID, timestamp, nonce and one more
-// value. The SDK's own helper panics on a response without a prepay_id.
+// signForClient adds the signed parameters that the client passes to WeChat (pages 4012791857 and 4012365339 for
+// JSAPI, 4013070351 and 4012365340 for apps). payonce signs them, because the client must not have the merchant's key.
+// The signed text has four lines: the app ID, the timestamp, the nonce, and the field that called.signed names.
+//
+// The SDK's own helper is not used, because it panics on a response without a prepay_id.
 func (p *Provider) signForClient(ctx context.Context, appID string, next map[string]string, called names) error {
 	nonce, err := utils.GenerateNonce()
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 // outRefundNo matches a valid out_refund_no (page 4013071036).
 var outRefundNo = regexp.MustCompile(`^[0-9A-Za-z_\-|*@]{1,64}$`)
 
-// maxReason limits a refund's reason, in bytes. Counting bytes satisfies the limit of 80 on page 4013071036
-// whichever unit that page means.
+// maxReason limits a refund's reason, in bytes. Page 4013071036 gives a limit of 80 without a clear unit, and counting
+// bytes is the stricter reading.
 const maxReason = 80
 
 // Refund implements psp.Provider. Pending means that WeChat Pay accepted the refund; a webhook or status
@@ -47,7 +47,8 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 		return annotate(refundResult(request, reported), response)
 	}
 	result := p.failure(ctx, refunding, response, err)
-	// This code also means that the out_refund_no is taken, by this refund or by another order's.
+	// INVALID_REQUEST can also mean that the out_refund_no is already in use, either by this refund or by a refund of
+	// another order. A query shows which.
 	if result.Verdict == psp.Terminal && result.Code == codeInvalidRequest {
 		switch status := p.QueryRefund(ctx, request); {
 		case status.Barred:
@@ -59,8 +60,9 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	return result
 }
 
-// fundsAccount selects the account that funds the refund. In the old settlement mode, refunds are paid from
-// unsettled funds, which may be zero on a day with few sales (page 4013071036).
+// fundsAccount returns the account to pay the refund from, or nil for WeChat Pay's default. For a merchant in the old
+// settlement mode, that default is the unsettled funds, which may be too low on a day with few sales (page
+// 4013071036).
 func (p *Provider) fundsAccount() *refunddomestic.ReqFundsAccount {
 	if p.config.RefundFrom == "" {
 		return nil

@@ -11,7 +11,7 @@ var _ psp.Verifiable = (*Provider)(nil)
 
 var smallestAmount = money.Money{Amount: 1, Currency: currency}
 
-// PlanRoundTrip implements psp.Verifiable. WeChat Pay has no sandbox.
+// PlanRoundTrip implements psp.Verifiable. The test always moves real money, because WeChat Pay has no sandbox.
 func (p *Provider) PlanRoundTrip(_ context.Context, method string) psp.RoundTrip {
 	trip := psp.RoundTrip{
 		Live: true, Paid: psp.ChargeRequest{Money: smallestAmount, Method: method}, WebhookURLs: []string{p.config.NotifyURL},

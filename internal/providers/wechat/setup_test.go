@@ -129,7 +129,7 @@ func newServer(t *testing.T, answers map[string]told, changes ...func(*wechat.Co
 	return s
 }
 
-// newForPlatform creates an adapter that trusts the test key that the variable platform holds.
+// newForPlatform creates an adapter that accepts the tests' platform key as WeChat Pay's key.
 func newForPlatform(t *testing.T, address string, changes ...func(*wechat.Config)) *wechat.Provider {
 	t.Helper()
 	config := simulatedConfig(t)
@@ -147,8 +147,7 @@ func newForPlatform(t *testing.T, address string, changes ...func(*wechat.Config
 	return provider
 }
 
-// signedHeader returns the headers that sign a body at the given time with the test key that the variable platform
-// holds.
+// signedHeader signs a body with the tests' platform key, and returns the signature headers for the given time.
 func signedHeader(t *testing.T, body string, at time.Time) http.Header {
 	t.Helper()
 	key, err := platform()

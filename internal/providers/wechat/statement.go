@@ -87,8 +87,8 @@ func (p *Provider) askForBill(ctx context.Context, path string) (billLocation, e
 	return place, nil
 }
 
-// download signs the request for a file. WeChat Pay does not sign the file, so only the hash authenticates
-// it.
+// download fetches a bill's file with a signed request. WeChat Pay does not sign the file, so the caller must check it
+// against the hash in billLocation.
 func (p *Provider) download(ctx context.Context, address string) (*http.Response, error) {
 	key, errKey := readPrivateKey(p.config.PrivateKey)
 	files, errClient := redirected(psp.Downloader(p.config.Client), p.config.BaseURL)

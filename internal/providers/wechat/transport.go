@@ -6,8 +6,8 @@ import (
 	"net/url"
 )
 
-// redirected returns a client that sends requests to address, because the SDK's host is a constant. An empty
-// address keeps that host.
+// redirected returns a client that sends every request to address. This is needed because the SDK's host cannot be
+// configured. If address is empty, it returns base unchanged.
 func redirected(base *http.Client, address string) (*http.Client, error) {
 	if address == "" {
 		return base, nil

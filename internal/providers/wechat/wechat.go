@@ -57,8 +57,8 @@ type Config struct {
 	// CertificatesOnly is for a merchant that has no WeChat Pay public key yet. A merchant with a public key
 	// does not need this setting, because certificates are then accepted too.
 	CertificatesOnly bool
-	// RefundFrom is the account that refunds are paid from: empty for WeChat Pay's choice,
-	// or AVAILABLE.
+	// RefundFrom is the account that refunds are paid from. AVAILABLE means the available balance. If it is empty,
+	// WeChat Pay chooses.
 	RefundFrom string
 	// BaseURL is empty for WeChat Pay's own server. A path in it is prefixed to the API's paths and is not
 	// signed.
@@ -117,7 +117,7 @@ func (c Config) appIDs() []string {
 	return strings.FieldsFunc(c.AppID, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
-// isNotifyURL applies the rule of page 4012791877, which forbids query parameters.
+// isNotifyURL reports whether WeChat Pay accepts a notify URL. Page 4012791877 forbids query parameters.
 func isNotifyURL(address string) bool {
 	return psp.IsAddress(address) && len(address) <= maxNotifyURL && !strings.ContainsAny(address, "?#")
 }
