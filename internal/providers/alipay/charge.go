@@ -135,8 +135,8 @@ func (p *Provider) pay(ctx context.Context, trade sdk.Trade, request psp.ChargeR
 	return result
 }
 
-// qrProducts are the codes of Alipay's two QR payment products: 订单码支付, and the older 当面付, which is Alipay's default
-// (opendocs.alipay.com/open/05osv9).
+// qrProducts are the codes of Alipay's two QR payment products: 订单码支付, and the older 当面付, which is
+// Alipay's default (opendocs.alipay.com/open/05osv9).
 var qrProducts = []string{"QR_CODE_OFFLINE", "FACE_TO_FACE_PAYMENT"}
 
 func (p *Provider) precreate(ctx context.Context, trade sdk.Trade, request psp.ChargeRequest) psp.Result {

@@ -10,8 +10,8 @@ import (
 var statementZone = time.FixedZone("Asia/Shanghai", 8*60*60)
 
 var statementFormats = []*statements.Format{
-	// The refund bill takes its time from 退款申请时间 (refund request time), because its 交易时间 (transaction time) is the
-	// time of the original payment.
+	// The refund bill takes its time from 退款申请时间 (refund request time), because its 交易时间 (transaction
+	// time) is the time of the original payment.
 	newTradeFormat(i18n.Text{"refund bill", "退款账单"}, statements.Subset, "退款申请时间", statements.RefundField, statements.RefundedField),
 	newTradeFormat(i18n.Text{"trade bill", "交易账单"}, statements.WholeDays, "交易时间", statements.RefundField, statements.RefundedField),
 	newTradeFormat(i18n.Text{"payment bill", "支付成功账单"}, statements.Subset, "交易时间"),
@@ -103,8 +103,8 @@ func readTradeEntry(r statements.Row, e *statements.Entry, tally *statements.Tal
 	return nil
 }
 
-// fundsKinds maps the line types of the fund flow bill to entry kinds. It omits 退款关闭, which returns the money of a
-// failed refund, because the trade bill has no matching line.
+// fundsKinds maps the line types of the fund flow bill to entry kinds. It omits 退款关闭, which returns
+// the money of a failed refund, because the trade bill has no matching line.
 var fundsKinds = map[string]statements.Kind{
 	"交易": statements.Payment, "退款": statements.Refund, "提现": statements.Payout,
 	"扣除交易手续费": statements.Fee, "退还交易手续费": statements.Fee,
