@@ -63,7 +63,7 @@ func TestFF37_WhateverAProviderWritesTheWorkEnds(t *testing.T) {
 	}
 	provider.verdict = psp.Succeeded
 	for _, inquiry := range h.reconcile() {
-		require.NotEqual(t, "in_doubt", string(inquiry.Movement.Status+inquiry.Movement.Status))
+		require.NotEqual(t, "in_doubt", string(inquiry.Movement.Status))
 	}
 	require.Equal(t, "paid", h.orderStatus("charged-in_doubt"))
 	require.Equal(t, 8, h.sum("SELECT count(*) FROM payments.charges WHERE trade_no = E'a\ufffdb\ufffd' AND status = 'succeeded'"))
