@@ -1,5 +1,6 @@
 'use strict'
-// For all JavaScript and TypeScript in the repository. clients/node/lint.sh runs it from the root folder.
+// The ESLint rules for all JavaScript and TypeScript in the repository. clients/node/lint.sh runs ESLint from the
+// repository's root.
 
 const typescript = require('typescript-eslint')
 

@@ -24,7 +24,8 @@ func TestGeneratedJavaFiles(t *testing.T) {
 	generated.File(t, "clients/java/IdempotencyGuard.java", joinJavaSources(t))
 }
 
-// formatJavaContract declares contract.json as constants, because the JDK has no JSON parser.
+// formatJavaContract returns a Java class with the values of contract.json as constants. The Java package cannot read
+// that file itself, because the JDK has no JSON parser.
 func formatJavaContract(t *testing.T) string {
 	var contract struct {
 		Schema     string   `json:"schema_pattern"`
@@ -86,7 +87,8 @@ public final class Contract {
 `
 }
 
-// joinJavaSources nests the core's classes in the filter, for projects that copy it as a single file.
+// joinJavaSources returns the Java library as a single file, for projects that copy it. All other classes become
+// nested classes of IdempotencyGuard.
 func joinJavaSources(t *testing.T) string {
 	paths, err := filepath.Glob(javaCore + "*.java")
 	require.NoError(t, err)

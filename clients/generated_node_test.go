@@ -11,7 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/generated"
 )
 
-// Bundlers include JSON modules but no .sql files, so the Node.js package has the script as an array of lines.
+// Bundlers include JSON modules but not .sql files, so the Node.js package ships the guard's SQL as a JSON array of
+// lines.
 func TestGeneratedNodeScript(t *testing.T) {
 	t.Parallel()
 	var script, lines strings.Builder

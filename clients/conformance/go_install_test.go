@@ -31,7 +31,7 @@ func TestInstallGo(t *testing.T) {
 	p.run(`mkdir earlier; cd earlier; go mod init earlier
 		go get github.com/payonce/payonce/examples/middleware/nethttp; go build github.com/payonce/payonce/examples/middleware/nethttp`)
 
-	// The Gin page's app, with the versions of the tutorial apps.
+	// Build and run the app in clients/go/docs/gin.md, with the same dependency versions as the tutorial apps.
 	source := p.readBlock("clients/go/docs/gin.md", "gin.Default()")
 	p.write("gin/main.go", source)
 	p.run(`cd gin; cp "$ROOT"/clients/conformance/frameworks/go/go.* .
@@ -104,7 +104,8 @@ func checkGoExamples(t *testing.T, p *project) {
 	require.Equal(t, "2", p.run(`psql -XAtqc 'SELECT count(*) FROM orders' -c 'DROP TABLE orders' "$DATABASE_URL"`))
 }
 
-// goRecipesApp serves the documented recipes. The first attempt for each key fails as if it had lost a race.
+// goRecipesApp is an app that uses the documented recipes. On /race, the first attempt for each key responds 409, as
+// if it had lost a race with another request.
 const goRecipesApp = `package main
 
 import ("context"; "crypto/sha256"; "encoding/json"; "errors"; "fmt"; "net/http"; "os"; "strings"; "sync"; "time")
@@ -158,7 +159,7 @@ func checkGoRouteRecipes(t *testing.T, p *project) {
 	s.expect(t, newRequest("/sqlite"), "200", "200")
 }
 
-// TestGoRecipes runs the documented recipes with the real tools, as an owner who cannot create roles.
+// TestGoRecipes runs the documented recipes with the real tools, as a database owner who cannot create roles.
 func TestGoRecipes(t *testing.T) {
 	t.Parallel()
 	// Use a separate server, because the test must show that installing works without the role payonce_app.
@@ -177,13 +178,15 @@ func TestGoRecipes(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// The module's own tests use its oldest dependencies. Here they run with those of the tutorial apps.
+// The Go package's go.mod requires the oldest supported version of each dependency. This runs the package's tests with
+// the newer versions that the tutorial apps use.
 func TestGoWithNewestDependencies(t *testing.T) {
 	t.Parallel()
 	runGoTests(t, "frameworks/go", "-skip", "Standby", goIntegrationTests)
 }
 
-// The overlay adds lib/pq to the module's own tests, which then use it for their pools.
+// This runs the Go package's integration tests with lib/pq. A build overlay adds the import of that driver, and the
+// tests use it whenever it is registered.
 func TestGoWithAnotherDriver(t *testing.T) {
 	t.Parallel()
 	p := &project{t: t, dir: t.TempDir()}
@@ -200,7 +203,7 @@ func TestGoWithTracers(t *testing.T) {
 
 const goIntegrationTests = "github.com/payonce/payonce/clients/go/internal/integration"
 
-// runGoTests runs `go test` in another module, with a server of its own.
+// runGoTests runs `go test` in another Go module, against a new PostgreSQL server.
 func runGoTests(t *testing.T, module string, arguments ...string) string {
 	db := pgtest.Server(t).Empty(t)
 	new(target).install(t, db)

@@ -23,7 +23,8 @@ func listGoTargets() []*target {
 		{name: "go-nethttp-pgx", runtime: "go/nethttp", tutorial: true, environments: true},
 		{name: "go-gin-gorm", runtime: "go/gin", tutorial: true, short: true, environments: true},
 		{name: "go-echo4-sql", runtime: "go/echo4", tutorial: true, environments: true, trips: promisedTrips},
-		// Only pgx can send several statements with arguments in one round trip.
+		// Skip "added cost" with lib/pq. Unlike pgx, it cannot send several statements with arguments in one round
+		// trip.
 		{name: "go-echo4-pq", runtime: "go/echo4", tutorial: true, env: []string{"DRIVER=postgres"}, without: []string{"added cost"}},
 		{name: "go-echo5-pgx", runtime: "go/echo5", tutorial: true},
 	}
@@ -42,7 +43,7 @@ func checkGo(t *testing.T, s *target) {
 	s.expect(t, newRequest("/deadline"), "504", "409 outcome_unknown")
 }
 
-// A header may be in any encoding, such as a file name in GBK.
+// A replay must return a header's exact bytes even if they are not UTF-8, such as a file name in GBK.
 func checkGoHeaderBytes(t *testing.T, s *target) {
 	tags := []string{"caf\xe9", "\xb6\xa9\xb5\xa5", "café", "订单", "\uFFFD", "\uFDD0", "\uFDD0é", "é\xff"}
 	random := rand.New(rand.NewPCG(1, 2))
@@ -60,7 +61,7 @@ func checkGoHeaderBytes(t *testing.T, s *target) {
 		}
 	}
 
-	// The released package stored header values as plain UTF-8, and those must still replay.
+	// Earlier releases stored header values as plain UTF-8. Responses stored by them must still replay correctly.
 	for _, tag := range []string{"café", "订单", "\uFDD0订单"} {
 		r := newRequest("/echo")
 		s.exec(t, `SELECT guard.complete($1, $2, fence, 202, jsonb_build_object('ETag', $4::text), '')
@@ -69,7 +70,7 @@ func checkGoHeaderBytes(t *testing.T, s *target) {
 	}
 }
 
-// checkGoAdapters runs the module's own tests, which use the oldest frameworks that it allows.
+// checkGoAdapters runs the Go package's own tests, which use the oldest supported version of each framework.
 func checkGoAdapters(t *testing.T, s *target) {
 	dir := t.TempDir()
 	run := func(script string) {

@@ -98,7 +98,7 @@ func checkKeys(t *testing.T, s *target) {
 	s.expect(t, r, "204 replay")
 	s.expect(t, r.with("Idempotency-Key", `"`+r.id+`";a; b=?0;c="x;\"";d=t/1;e=:YQ==:;f=-1.5;g=@1;h=%"%c3%a9"`), "204 replay")
 	s.expect(t, r.with("Idempotency-Key", r.id+";v=1"), "204")
-	// Any printable key equals its quoted form.
+	// Any key of printable characters must mean the same with and without quotes.
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, length := range []int{0, 1, 7, 40, 100, 253} {
 		key := "k"
@@ -207,8 +207,8 @@ func checkBrokenResponse(t *testing.T, s *target) {
 	checkProblem(t, s, s.expect(t, r, "409 outcome_unknown"))
 }
 
-// Keys stored by the first released middlewares must still replay. Those stored the method, path and query, and the
-// SHA-256 of the raw body.
+// Keys stored by the first release of the middlewares must still replay. That release identified a request by its
+// method, path and query, and by the SHA-256 of its raw body.
 func checkReleasedKeys(t *testing.T, s *target) {
 	requests := []request{newRequest("/charges"), newRequest("/echo?"), newRequest("/echo?b=%2F%c3%a9+x&a=&a=1")}
 	if s.runtime != "java" { // the released Java filter rejected uploads
@@ -222,7 +222,7 @@ func checkReleasedKeys(t *testing.T, s *target) {
 	}
 }
 
-// PostgreSQL cannot store U+0000 in JSON.
+// PostgreSQL cannot store U+0000 in JSON, so the guard must drop it from a stored header.
 func checkZeroInHeader(t *testing.T, s *target) {
 	r := newRequest("/echo?tag=a%00b")
 	s.send(t.Context(), r) // the server or this client may reject the header

@@ -17,7 +17,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// project is a user's empty folder and empty database.
+// project simulates a user's new project: an empty folder and an empty database.
 type project struct {
 	t   *testing.T
 	dir string
@@ -39,14 +39,16 @@ func newProject(t *testing.T) *project {
 		// Redirect the READMEs' git URL to a local repository, and keep git from reaching anything else.
 		"GIT_ALLOW_PROTOCOL=file", "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://" + origin + ".insteadOf",
 		"GIT_CONFIG_VALUE_0=https://github.com/payonce/payonce", "GOPRIVATE=github.com/payonce",
-		// Python's dependencies come from conda-forge. pip reads the 0 as "no isolation".
+		// Keep pip offline: Python's dependencies are already installed. Despite its name, PIP_NO_BUILD_ISOLATION=0
+		// turns build isolation off.
 		"PIP_NO_INDEX=1", "PIP_NO_BUILD_ISOLATION=0", "PIP_NO_CACHE_DIR=1",
 		"npm_config_prefer_offline=true", "npm_config_audit=false", "npm_config_update_notifier=false",
 	}
 	return p
 }
 
-// publish makes the local repository, with uncommitted changes as one more commit.
+// publish creates the local git repository that stands in for GitHub. Uncommitted changes are added as one more
+// commit.
 func (p *project) publish() {
 	p.run(`git clone -q --shared --no-checkout "$ROOT" "$ORIGIN"
 		cd "$ROOT"; export GIT_DIR=$ORIGIN/.git GIT_WORK_TREE=$ROOT
@@ -72,7 +74,7 @@ func (p *project) write(name, content string) {
 	require.NoError(p.t, os.WriteFile(path, []byte(content), 0o600))
 }
 
-// readBlock returns the first code block of a page that contains text.
+// readBlock reads a Markdown page, and returns the first code block that contains text.
 func (p *project) readBlock(page, text string) string {
 	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(readFile(p.t, "../../"+page), -1) {
 		if strings.Contains(block[1], text) {
@@ -94,7 +96,7 @@ func (p *project) followReadme(language, file, start string) {
 	p.checkReadmeApp(page, start)
 }
 
-// checkReadmeApp starts the README's app without stored keys, and makes one charge for each of two users.
+// checkReadmeApp deletes all stored keys, starts the README's app, and makes one charge for each of two users.
 func (p *project) checkReadmeApp(page, start string) {
 	t := p.t
 	p.run(`psql -c 'DELETE FROM guard.idempotency_keys' "$DATABASE_URL"`)
@@ -108,14 +110,15 @@ func (p *project) checkReadmeApp(page, start string) {
 	s.expect(t, r.with("X-User", "bob"), "201")
 }
 
-// checkScript compares what a package prints with `payonce sql`.
+// checkScript checks that a package's command prints the same SQL as `payonce sql`.
 func (p *project) checkScript(command string) {
 	var script strings.Builder
 	require.NoError(p.t, guardsql.Print(&script, guardsql.Options{Schema: "other", NoTransaction: true}))
 	require.True(p.t, strings.TrimSpace(script.String()) == p.run(command+" sql --schema other"), "%s differs: run `make generate`", command)
 }
 
-// checkRecipe runs a migration on an empty database, and compares the functions with those that the package installed.
+// checkRecipe runs a documented migration on a new, empty database. It must create the same SQL functions that the
+// package has already installed in p.db.
 func (p *project) checkRecipe(script string) {
 	const digest = `psql -XAtc "SELECT proname, md5(prosrc || obj_description(oid, 'pg_proc')) FROM pg_proc
 		WHERE pronamespace = 'guard'::regnamespace ORDER BY 1" "$DATABASE_URL"`

@@ -16,7 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/version"
 )
 
-// The project has the driver only at run time. Its Spring Boot is newer than the one that the jars are compiled against.
+// springProject is a user's pom.xml. It has the PostgreSQL driver only at run time, and a newer Spring Boot than the
+// one that payonce's jars are compiled against.
 const springProject = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>shop</groupId><artifactId>shop</artifactId><version>1</version>
@@ -33,7 +34,8 @@ const springProject = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   </dependencies>
 </project>`
 
-// timingOutProvider commits a record of each charge in a separate transaction, and then times out.
+// timingOutProvider simulates a provider whose response is lost. It records each charge outside the request's
+// transaction, and then throws a timeout.
 const timingOutProvider = `package shop;
 import java.util.Optional;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -50,7 +52,7 @@ class Bank implements Purchases.Provider {
     public Optional<String> findCharge(String key) { return ledger.queryForList("SELECT id FROM bank WHERE id = ?", String.class, key).stream().findAny(); }
 }`
 
-// invoiceQueue delivers a message to the example of a job.
+// invoiceQueue simulates a queue. Each POST to /invoices delivers the same message to the job in docs/jobs.md.
 const invoiceQueue = `package shop;
 @org.springframework.web.bind.annotation.RestController
 record Queue(Billing billing) {
@@ -112,7 +114,8 @@ func TestJavaReadme(t *testing.T) {
 	s.expect(t, newRequest("/events/3"), "200", "200")
 	require.Equal(t, "2", p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`))
 
-	// The first example and the third each charge once, although the provider's response is lost.
+	// The provider's response is lost in the README's first example (/charges) and in its third (/purchases). Each
+	// must still charge only once.
 	s.expect(t, r.with("Idempotency-Key", "4").withBody(`{"amount": 13}`), "500", "409 outcome_unknown", "409 outcome_unknown")
 	charge := s.expect(t, r.withPath("/purchases").with("Idempotency-Key", "5"), "500", "200", "200 replay").body
 	require.Equal(t, charge+"|1\npasted|0", p.run(`psql -XAtc 'SELECT id, count(o) FROM public.bank LEFT JOIN public.orders AS o USING (id)

@@ -19,7 +19,8 @@ class Cors implements org.springframework.web.servlet.config.annotation.WebMvcCo
     public void addCorsMappings(org.springframework.web.servlet.config.annotation.CorsRegistry registry) { RECIPE }
 }`
 
-// TestSpringAdoption runs the JUnit tests in frameworks/spring/junit, with the Spring page's recipes on their class path.
+// TestSpringAdoption runs the JUnit tests in frameworks/spring/junit. It first puts the code blocks of
+// clients/java/docs/spring.md on their class path.
 func TestSpringAdoption(t *testing.T) {
 	t.Parallel()
 	stacks, classes := []string{"boot4", "boot3"}, ""
@@ -40,7 +41,7 @@ func TestSpringAdoption(t *testing.T) {
 			command, err := clientapps.BuildSpringApp(t.Context(), root, p.dir, stack+"-junit", "adoption.Main", tests,
 				tests+"/*.java", tests+"/"+stack+"/*.java", filepath.Join(p.dir, "*.java"))
 			require.NoError(t, err)
-			// The tests need a server of their own, because one of them renames the role payonce_app.
+			// The tests need their own PostgreSQL server, because one of them renames the role payonce_app.
 			env := []string{"env", "DATABASE_URL=" + startServer(t).Empty(t).URL, "VECTORS=" + root + "/clients/testdata/fingerprints.json"}
 			output, err := clientapps.Run(t.Context(), p.dir, slices.Concat(env, command, []string{classes})...)
 			require.NoError(t, err)
@@ -53,7 +54,8 @@ func TestSpringAdoption(t *testing.T) {
 	}
 }
 
-// replaceWithWorker returns a Java command with the main class Worker, and without the libraries for HTTP, JPA, aspects and tests.
+// replaceWithWorker changes a Java command to run the class Worker. It also removes the libraries for HTTP, JPA,
+// aspects and tests from the class path.
 func replaceWithWorker(command []string) []string {
 	optional := regexp.MustCompile(`(tomcat|servlet|web|springdoc|jpa|hibernate|spring-data|aspect|test|mybatis)[^/]*\.jar$`)
 	path := slices.DeleteFunc(strings.Split(command[len(command)-2], ":"), optional.MatchString)

@@ -43,7 +43,7 @@ func listJavaTargets() []*target {
 		},
 		{
 			name: "spring-boot3-mybatis", runtime: "java/boot3-mybatis", environments: true, tutorial: true, pooled: true, env: pooled, own: spring,
-			trips: &tripBudget{newKey: 2, replay: 1, transaction: 3}, // Under REPEATABLE READ, the seal waits for the handler's first statement.
+			trips: &tripBudget{newKey: 2, replay: 1, transaction: 3}, // Under REPEATABLE READ, blocking the handler's COMMIT takes its own round trip.
 		},
 		{
 			name: "spring-boot3.0-jdbc", runtime: "java/boot3.0-jdbc", environments: true, tutorial: true, trips: promisedTrips,
@@ -71,7 +71,8 @@ func checkServletRollback(t *testing.T, s *target) {
 	require.Equal(t, 1, s.countOrders(t, r.id))
 }
 
-// The route's DataSource writes a row before the guard gets the connection.
+// The route's DataSource writes a row before the guard gets the connection. That row must commit or roll back together
+// with the handler's writes.
 func checkServletEarlierWrite(t *testing.T, s *target) {
 	r := newRequest("/orders/earlier-write")
 	s.psp.respondWith(r.id, 402)
@@ -181,7 +182,7 @@ func checkSpringTransactions(t *testing.T, s *target) {
 		{"plain", "sql_error_then_decline", []string{"402", "402 replay"}, 1, 0},
 		{"plain", "hidden_rollback", []string{"500 internal_error", "500 internal_error"}, 2, 0},
 		{"plain", "denied", []string{"403", "403 replay"}, 1, 0},
-		{"enveloped", "throw", []string{"200", "200"}, 2, 0}, // An exception is no success, even without classify.
+		{"enveloped", "throw", []string{"200", "200"}, 2, 0}, // An exception counts as a failure even if it is rendered as a 200.
 	} {
 		t.Run(c.then, func(t *testing.T) {
 			p := s.newPurchase(t, "/cases/"+c.path, c.then)
@@ -194,8 +195,8 @@ func checkSpringTransactions(t *testing.T, s *target) {
 	require.Contains(t, readFile(t, s.log.Name()), "never used the guard's transaction")
 }
 
-// When a write that JPA has deferred fails, it must fail early enough for the application's exception handler to
-// respond.
+// JPA defers writes until it flushes. If such a write fails, the error must still reach the application's exception
+// handler.
 func checkSpringFlush(t *testing.T, s *target) {
 	p := s.newPurchase(t, "/cases/plain", "unflushed")
 	s.exec(t, "ALTER TABLE users ADD CONSTRAINT unspent CHECK (balance = 1000) NOT VALID")
@@ -275,7 +276,8 @@ func checkSpringFormat5(t *testing.T, s *target) {
 	require.Equal(t, "key true NO_EFFECT false", s.expect(t, newRequest("/format5/tools"), "200").body)
 }
 
-// sendToFormat5 sends a success, a decline and an error to each route of the released program, and returns the responses' bodies.
+// sendToFormat5 tests the routes that were written for release 0.5.0. It makes each of them succeed, decline and fail,
+// and returns the responses' bodies.
 func sendToFormat5(t *testing.T, s *target) (bodies []string) {
 	for _, route := range []string{"annotation", "durable", "filter", "adapter"} {
 		for status, retry := range map[string]string{"201": "201 replay", "402": "402 replay", "500": "500"} {
@@ -307,7 +309,8 @@ func checkSpringPassword(t *testing.T, s *target) {
 	require.ErrorContains(t, err, "28P01")
 }
 
-// A @Transactional service does not join the filter's transaction, so its failure must not free the key.
+// A @Transactional service does not join the servlet filter's transaction, so its writes commit separately. If the
+// handler then fails, the key must stay in doubt, or a retry would repeat those writes.
 func checkFilterInSpring(t *testing.T, s *target) {
 	p := s.newPurchase(t, "/filtered", "")
 	s.expect(t, p.request, "500", "409 outcome_unknown")

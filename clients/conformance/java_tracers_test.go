@@ -42,7 +42,8 @@ func (c *javaCollector) contains(text string) bool {
 	return bytes.Contains(c.received, []byte(text))
 }
 
-// listAgentSettings sends an agent's spans to address, and turns off everything that it would send elsewhere.
+// listAgentSettings returns environment variables that make a tracer send its spans to address, and nothing anywhere
+// else.
 func listAgentSettings(agent, address string) []string {
 	return map[string][]string{
 		"opentelemetry-javaagent": {
@@ -58,7 +59,9 @@ func listAgentSettings(agent, address string) []string {
 	}[agent]
 }
 
-// TestJavaTracers runs a Spring app, which also has routes behind the filter, under each tracer. The response's body is its downstream key.
+// TestJavaTracers checks that no tracer records a stored response. It runs a Spring app under each tracer, with both
+// annotated routes and routes behind the servlet filter. Each response's body is its downstream key, which is unique
+// and so easy to search for.
 func TestJavaTracers(t *testing.T) {
 	t.Parallel()
 	root := findRoot(t)

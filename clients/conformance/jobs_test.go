@@ -16,15 +16,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// job is one call of a package's run function, which an app makes when it gets a POST to path. id is both the job's key and its order ID.
-// The job inserts the order if it has a transaction, and calls the provider. If the provider responds 500, the job throws; on 503, it
-// releases the key and throws. By default it returns the order and claim.recovered, and the field "then" selects a different ending.
+// job describes one call of a package's run function. The app makes that call when it gets a POST to path. id is both
+// the job's key and its order ID.
+// The job inserts the order if it has a transaction, and then calls the provider. If the provider responds 500, the
+// job throws. If it responds 503, the job releases the key and throws. Otherwise the job returns the order and
+// claim.recovered, unless the field "then" selects another ending.
 type job struct {
 	id, path string
 	fields   map[string]any
 }
 
-// jobResult names the outcome of run: ran, replayed, one of its errors, invalid for bad input, or error for the function's exception.
+// jobResult is what the app reports about a job. Outcome is "ran", "replayed", or the name of one of run's errors,
+// such as "in_doubt". It is "invalid" for bad input, and "error" if the job's function threw.
 type jobResult struct {
 	Outcome      string          `json:"outcome"`
 	Value        json.RawMessage `json:"value"`
@@ -53,7 +56,8 @@ func (j job) formatValue(recovered bool) string {
 	return string(value)
 }
 
-// runJob delivers a job. Like a queue, it delivers it again while the database is too busy.
+// runJob delivers a job to the app. Like a queue, it delivers the job again for as long as the outcome is
+// "unavailable".
 func (s *target) runJob(ctx context.Context, j job) (result jobResult) {
 	body, err := json.Marshal(j.fields)
 	if err != nil {
@@ -70,7 +74,8 @@ func (s *target) runJob(ctx context.Context, j job) (result jobResult) {
 	}
 }
 
-// expectJob delivers a job once for each outcome and returns the last result.
+// expectJob delivers the same job once for each outcome, and checks that it gets those outcomes in order. It returns
+// the last result.
 func (s *target) expectJob(t *testing.T, j job, outcomes ...string) (got jobResult) {
 	t.Helper()
 	for _, outcome := range outcomes {
@@ -97,7 +102,7 @@ func (s *target) pauseJob(t *testing.T, j job) (finish func() jobResult) {
 	}
 }
 
-// expectCalls checks the number of a job's calls to the provider, and that all had the same downstream key.
+// expectCalls checks how often a job called the provider, and that every call had the same downstream key.
 func (s *target) expectCalls(t *testing.T, j job, calls int) {
 	t.Helper()
 	keys := s.psp.charges(j.id)
@@ -134,7 +139,8 @@ func checkJobReplay(t *testing.T, s *target, path string) {
 	s.expectCalls(t, j, 1)
 	s.expectJob(t, j.with("scope", "refunds"), "ran")
 
-	// Every language stores the same row, so one can replay what another ran.
+	// The packages of all languages must store exactly this row, so that one package can replay a job that another
+	// ran.
 	hash := sha256.Sum256([]byte(canonicalArguments))
 	require.Equal(t, 1, s.count(t, `guard.idempotency_keys WHERE scope = 'payouts' AND key = $1 AND request_path = 'RUN' AND request_hash = $2
 		AND response_status = 200 AND convert_from(response_body, 'UTF8')::jsonb = $3::text::jsonb

@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
 
-// checkNestQuickStart compiles the NestJS page's app against the installed archive, with type checks.
+// checkNestQuickStart type-checks, compiles and runs the app in docs/nestjs.md, using the installed package.
 func checkNestQuickStart(t *testing.T, p *project) {
 	source := p.readBlock(nodeDocs+"nestjs.md", "NestFactory")
 	require.LessOrEqual(t, strings.Count(source, " added\n"), 5)
@@ -46,7 +46,8 @@ func TestInstallNode(t *testing.T) {
 	p.write("pnpm/package.json", "{}")
 	p.run(`cd pnpm; "$MODULES/.bin/pnpm" add "git+file://$ORIGIN#path:clients/node"`)
 	p.checkScript("pnpm/node_modules/.bin/payonce-guard")
-	// Node.js finds payonce, installed from the git URL, in this folder, and Express and pg in the parent folder.
+	// Run the app from the pnpm folder, so that it uses the payonce that pnpm installed. Node.js finds Express and pg
+	// in the parent folder.
 	p.checkReadmeApp(nodeReadme, "cp main.mjs pnpm; exec node pnpm/main.mjs")
 	require.Equal(t, "6", p.run(countCharges))
 }

@@ -15,7 +15,8 @@ const (
 	nodeDocs   = "clients/node/docs/"
 )
 
-// newLinkedProject has the package's archive installed, and links to the npm packages that a folder of the repository declares.
+// newLinkedProject returns a project in which payonce is installed from its npm archive. The other npm packages are
+// symbolic links to those that the given folder of the repository depends on.
 func newLinkedProject(t *testing.T, folder string) *project {
 	p := newNodeProject(t)
 	p.run(`modules=$("$ROOT/scripts/npm-packages.sh" "$ROOT/` + folder + `" path)
@@ -26,7 +27,8 @@ func newLinkedProject(t *testing.T, folder string) *project {
 	return p
 }
 
-// checkMigration runs the migration twice, then applies a second copy of it as an upgrade would, and then rolls back.
+// checkMigration tests a migration recipe with three shell scripts. up applies the migration, and then runs the tool
+// again. upgrade applies a second copy of the migration, as an upgrade would. down must remove the guard's schema.
 func (p *project) checkMigration(up, upgrade, down string) {
 	p.run(`npx --no payonce-guard install`)
 	p.checkRecipe(up + "\n" + upgrade)
@@ -91,7 +93,8 @@ func TestNodePrismaRecipe(t *testing.T) {
 		`mkdir prisma/migrations/9_remove; echo 'DROP SCHEMA guard CASCADE' >prisma/migrations/9_remove/migration.sql; `+deploy)
 }
 
-// TestNodeJestRecipe runs an existing suite, which sends no key and has no database, with only the guide's setup file added.
+// TestNodeJestRecipe simulates a Jest suite that was written before the guard: it sends no key and has no database.
+// Adding the documented setup file must be enough to make it pass.
 func TestNodeJestRecipe(t *testing.T) {
 	t.Parallel()
 	p := newLinkedProject(t, "clients/conformance")
@@ -155,7 +158,8 @@ func TestNodeRouteRecipes(t *testing.T) {
 	s.expect(t, newRequest("/postgres"), "201", "201 replay")
 }
 
-// TestNodeJobRecipe runs the payout in a worker that has no web framework, with a provider whose first response is lost.
+// TestNodeJobRecipe runs the payout job of docs/jobs.md in a worker without a web framework. The provider's first
+// response is lost.
 func TestNodeJobRecipe(t *testing.T) {
 	t.Parallel()
 	p := newLinkedProject(t, "clients/conformance")

@@ -51,7 +51,8 @@ func checkNodeTests(t *testing.T, s *target) {
 	s.configure(t, "synchronous_commit", "local")
 	s.nameStandby(t, "absent")
 	last := len(s.command) - 1
-	// The stand-in's tests need a Prisma client for SQLite too.
+	// The tests of useStandIn, which replaces the guard in an application's tests, also need a Prisma client for
+	// SQLite.
 	newNodeProject(t).run(`cd ` + filepath.Dir(s.command[last]) + `; mkdir sqlite; sed s/postgresql/sqlite/ schema.prisma >sqlite/schema.prisma
 		PRISMA_SCHEMA_ENGINE_BINARY=/bin/false CHECKPOINT_DISABLE=1 "$MODULES/.bin/prisma" generate --no-hints --schema sqlite/schema.prisma
 		"$MODULES/.bin/esbuild" sqlite/generated/client.ts --bundle --packages=external --platform=node --outfile=sqlite/generated/client.js`)
@@ -62,7 +63,7 @@ func checkNodeTests(t *testing.T, s *target) {
 		nightly := []string{"openapi.test.js", "setup.test.js", "patterns.test.js", "readme.test.js", "datadog.test.js", "sentry.test.js"}
 		tests = slices.DeleteFunc(tests, func(file string) bool { return slices.Contains(nightly, filepath.Base(file)) })
 	}
-	// This released program needs the generated Prisma client too.
+	// format4-nestjs.js was written for release 0.4.0. It runs here because it also needs the generated Prisma client.
 	for _, file := range append(tests, findRoot(t)+"/clients/conformance/released/node/format4-nestjs.js") {
 		command := slices.Concat([]string{"env", "DATABASE_URL=" + s.db.URL, "ROOT=" + findRoot(t)}, s.command[:last], []string{file, filepath.Dir(s.command[last])})
 		t.Run(filepath.Base(file), func(t *testing.T) {

@@ -31,8 +31,8 @@ func listNodeDifferences(layer string) map[string]difference {
 		"late-sibling":            {logged: "transactions of a handler overlapped", guarded: refused},
 		"write-beside-rollback":   {logged: "also undid statements", guarded: refused},
 	}
-	// Plain pg has no transaction callbacks, so the guard cannot tell that a later transaction is parallel to the open
-	// one and not nested in it.
+	// In late-debit, a second transaction begins while the first is open. Plain pg has no transaction callbacks, so
+	// the guard cannot tell whether the second is nested in the first or runs in parallel to it.
 	if layer == "pg" {
 		differences["late-debit"] = difference{logged: "transactions of a handler overlapped", guarded: "201 2 rows= balance=-60"}
 	}

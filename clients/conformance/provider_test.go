@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// provider is a payment provider that charges on every POST /ORDER?DOWNSTREAM_KEY and POST /step?order_id=ORDER.
+// provider is a fake payment provider. It records a charge for every POST to /ORDER?DOWNSTREAM_KEY or
+// /step?order_id=ORDER, and never de-duplicates them.
 type provider struct {
 	mu    sync.Mutex
 	calls map[string][]string

@@ -40,7 +40,8 @@ func TestInstallPython(t *testing.T) {
 	checkPythonMigrations(p)
 }
 
-// The README's migrations and its advice on tests run with Django's commands and runner, and with Alembic.
+// This runs the documented migrations and testing advice with the real tools: Django's commands and test runner, and
+// Alembic.
 func TestPythonProjects(t *testing.T) {
 	t.Parallel()
 	runPythonTests(t, "python -m unittest project_cases.py")
@@ -107,7 +108,7 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 	require.Equal(t, "7", p.countOrders(), "four from /charges, and one each from /orders, /checkouts and the webhook")
 }
 
-// checkDjangoExamples runs the README's views in a new project, under Django's test runner.
+// checkDjangoExamples runs the views of docs/django.md in a new project, under Django's test runner.
 func checkDjangoExamples(t *testing.T, p *project) {
 	views := p.readBlock(pythonPages+"django.md", "class OrderView")
 	require.LessOrEqual(t, strings.Count(views, " added\n")+1, 5, "with the line in MIDDLEWARE")
@@ -147,7 +148,8 @@ class OrderTest(TransactionTestCase):
 	checkDevelopmentProfile(t, p)
 }
 
-// checkDevelopmentProfile sends one request twice, with the recipe for SQLite and on both databases.
+// checkDevelopmentProfile tests the recipe that turns the guard off on SQLite. The same request, sent twice, must
+// create two orders on SQLite and one on PostgreSQL.
 func checkDevelopmentProfile(t *testing.T, p *project) {
 	p.write("web/shop/development.py", p.readBlock(pythonPages+"django.md", "connection.vendor")+`
 from django.http import HttpResponse
@@ -172,7 +174,8 @@ DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memor
 	require.Contains(t, p.run(command+"settings"), "orders: 1")
 }
 
-// checkPythonMigrations compares what the README's migrations install with the package's own command.
+// checkPythonMigrations checks that the documented Alembic and Django migrations install the same SQL as the package's
+// install command.
 func checkPythonMigrations(p *project) {
 	p.write("alembic.ini", "[alembic]\nscript_location = changes\n")
 	p.write("changes/versions/1.py", p.readBlock(pythonPages+"migrations.md", "install_guard")+"revision, down_revision = '1', None\n")

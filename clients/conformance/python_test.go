@@ -44,7 +44,8 @@ func checkFastAPI(t *testing.T, s *target) {
 	s.expect(t, newRequest("/session"), "500", "409 outcome_unknown")
 }
 
-// newPythonProject has an empty virtual environment that can import the libraries from PyPI.
+// newPythonProject returns a project with a new virtual environment. It can import the third-party libraries that the
+// tests need, but payonce is not installed yet.
 func newPythonProject(t *testing.T) *project {
 	venv, err := clientapps.FindPython(t.Context(), findRoot(t))
 	require.NoError(t, err)
@@ -79,14 +80,15 @@ func TestPythonPackage(t *testing.T) {
 	runPythonTests(t, "python -m unittest test_*.py django_cases.py")
 }
 
-// The README's text runs with django-tenants and pytest. The nightly tests add the other tools.
+// This runs the documented recipes for django-tenants and pytest. The nightly TestPythonProjects covers the other
+// tools.
 func TestPythonTenantsAndPytest(t *testing.T) {
 	t.Parallel()
 	runPythonTests(t, "python -m unittest project_cases.py -k django_tenants -k pytest")
 }
 
-// A program written for a released package runs with that package and then with the current one, on the current SQL and
-// with the same keys.
+// Each program was written for one release. It runs first with that release's package and then with the current one,
+// which must replay the keys of the first run. Both runs use the current SQL.
 func TestReleasedPython(t *testing.T) {
 	t.Parallel()
 	t.Run("first release", func(t *testing.T) {

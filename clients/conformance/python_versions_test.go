@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// The conformance targets count round trips with SQLAlchemy and through PgBouncer. These are the remaining cases.
+// TestConformance counts round trips with SQLAlchemy and through PgBouncer. This test covers the remaining setups.
 func TestPythonRoundTrips(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t)

@@ -22,17 +22,18 @@ import (
 
 const cancelRequestCode = 80877102
 
-// traffic counts what an app sends to the database. A round trip starts with each message that follows a response,
-// so pipelined statements count once. A statement outside a transaction counts as a commit.
+// traffic counts what an app sends to the database. A round trip begins when the app sends a message after receiving a
+// response, so pipelined statements count as one. A statement outside a transaction counts as a commit.
 type traffic struct{ trips, commits, parses, namedParses int }
 
-// databaseRelay follows the PostgreSQL protocol on all connections of one process.
+// databaseRelay is a proxy between one app process and PostgreSQL. It parses the protocol, to count traffic and to
+// simulate failures.
 // See https://www.postgresql.org/docs/current/protocol-message-formats.html.
 type databaseRelay struct {
 	// beforeTrip runs before each round trip is forwarded.
 	beforeTrip atomic.Pointer[func()]
-	// losesCommit cuts the next connection on which the server confirms a COMMIT, before the app receives that
-	// confirmation.
+	// losesCommit, if set, drops the server's reply to the next COMMIT and closes that connection. The commit
+	// succeeds, but the app cannot know that.
 	losesCommit atomic.Bool
 	// losesCancels drops each CancelRequest, which some drivers send when a connection breaks.
 	losesCancels atomic.Bool
@@ -42,7 +43,7 @@ type databaseRelay struct {
 	sessions map[*session]io.Closer
 }
 
-// session is the state of one connection, under the relay's mutex.
+// session is the state of one connection. The relay's mutex protects it.
 type session struct{ responded, uncommitted, inTransaction bool }
 
 // findUpstream returns the address of the database, or of a new PgBouncer in front of it.
@@ -56,7 +57,7 @@ func findUpstream(t *testing.T, databaseURL string, pooled bool) string {
 	return address
 }
 
-// startRelay returns a relay to upstream, and databaseURL with the relay's address.
+// startRelay starts a relay to upstream. It also returns databaseURL, changed to connect through that relay.
 func startRelay(t *testing.T, databaseURL, upstream string) (*databaseRelay, string) {
 	r := &databaseRelay{sessions: map[*session]io.Closer{}}
 	listener, err := relay.Intercept(t.Context(), func() (requests, responses relay.Copier) {

@@ -13,15 +13,16 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// startServer starts a server on which configure can change synchronous_commit.
+// startServer starts PostgreSQL without fixing synchronous_commit, so that a test can change it with configure.
 func startServer(t *testing.T) *pgtest.Instance {
 	return pgtest.Server(t, func(o *localpg.Options) { delete(o.Settings, "synchronous_commit") })
 }
 
-// configure changes a setting of the server until the test ends. It also applies to the apps' open connections.
+// configure changes a PostgreSQL setting until the test ends. The change also reaches the apps' open connections.
 func (s *target) configure(t *testing.T, name, value string) {
 	ctx := context.WithoutCancel(t.Context())
-	// Wait until a new connection shows the new value. By then, the server has signaled all its existing processes too.
+	// read uses a new connection. Once that shows the new value, PostgreSQL has also told its existing sessions to
+	// reload.
 	read := func() (current string) {
 		conn, err := pgx.Connect(ctx, s.db.AppURL)
 		require.NoError(t, err)
@@ -42,13 +43,14 @@ func (s *target) configure(t *testing.T, name, value string) {
 	}
 }
 
-// nameStandby sets the synchronous standby, which never connects. Commits with synchronous_commit = on wait for it.
+// nameStandby sets synchronous_standby_names. No standby ever connects, so a commit with synchronous_commit = on then
+// blocks until it is cancelled. An empty name turns that off.
 func (s *target) nameStandby(t *testing.T, name string) {
 	s.configure(t, "synchronous_standby_names", name)
 	s.exec(t, "CHECKPOINT") // Commits wait only after the checkpointer has read the setting.
 }
 
-// cancelStandbyWaits cancels every wait for the standby until send returns.
+// cancelStandbyWaits calls send. Until it returns, every commit that waits for the standby has its wait cancelled.
 func (s *target) cancelStandbyWaits(t *testing.T, send func() response) response {
 	result := make(chan response, 1)
 	go func() { result <- send() }()
@@ -60,7 +62,8 @@ func (s *target) cancelStandbyWaits(t *testing.T, send func() response) response
 	return <-result
 }
 
-// cancelStandbyWait makes a key's next claim ("INSERT") or stored response ("UPDATE") commit without the standby.
+// cancelStandbyWait calls send, makes one commit for the key wait for the standby, and cancels that wait. operation
+// selects the commit: "INSERT" for the claim, or "UPDATE" for the stored response.
 func cancelStandbyWait(t *testing.T, s *target, key, operation string, send func() response) response {
 	s.configure(t, "synchronous_commit", "local")
 	s.nameStandby(t, "absent")

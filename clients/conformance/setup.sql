@@ -1,6 +1,7 @@
 -- orders has no unique key, so that only the guard prevents duplicates.
 CREATE TABLE orders (order_id text, isolation text DEFAULT current_setting('transaction_isolation'));
--- A row here makes the commit of that key's claim (INSERT) or response (UPDATE) wait for the absent standby.
+-- A row here makes one commit for that key wait for a synchronous standby, which never connects. operation is INSERT
+-- for the commit of the claim, or UPDATE for the commit of the response.
 CREATE TABLE standby_waits (key text, operation text);
 
 -- The tables of the tutorial apps.
@@ -14,7 +15,8 @@ GRANT SELECT, INSERT, UPDATE ON orders, users, purchases, deliveries TO payonce_
 GRANT SELECT ON failing_commits TO payonce_test_app;
 GRANT USAGE, SELECT ON purchases_id_seq, deliveries_id_seq TO payonce_test_app;
 
--- A test pauses a step of an order by holding the advisory lock 'STEP ORDER'.
+-- Lets a test pause a request at a step: claim, write, store or commit. The test holds an advisory lock on the step's
+-- name and the order ID, such as 'commit order-1'.
 CREATE FUNCTION pause() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0 AS $$
 BEGIN
     PERFORM pg_advisory_xact_lock_shared(hashtext(TG_NAME || ' ' || (to_jsonb(NEW) ->> TG_ARGV[0])));

@@ -34,25 +34,28 @@ routes:
   - {path: /unscoped, scope: "header:X-Account"}
 `
 
-// target is one way to run the guard. Its database has only the guard's schema, without the rest of payonce.
+// target is an app under test, with its configuration and its database. That database has the guard's schema, but not
+// the rest of payonce.
 type target struct {
 	name, runtime string
 	env           []string
 	legacy        bool
-	// pooled adds PgBouncer and REPEATABLE READ, and renames the schema.
+	// pooled runs the app behind PgBouncer, at REPEATABLE READ, and with the guard in a schema of another name.
 	pooled bool
-	// tutorial marks an app of frameworks/, which has other routes and scenarios than those of apps/.
+	// tutorial is set for the apps in frameworks/. Their routes and scenarios differ from those of the apps in apps/.
 	tutorial bool
 	// short marks the targets that also run with -short.
 	short bool
-	// environments repeats the transactional scenarios in other deployments. One target of each app has it.
+	// environments makes the target also run runEnvironments. It is set for one target of each app.
 	environments bool
 	// readsBeforeGuard means that the app's login runs a query in the transaction that the route later joins.
-	// hasOldSnapshot means that this happens above READ COMMITTED, so that the transaction could not see a claim's row.
+	// hasOldSnapshot means that it does so above READ COMMITTED. The transaction's snapshot is then older than the
+	// claim, and could not see the claim's row.
 	readsBeforeGuard, hasOldSnapshot bool
-	// masksErrors means that the app's error handler responds 202 if the provider returned 202.
+	// masksErrors means that the app's error handler can turn an exception into a success status. It responds 202 if
+	// the provider returned 202.
 	masksErrors bool
-	// trips switches on the scenario that counts the app's messages to the database.
+	// trips, if set, is the number of database round trips that checkRoundTrips allows.
 	trips *tripBudget
 	// own lists extra scenarios for this target, which run first. without names the shared scenarios that do not apply.
 	own     []scenario
@@ -66,7 +69,7 @@ type target struct {
 	schema  string
 	command []string
 	log     *os.File
-	// upstream is the address to which the relay of a new instance forwards.
+	// upstream is the address of PostgreSQL or PgBouncer. Each instance of the app reaches it through its own relay.
 	upstream string
 	// release is set if the instance runs a released package.
 	release string
@@ -74,7 +77,8 @@ type target struct {
 	distributed bool
 }
 
-// claimsWithLock reports whether the instance's transactional routes claim a key without a row.
+// claimsWithLock reports whether the instance's transactional routes claim a key with an advisory lock, instead of
+// committing a row before the handler runs.
 func (s *target) claimsWithLock() bool {
 	return s.release == clientapps.LockRelease || s.hasOldSnapshot
 }
@@ -123,7 +127,7 @@ func (s *target) install(t *testing.T, db *pgtest.DB) {
 	s.db, s.schema = db, "guard"
 	config, err := pgxpool.ParseConfig(db.URL)
 	require.NoError(t, err)
-	// Fix these settings for the test's own connections, so that configure does not affect them.
+	// Pin these settings on the test's own connections, so that changing them for the app does not affect the test.
 	config.ConnConfig.RuntimeParams[isolationSetting] = "read committed"
 	config.ConnConfig.RuntimeParams["synchronous_commit"] = "local"
 	config.ConnConfig.RuntimeParams[readOnlySetting] = "off"
@@ -166,7 +170,7 @@ func (s *target) launch(t *testing.T, build func(runtime string) []string) {
 	*s = *s.start(t)
 }
 
-// start returns another instance on the same database, with its own relay and with more environment variables.
+// start starts another instance of the app on the same database, with its own relay. env adds environment variables.
 func (s *target) start(t *testing.T, env ...string) *target {
 	instance := *s
 	instance.env = slices.Concat(s.env, env)
@@ -215,7 +219,7 @@ func (s *target) lock(t *testing.T, sql string, args ...any) (unlock func()) {
 	return func() { require.NoError(t, tx.Rollback(t.Context())) }
 }
 
-// pauseStep blocks a step of setup.sql, and returns once send's request has reached it.
+// pauseStep calls send, and returns once that request is blocked at the given step (see pause in setup.sql).
 func (s *target) pauseStep(t *testing.T, step, order string, send func()) (resume func()) {
 	resume = s.lock(t, "SELECT pg_advisory_xact_lock(hashtext($1))", step+" "+order)
 	send()

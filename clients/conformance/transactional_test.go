@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// runTransactionalScenarios tests the transactional route of a plain or tutorial app.
-// The instance s gets each first attempt, and peer gets its duplicates.
+// runTransactionalScenarios tests an app's transactional route. s and peer are two instances of the app: s gets each
+// first attempt, and peer gets the duplicates.
 func runTransactionalScenarios(t *testing.T, s, peer *target) {
 	for _, c := range []struct {
 		name    string
@@ -37,8 +37,8 @@ func runTransactionalScenarios(t *testing.T, s, peer *target) {
 	}
 }
 
-// newOrder makes a request for the app's transactional route. The argument then selects how the handler ends, and only
-// the tutorial apps use it.
+// newOrder makes a request for the app's transactional route. The parameter `then` selects how the handler ends, such
+// as "decline". Only the tutorial apps use it.
 func (s *target) newOrder(t *testing.T, then string) purchase {
 	if s.tutorial {
 		return s.newPurchase(t, "/purchases", then)
@@ -54,7 +54,7 @@ func (s *target) countRows(t *testing.T, p purchase) int {
 	return s.countOrders(t, p.id)
 }
 
-// expectOrdered checks that a response names the order's only row.
+// expectOrdered checks that the order has exactly one row, and that the response refers to it.
 func (s *target) expectOrdered(t *testing.T, p purchase, got response) {
 	t.Helper()
 	if s.tutorial {
@@ -65,7 +65,8 @@ func (s *target) expectOrdered(t *testing.T, p purchase, got response) {
 	require.Equal(t, 1, s.countOrders(t, p.id))
 }
 
-// awaitUnlocked waits until PostgreSQL has ended the transactions of closed connections.
+// awaitUnlocked waits until no advisory lock is held. After a connection closes, PostgreSQL needs a moment to end its
+// transaction and release its locks.
 func (s *target) awaitUnlocked(t *testing.T) {
 	t.Helper()
 	await(t, "no key is locked", func() bool {
@@ -95,7 +96,8 @@ func checkKeyInFlight(t *testing.T, s, peer *target) {
 	require.Len(t, s.psp.charges(p.id), 1)
 }
 
-// checkDuplicatesDuringDecline sends a duplicate before each round trip that follows the handler's failure.
+// After a decline, the guard rolls back and then stores the response. checkDuplicatesDuringDecline checks that no
+// duplicate can run in between. From the provider call on, it sends a duplicate before each database round trip.
 func checkDuplicatesDuringDecline(t *testing.T, s, peer *target) {
 	p := s.newOrder(t, "decline")
 	var mu sync.Mutex
@@ -144,8 +146,8 @@ func checkFrozenHolder(t *testing.T, s, peer *target) {
 		return len(retried) > 0 || s.count(t,
 			"pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid' AND query ILIKE '%users%'") > 0
 	})
-	// Normally the retry takes the key over, and the frozen first attempt loses. A retry that claims with only a lock
-	// loses instead if the first attempt commits first.
+	// Normally the retry has taken the key over, so it wins and the frozen first attempt loses. The exception is a
+	// retry that claims with only a lock and is still blocked. The first attempt then commits before it, and wins.
 	winner, loser := retried, first
 	if len(retried) == 0 && peer.claimsWithLock() {
 		winner, loser = first, retried
@@ -153,15 +155,16 @@ func checkFrozenHolder(t *testing.T, s, peer *target) {
 	thaw()
 	won, lost := <-winner, <-loser
 	s.expectOrdered(t, p, won.expect(t, "201"))
-	// The handler's own statements may fail with a serialization error, and the winner may still have been running.
+	// The loser may get a 5xx from a serialization error in its handler, or a 409 because the winner was still
+	// running. Any other response must be a replay of the winner's.
 	if lost.status < http.StatusInternalServerError && lost.summary() != "409 key_in_progress" {
 		require.Equal(t, won.body, lost.expect(t, "201 replay").body)
 	}
 	s.expectOrdered(t, p, s.expect(t, p.request, "201 replay"))
 }
 
-// A handler commits and then throws. Either its commit is refused or nested, so the write rolls back with the request,
-// or the commit is real, and a retry must not repeat the write.
+// The handler commits and then throws. Some packages refuse that commit or treat it as nested, so the write rolls back
+// and a retry runs again. With the others the write really commits, so the key must stay in doubt.
 func checkEarlyCommit(t *testing.T, s, peer *target) {
 	p := s.newOrder(t, "commit_throw")
 	if !s.tutorial {
@@ -230,8 +233,8 @@ func checkLostConnection(t *testing.T, s, peer *target) {
 	})
 }
 
-// With a synchronous standby, a package takes extra steps to confirm each commit. This test covers the case in which
-// the commits succeed without a warning.
+// If a synchronous standby is configured, a package takes extra steps to confirm each commit. This tests those steps
+// when nothing goes wrong. With synchronous_commit = local, no commit waits for the standby.
 func checkConfirmedCommit(t *testing.T, s, _ *target) {
 	s.configure(t, "synchronous_commit", "local")
 	s.nameStandby(t, "absent")
@@ -239,10 +242,10 @@ func checkConfirmedCommit(t *testing.T, s, _ *target) {
 	s.expectOrdered(t, p, s.expect(t, p.request, "201", "201 replay"))
 }
 
-// While every wait for the standby is cancelled, a failover could lose the order, so no response may report it as
-// created.
+// Here a commit's wait for the standby is cancelled, so a failover could still lose the order. Until the commit is
+// confirmed, neither the first response nor a retry may report the order as created.
 func checkUnconfirmedCommit(t *testing.T, s, peer *target) {
-	if !s.distributed { // A worker commits the claim without the coordinator's standby.
+	if !s.distributed { // With Citus, the claim commits on a worker, which does not wait for this standby.
 		s.configure(t, "synchronous_commit", "local")
 	}
 	s.nameStandby(t, "absent")
@@ -259,8 +262,8 @@ func checkUnconfirmedCommit(t *testing.T, s, peer *target) {
 	require.Len(t, s.psp.charges(p.id), 1)
 }
 
-// retryAfterKill sends the retries of a request whose process was killed. The claim must survive the kill, so that a
-// retry with a different body cannot reach the provider under a new downstream key.
+// retryAfterKill retries a request whose process was killed, and checks that its claim survived. Without the claim, a
+// retry with a different body could reach the provider under a new downstream key.
 func (s *target) retryAfterKill(t *testing.T, p purchase) {
 	t.Helper()
 	other := p.withBody(`{"order_id":"other"}`)
@@ -278,7 +281,8 @@ func checkUnwritableDatabase(t *testing.T, s *target, breakDatabase func(*testin
 	t.Run("refused", func(t *testing.T) {
 		breakDatabase(t)
 		for range 3 {
-			// A claim whose commit timed out may block the next one, until the package has cancelled it.
+			// An earlier try's claim may have committed after it timed out. Until the package cancels that claim, the
+			// next try gets 409.
 			s.sendOnce(t.Context(), p.request).expect(t, "503 database_unavailable", "409 key_in_progress")
 		}
 		require.Empty(t, s.psp.charges(p.id))
@@ -295,7 +299,7 @@ func checkAbsentStandby(t *testing.T, s *target) {
 	checkUnwritableDatabase(t, s, func(t *testing.T) { s.nameStandby(t, "absent") })
 }
 
-// A trigger of setup.sql rejects this order if a subtransaction has inserted it.
+// The handler's writes must not run under a savepoint. A trigger in setup.sql rejects this order if they do.
 func checkTopLevel(t *testing.T, s *target) {
 	s.expect(t, newRequest("/orders").withBody(`{"order_id":"top-level"}`), "201")
 }

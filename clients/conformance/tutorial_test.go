@@ -35,7 +35,7 @@ type purchase struct {
 	user int64
 }
 
-// newPurchase creates a user and a request. The argument then says how the handler ends; "" means success.
+// newPurchase creates a user and a request. The parameter `then` selects how the handler ends; "" means success.
 func (s *target) newPurchase(t *testing.T, path, then string) purchase {
 	var fields []string
 	if then != "" {
@@ -57,7 +57,7 @@ func (s *target) countPurchases(t *testing.T, p purchase) (purchases int) {
 	return purchases
 }
 
-// expectPurchased checks that a response names the user's only purchase.
+// expectPurchased checks that the user has exactly one purchase, and that the response has its ID.
 func (s *target) expectPurchased(t *testing.T, p purchase, got response) {
 	t.Helper()
 	var body struct{ ID json.Number }
@@ -81,7 +81,8 @@ func checkPurchase(t *testing.T, s *target) {
 	s.expectPurchased(t, other, s.expect(t, other.with("Idempotency-Key", p.id), "201"))
 }
 
-// A request must need only one of the application's connections. With two, a burst of requests would deadlock the pool.
+// A request must use only one of the application's connections. If it needed two, a burst of requests could each take
+// one and wait forever for the second.
 func checkOneConnection(t *testing.T, s *target) {
 	p := s.newPurchase(t, "/purchases", "")
 	finish := s.sendPaused(t.Context(), t, p.request)
@@ -92,8 +93,8 @@ func checkOneConnection(t *testing.T, s *target) {
 	s.expectPurchased(t, p, finish().expect(t, "201"))
 }
 
-// checkBurst retries only the guard's own 503s, which tell the client to send the same key again.
-// A timeout of the application's pool reaches its error handler and fails the test.
+// checkBurst sends 200 different purchases at the same time, and all must succeed. The guard's own 503s are retried,
+// because they tell the client to do so. A timeout of the application's pool is not retried, and fails the test.
 func checkBurst(t *testing.T, s *target) {
 	purchases, results := make([]purchase, 200), make([]chan response, 200)
 	for i := range purchases {
@@ -193,7 +194,7 @@ func checkWebhooks(t *testing.T, s *target) {
 	require.Equal(t, 1, s.count(t, "deliveries WHERE event_id = $1", r.id))
 }
 
-// freeze stops an instance until thaw, or until the test ends.
+// freeze suspends the instance's process until thaw is called or the test ends.
 func (s *target) freeze(t *testing.T) (thaw func()) {
 	require.NoError(t, s.Process.Signal(syscall.SIGSTOP))
 	thaw = sync.OnceFunc(func() { require.NoError(t, s.Process.Signal(syscall.SIGCONT)) })

@@ -12,7 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// listedChange is an entry of "What transaction changes" in docs/middleware.md.
+// listedChange is one of the documented effects of the `transaction` option. They are listed in docs/middleware.md,
+// under "What transaction changes".
 type listedChange int
 
 const (
@@ -26,10 +27,11 @@ const (
 	objectsStayAttached
 )
 
-// difference explains why a pattern gives another result with the guard. One of listed and logged is set.
+// difference declares that a code pattern gives a different result with the guard. Each difference must be either
+// documented (listed) or reported in the app's log (logged).
 type difference struct {
 	listed listedChange
-	// logged is a text that the app's log gains during the guarded request.
+	// logged is text that must appear in the app's log during the guarded request.
 	logged string
 	// guarded is the result with the guard, as describeTwin formats it.
 	guarded string
@@ -37,7 +39,7 @@ type difference struct {
 
 const leastTwinPatterns = 20
 
-// twinTables are what a pattern may write. Each request's wallet starts at 100.
+// twinTables creates the tables that the patterns write to. Each request gets a wallet with a balance of 100.
 const twinTables = `
 CREATE TABLE twin_wallets (order_id text PRIMARY KEY, balance bigint NOT NULL CHECK (balance > -1000));
 CREATE TABLE twin_rows (
@@ -45,12 +47,14 @@ CREATE TABLE twin_rows (
     parent_id bigint REFERENCES twin_rows DEFERRABLE INITIALLY DEFERRED, UNIQUE (order_id, name));
 GRANT ALL ON twin_wallets, twin_rows, twin_rows_id_seq TO payonce_test_app`
 
-// runTwinTest sends each pattern of an app once without and once with the guard, and compares the responses and the rows.
-// A difference must be declared with its exact result, and a declared one must occur.
+// runTwinTest checks that adding the guard does not change what an app's code does. It runs each of the app's code
+// patterns without and with the guard, and compares the responses and the rows. Every difference must be declared with
+// its exact result, and every declared difference must occur.
 //
-// The app responds to POST /patterns with a JSON array of names. One handler serves each name at /plain/NAME, and at
-// /guarded/NAME with the option transaction. It gets {"order_id":"…"}, finishes its background work before it responds or
-// before POST /drain does, and puts no generated ID or time into its response. Both requests also carry a key and a bearer token.
+// The app lists its patterns' names as a JSON array at POST /patterns. It serves each pattern at /plain/NAME, and with
+// the same handler at /guarded/NAME, which has the `transaction` option. Both requests have the body {"order_id":"…"},
+// a key and a bearer token. The response must not contain a generated ID or a time. The handler's background work must
+// have finished by the time that POST /drain responds.
 func runTwinTest(t *testing.T, s *target, differences map[string]difference) {
 	runTargets(t, []*target{s}, startServer, func(t *testing.T, s *target, server *pgtest.Instance, build func(string) []string) {
 		s.install(t, server.Empty(t))
@@ -87,7 +91,7 @@ func checkTwins(t *testing.T, s *target, pattern string, want difference) {
 }
 
 // describeTwin sends a request and returns its status, body, rows and balance: `201 {"ok":true} rows=a,b balance=20`.
-// The body of the guard's own problem is its code.
+// If the response is one of the guard's own errors, the error's code replaces the body.
 func (s *target) describeTwin(t *testing.T, path string) string {
 	r := newRequest(path)
 	s.exec(t, "INSERT INTO twin_wallets VALUES ($1, 100)", r.id)

@@ -10,10 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// waiterHeadStart lets a duplicate arrive before the first request ends. A duplicate that arrives later gets the same response.
+// waiterHeadStart is how long a test gives a duplicate to start waiting before it lets the first request finish. If
+// the duplicate is slower than that, it gets the same response, so the test still passes.
 const waiterHeadStart = 400 * time.Millisecond
 
-// sendWaiting sends a duplicate that must not be refused with key_in_progress, and checks that it is still waiting.
+// sendWaiting sends a duplicate in the background, and checks that it waits instead of getting 409 key_in_progress.
+// The channel receives its eventual response.
 func (s *target) sendWaiting(t *testing.T, r request) <-chan response {
 	t.Helper()
 	result := make(chan response, 1)
@@ -60,7 +62,8 @@ func checkWait(t *testing.T, s *target) {
 	})
 }
 
-// checkWaiters lets 200 duplicates wait on a pool of five connections. Those beyond the limit of waiters are refused.
+// checkWaiters sends 200 duplicates to a route that lets them wait, on a pool of five connections. An unguarded
+// request must still get through. Duplicates beyond the package's limit on waiters may be rejected.
 func checkWaiters(t *testing.T, s *target) {
 	s = s.start(t, "POOL_SIZE=5")
 	defer s.Kill()

@@ -18,13 +18,13 @@ var (
 	errInvalidText = errors.New("a text is not valid Unicode; pass binary data as []byte")
 )
 
-// encodeArguments returns the RFC 8785 form of the arguments of Run, except that a long number keeps all its digits. It
-// fails where encoding/json would drop or change a value, because two jobs with different arguments could then look
-// identical.
+// encodeArguments returns the arguments of Run as canonical JSON (RFC 8785). Unlike in that RFC, a long number keeps
+// all its digits. It returns an error if encoding/json would drop or change a value, because two jobs with different
+// arguments could then look identical.
 func encodeArguments(arguments any) (form []byte, err error) {
 	defer recoverCodec(&err)
 	encoded, err := json.Marshal(arguments)
-	if err == nil { // The value has no cycle.
+	if err == nil { // Marshal rejects cycles, so checkKept cannot loop forever.
 		err = checkKept(reflect.ValueOf(arguments))
 	}
 	if err != nil {
@@ -33,8 +33,8 @@ func encodeArguments(arguments any) (form []byte, err error) {
 	if form, _ = normalize(encoded); form == nil {
 		return nil, fmt.Errorf("an object repeats a name, or more than %d levels are nested", maxDepth)
 	}
-	// A MarshalJSON method may write invalid text, which normalize replaces with U+FFFD. Detect that by counting U+FFFD
-	// before and after.
+	// A custom MarshalJSON method may write invalid Unicode, which normalize silently replaces with U+FFFD. Detect
+	// that by counting U+FFFD before and after.
 	if replaced := []byte("\uFFFD"); bytes.Count(form, replaced) > bytes.Count(encoded, replaced)+bytes.Count(bytes.ToLower(encoded), []byte(`\ufffd`)) {
 		return nil, errInvalidText
 	}

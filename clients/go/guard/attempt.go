@@ -13,8 +13,8 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// attempt takes one key from its claim to its stored result, for a route or for Run.
-// Its steps are open, perform and close.
+// attempt is one try at a request or a job, from claiming its key to storing its result. Its methods open, perform and
+// close run in that order.
 type attempt struct {
 	route   *Route
 	request request
@@ -27,13 +27,13 @@ type attempt struct {
 
 	fence    string
 	tookOver bool
-	// tenant is the schema name that the TenantSchema function returned. schema is the schema name that is stored with
-	// the claim, or nil on a route without a transaction.
+	// tenant is the result of the route's TenantSchema function. schema is the name of the database schema that the
+	// handler runs in, which is stored with the claim. schema is nil on a route without a transaction.
 	tenant string
 	schema any
-	// usesGuardPool means that the guard's SQL calls run on the guard's own pool, instead of the route's connection.
-	// That happens if the connection lacks the privileges, or if its driver cannot confirm that a standby has the
-	// commit.
+	// usesGuardPool means that the guard calls its SQL functions on its own pool, instead of on the route's
+	// connection. That happens if the connection may not call those functions, or if its driver cannot tell whether a
+	// commit reached the synchronous standby.
 	usesGuardPool bool
 
 	extending sync.Mutex

@@ -8,7 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// statement is a command without arguments, or a query whose only row is scanned.
+// statement is either a command, which has no arguments and no result, or a query that returns one row. into holds the
+// destinations of its columns.
 type statement struct {
 	text       string
 	args, into []any

@@ -21,8 +21,8 @@ const (
 	leastNormal = 0x1p-1022
 )
 
-// canonicalize returns the RFC 8785 form of a body. It returns nil unless the body is JSON that all parsers read alike
-// (RFC 7493), because otherwise two different amounts could get the same canonical form.
+// canonicalize returns a body as canonical JSON (RFC 8785). It returns nil if the body is not JSON, or if parsers
+// could read it differently (RFC 7493). For example, rounding two very long amounts could give both the same form.
 func canonicalize(body []byte) []byte {
 	if form, isExact := normalize(body); isExact {
 		return form

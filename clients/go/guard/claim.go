@@ -11,10 +11,10 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
-// ErrLeaseLost means that another attempt has taken the key over. Roll back.
+// ErrLeaseLost means that another attempt has taken the key over. If Hold returns it, roll your transaction back.
 var ErrLeaseLost = errors.New("another attempt has taken over this idempotency key")
 
-// Claim is the view that a handler, or the function of Run, has of its idempotency key.
+// Claim describes the idempotency key that a handler or a job is running under, and lets it declare a result.
 type Claim struct {
 	// Key is empty if the route is Optional and the request has no key.
 	Key string
@@ -36,10 +36,10 @@ type Claim struct {
 
 type contextKey struct{}
 
-// ClaimKey is the name under which an adapter stores the claim in a framework's own context.
+// ClaimKey is the name under which a framework adapter, such as guardgin, stores the claim in the framework's context.
 const ClaimKey = "payonce.claim"
 
-// FromContext returns the claim of a guarded request's or job's context, and nil for any other context.
+// FromContext returns the claim if ctx belongs to a guarded request or job, and nil otherwise.
 func FromContext(ctx context.Context) *Claim {
 	claim, ok := ctx.Value(contextKey{}).(*Claim)
 	if !ok {
@@ -67,8 +67,8 @@ func (c *Claim) Release() { atomic.StoreUint32(&c.released, 1) }
 // Abandon declares that the result is unknown, so the key is in doubt. It overrides Release.
 func (c *Claim) Abandon() { atomic.StoreUint32(&c.abandoned, 1) }
 
-// Hold protects a transaction that you opened yourself against a takeover of the key. It returns ErrLeaseLost if
-// another attempt has the key; otherwise no attempt can take the key over until tx ends.
+// Hold keeps other attempts from taking the key over until tx ends. Call it in a transaction that you opened yourself.
+// It returns ErrLeaseLost if another attempt already has the key.
 func (c *Claim) Hold(ctx context.Context, tx pgx.Tx) error { return c.hold(ctx, queryPgx(tx)) }
 
 // HoldSQL is Hold for database/sql.

@@ -39,7 +39,7 @@ func (a *attempt) close(ctx context.Context, response record, result Result) *ou
 		}
 		return nil
 	}
-	if !isClosed { // If the commit's result was lost, this call also finds out whether it succeeded.
+	if !isClosed { // If the reply to COMMIT was lost, this call also finds out whether the commit succeeded.
 		if err := a.call(ctx, finishTimeout, a.describe(response, result, state, &got)); err != nil {
 			slog.ErrorContext(ctx, "payonce: could not record a response; its idempotency key may be in doubt", "error", err)
 			return &outcome{name: "unconfirmed", cause: err}
@@ -65,7 +65,8 @@ func (a *attempt) closeTransaction(ctx context.Context, response record, result 
 			last = append(last, a.describe(response, result, "committing", got))
 		}
 		err := a.tx.commit(ctx, last...)
-		// Without a key, a commit that no standby confirmed is accepted, as it would be without the guard.
+		// If the request has no key, accept a commit even if no standby confirmed it. The application would do the
+		// same on its own pool without the guard.
 		if err == nil || errors.Is(err, errUnconfirmed) && !hasKey && !a.route.ownsPool {
 			return !a.usesGuardPool || a.server != nil
 		}

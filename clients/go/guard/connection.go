@@ -17,7 +17,7 @@ var (
 	errOtherDriver = errors.New("the connection does not belong to pgx")
 )
 
-// connection is a connection that the guard has borrowed from the application.
+// connection is a pooled connection that the guard has borrowed for a route's transaction, from pgx or database/sql.
 type connection interface {
 	exec(ctx context.Context, text string) error
 	query(ctx context.Context, text string, args ...any) row
@@ -26,7 +26,8 @@ type connection interface {
 	withPgx(use func(*pgx.Conn) error) error
 	// lend makes a transaction on this connection available to the handler, through the claim.
 	lend(*transaction, *Claim)
-	// release returns the connection to its pool. If the connection is not idle, the pool discards it.
+	// release returns the connection to its pool. If isIdle is false, a transaction may still be open, so the
+	// connection is discarded instead.
 	release(isIdle bool)
 }
 
@@ -101,11 +102,11 @@ type sqlQuerier interface {
 	PrepareContext(ctx context.Context, query string) (*sql.Stmt, error)
 }
 
-// sqlConnection lets the guard run BEGIN and COMMIT itself. With a *sql.Tx, BEGIN and COMMIT would each cost an extra
-// round trip.
+// sqlConnection is a database/sql connection on which the guard sends BEGIN and COMMIT as plain statements, together
+// with its other statements. With a *sql.Tx, each of the two would cost an extra round trip.
 type sqlConnection struct {
 	sqlQuerier
-	// db and pooled are nil in a test's transaction.
+	// db and pooled are nil if the route runs inside a test's transaction (JoinTestSQL).
 	db     *sql.DB
 	pooled *sql.Conn
 }

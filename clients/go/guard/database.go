@@ -74,8 +74,9 @@ func queryPgx(db pgx.Tx) queryFunc {
 	}
 }
 
-// mayPrepare reports whether prepared statements are safe on conn, and caches the result for each connection. It
-// detects a pooler by the process ID that the pooler announces, which differs from pg_backend_pid().
+// mayPrepare reports whether the guard may use prepared statements on conn, and caches the answer for the connection.
+// It returns false if the application has turned off pgx's statement cache, or if conn goes through a pooler. It
+// detects a pooler by the connection's process ID, which then differs from pg_backend_pid().
 func mayPrepare(ctx context.Context, conn *pgx.Conn) bool {
 	if conn == nil {
 		return false
@@ -94,7 +95,8 @@ func mayPrepare(ctx context.Context, conn *pgx.Conn) bool {
 	return direct
 }
 
-// call runs and commits one statement, and returns how many times the statement was sent.
+// call runs and commits one statement on the guard's own pool, and retries after transient errors. It returns how many
+// times the statement was sent.
 func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement) (sent int, err error) {
 	if g.unusable != nil {
 		return 0, g.unusable
@@ -110,8 +112,9 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 		defer conn.Release()
 		sent++
 		err = sendPipeline(ctx, conn.Conn(), []statement{query})
-		// The guard's own pool does not ping idle connections. If this connection was lost, the idle ones probably were
-		// too, so close them all.
+		// The guard's own pool does not ping idle connections. If this connection was lost, the idle ones probably
+		// were too, so close them all. Do not do that for Legacy (g.transactions is nil), whose pool is the
+		// application's.
 		if g.transactions != nil && conn.Conn().IsClosed() && ctx.Err() == nil {
 			g.claims.Reset()
 		}

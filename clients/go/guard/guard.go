@@ -22,8 +22,8 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
-// Guard holds the guard's own connection pools. Routes use them unless they run on a pool of the application. It is
-// safe for concurrent use.
+// Guard guards routes and jobs, and is safe for concurrent use. It has its own connection pools, which a route uses
+// unless an option such as JoinPool gives it a pool of the application.
 type Guard struct {
 	// Claims and transactions use separate pools, so that long transactions cannot starve claims and replays.
 	claims, transactions *pgxpool.Pool
@@ -32,9 +32,11 @@ type Guard struct {
 	claimTimeout atomic.Int64
 	schema       string
 	statements   map[string]string
-	// openHere is the statement open_here, with the expression mustBeginLate added as its last column.
+	// openHere is the SQL that claims a key on a route's own connection. It is the contract's statement open_here,
+	// with mustBeginLate as an extra result column.
 	openHere string
-	// joined is the configuration of the application's pool, whose BeforeConnect hook the guard also uses.
+	// joined is the configuration of the application's pool, once followPool has stored it. The guard's own pools then
+	// call its BeforeConnect hook.
 	joined  atomic.Pointer[pgxpool.Config]
 	waiters waiters
 	jobs    memory
@@ -42,15 +44,17 @@ type Guard struct {
 
 const defaultPoolSize = 10
 
-// New returns a guard for schema "guard" of a database. It connects on first use. Each of its two pools opens up to 10
-// connections, or one per CPU if that is more. Set pool_max_conns in the URL to change that limit.
+// New returns a guard for a database. It expects the guard's SQL in the schema "guard", and connects on first use.
+// Each of its two pools opens up to 10 connections, or one per CPU if that is more. Set pool_max_conns in the URL to
+// change that limit.
 func New(ctx context.Context, databaseURL string) (*Guard, error) {
 	config, err := parseURL(databaseURL)
 	if other := findOtherURL(databaseURL); other != "" {
 		if err != nil && !testmode.IsStandingIn() {
 			return nil, describeOtherDatabase(other)
 		}
-		// Do not open a pool: pgx would read some of these URLs as settings, and connect to its default server.
+		// The URL is for another kind of database. Do not open a pool, because pgx would misread some such URLs as
+		// PostgreSQL settings, and connect to its default server.
 		logSetupError(describeOtherDatabase(other))
 		return newUnusableGuard(describeOtherDatabase(other))
 	}
@@ -89,7 +93,7 @@ func Must(g *Guard, err error) *Guard {
 	return g
 }
 
-// NewWithConfig is New with pool settings and a schema.
+// NewWithConfig works like New, but takes the pools' configuration and the name of the guard's schema.
 func NewWithConfig(ctx context.Context, config *pgxpool.Config, schema string) (*Guard, error) {
 	g, err := newGuard(schema)
 	if err != nil {
@@ -124,7 +128,8 @@ func turnOffPings(config *pgxpool.Config) {
 }
 
 // SetClaimTimeout sets how long a request may take to connect and claim its key before it gets 503. The default is 2
-// seconds, which is too short for a database that is suspended when idle. A length below a millisecond panics.
+// seconds. Raise it for a database that is suspended when idle and needs longer to wake up. It panics if length is
+// less than a millisecond.
 func (g *Guard) SetClaimTimeout(length time.Duration) {
 	if length < time.Millisecond {
 		panic("payonce: the claim timeout must be at least a millisecond")
@@ -136,8 +141,8 @@ func (g *Guard) limitClaim() time.Duration {
 	return cmp.Or(time.Duration(g.claimTimeout.Load()), defaultClaimTimeout)
 }
 
-// followPool makes the guard log in the same way as the application's pool (with its BeforeConnect hook), if both use
-// the same database and user.
+// followPool makes the guard's own pools call the BeforeConnect hook of the application's pool, which may supply a
+// password, for example. It does so only if both connect to the same database as the same user.
 func (g *Guard) followPool(pool *pgxpool.Pool) {
 	if g.unusable != nil {
 		return

@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 )
 
-// bytesMark is the prefix of a stored header value in which each character stands for one byte. A value without the
-// prefix is UTF-8, as earlier versions stored it. The prefix is a Unicode noncharacter, which no ordinary text
-// contains.
+// bytesMark is put before a stored header value that cannot be stored as plain UTF-8. Each character after it stands
+// for one byte. A value without it is plain UTF-8, which is also what earlier versions stored. The mark is a Unicode
+// noncharacter, so ordinary text never contains it.
 const bytesMark = "\uFDD0"
 
 // encodeHeaderValue converts a header's bytes to text that PostgreSQL can store in JSON.
@@ -40,8 +40,8 @@ func decodeHeaderValue(stored string) string {
 	return string(value)
 }
 
-// firstCookie matches the first cookie in a joined Set-Cookie value, and the name of the cookie after it. It skips over
-// a quoted cookie value, because net/http allows ", " inside quotes.
+// firstCookie captures the first of several Set-Cookie values that were joined with ", ". That cookie ends where the
+// next one's "name=" begins. A quoted value is skipped whole, because net/http allows ", " inside quotes.
 var firstCookie = regexp.MustCompile(`(?s)^((?:[^=;]*="[^";]*")?.*?)(?:, [^ ;,=]+=|$)`)
 
 func isCookie(header string) bool { return strings.EqualFold(header, "Set-Cookie") }

@@ -17,14 +17,16 @@ type source struct {
 	connect connectFunc   // nil without a transaction
 	pool    *pgxpool.Pool // only with JoinPool
 	db      *sql.DB       // only with JoinDB
-	// inTest means that connect returns a connection inside a test's transaction.
+	// inTest means that connect returns a connection inside a test's transaction. ownsPool means that the pool is the
+	// guard's own (see Transaction).
 	inTest, ownsPool bool
-	// unusable is set if the database is not PostgreSQL.
+	// unusable says why no transaction can begin, for example because the database is not PostgreSQL. It is usually
+	// nil.
 	unusable error
 }
 
-// Join calls JoinPool, JoinDB, JoinTestTx or JoinTestSQL, depending on the type of db. It suits an application that is
-// built with a pool in production, and with a transaction in tests. Other types panic.
+// Join calls JoinPool, JoinDB, JoinTestTx or JoinTestSQL, depending on the type of db, and panics for any other type.
+// Use it if your application is given a pool in production, but a transaction in tests.
 func Join(db any) Option {
 	switch db := db.(type) {
 	case nil:
@@ -41,10 +43,11 @@ func Join(db any) Option {
 	panic(fmt.Sprintf("payonce: cannot join a %T; pass a *pgxpool.Pool, a *sql.DB, a pgx.Tx or a *sql.Tx, or use guardgorm", db))
 }
 
-// JoinPool runs the handler in a transaction of the application's pool, Claim.Tx, whose writes commit together with the
-// response. The key is claimed first, on the same connection. After a failure, a retry runs the handler again and
-// repeats any work outside the transaction. Calls to other services should therefore send Claim.DownstreamKey as their
-// idempotency key. To make code that holds the pool use this transaction, give it WrapPool(pool).
+// JoinPool runs the handler in a transaction on the application's pool. The handler gets it as Claim.Tx, and its
+// writes commit together with the stored response. The key is claimed first, on the same connection.
+// After a failure, a retry runs the handler again and repeats any work outside the transaction. Calls to other
+// services should therefore send Claim.DownstreamKey as their idempotency key.
+// If existing code expects a pool, give it WrapPool(pool), so that its statements run in this transaction.
 func JoinPool(pool *pgxpool.Pool) Option {
 	if pool == nil {
 		return joinNothing()

@@ -13,7 +13,8 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// checkHealth tests whether the transaction can go on: it fails whenever releasing a real savepoint would fail.
+// checkHealth is SQL that fails if the transaction is in an error state. A nested transaction without a savepoint runs
+// it on commit, to report the same errors as a real RELEASE would.
 const checkHealth = "SAVEPOINT payonce_check; RELEASE payonce_check"
 
 var (
@@ -24,19 +25,20 @@ var (
 var errOuterTransaction = errors.New("payonce: the function of Run cannot use a transaction that began before it, " +
 	"whose rollback would lose rows that the stored result reports; use the function's own context and claim")
 
-// level is the transaction object behind what the handler uses: either the route's transaction, or a transaction nested
-// in it.
+// level is one nesting level of the handler's transaction: either the route's transaction itself, or a transaction
+// nested in it. Each pgxTx and SQLTx wraps a level.
 type level struct {
 	tx *transaction
-	// errDone is the data layer's error for a transaction that has ended.
+	// errDone is the error to return once the transaction has ended: pgx.ErrTxClosed or sql.ErrTxDone.
 	errDone       error
 	nested, ended bool
-	// savepoint is empty for a nested transaction that began before the handler's first statement, and so needs no
-	// savepoint. restarts is the value that tx.restarts had when this level began.
+	// savepoint is the name of a nested transaction's savepoint. It is empty if the handler had not yet run a
+	// statement, because a rollback can then simply restart the whole transaction. restarts is the value that
+	// tx.restarts had when this level began.
 	savepoint string
 	restarts  int
-	// wasSealed means that the transaction was already sealed against commits (see seal) when the savepoint was set. A
-	// rollback to the savepoint then keeps the seal.
+	// wasSealed means that the handler's COMMIT statements were already blocked (see seal) when the savepoint was set.
+	// They then stay blocked after a rollback to that savepoint.
 	wasSealed bool
 	// root is the outermost nested transaction that contains this level. It may be this level itself.
 	root *level
@@ -83,8 +85,9 @@ func (l *level) refuse(ctx context.Context) error {
 	return l.errDone
 }
 
-// awaitResults waits, for a limited time, until another goroutine has finished reading its rows from the connection.
-// database/sql would wait too, but without a limit, so it would hang if the open rows were the caller's own.
+// awaitResults waits until no query's rows are open on the connection, because another goroutine may still be reading
+// them. It gives up after a time, because the open rows may be the caller's own. database/sql would hang forever in
+// that case.
 func (l *level) awaitResults(ctx context.Context) error {
 	if !l.tx.mayBeBusy {
 		return nil
@@ -104,8 +107,8 @@ func (l *level) isOver() bool {
 	return l.tx.isOver() || l.nested && (l.ended || l.savepoint == "" && l.restarts != l.tx.restarts)
 }
 
-// interceptRollback replaces a ROLLBACK statement that the handler sends. A real ROLLBACK would end the transaction,
-// and each later write would then commit by itself.
+// interceptRollback returns the SQL to run in place of text. It replaces the handler's ROLLBACK with a statement that
+// discards the writes but leaves a transaction open. After a real ROLLBACK, each later write would commit by itself.
 func (l *level) interceptRollback(text string) string {
 	if !rollbackStatement.MatchString(text) {
 		return text
@@ -114,8 +117,9 @@ func (l *level) interceptRollback(text string) string {
 	return l.tx.commands.undo
 }
 
-// nest begins a nested transaction. While an outermost nested transaction is open, other goroutines must wait for it to
-// end. PostgreSQL allows a change of the isolation level only before the request's first query.
+// nest begins a nested transaction. Other goroutines must wait until the outermost nested transaction has ended,
+// because they share its connection. If isolation is set, nest also sets the isolation level. PostgreSQL lets that
+// level change only before the request's first query.
 func (l *level) nest(ctx context.Context, isolation string) (*level, error) {
 	endTurn := func() {}
 	if !l.nested {
@@ -157,7 +161,7 @@ func (l *level) addLevel(ctx context.Context, endTurn func()) (inner *level, err
 	return inner, err
 }
 
-// end commits or rolls back the level by running call. Only the first commit or rollback has an effect.
+// end runs call, which commits or rolls back the level. If the level has already ended, it returns errDone instead.
 func (l *level) end(ctx context.Context, call func(context.Context) error) error {
 	l.tx.mu.Lock()
 	defer l.tx.mu.Unlock()
@@ -199,8 +203,9 @@ func (l *level) undoWrites(ctx context.Context) error {
 	return l.tx.restart(ctx)
 }
 
-// reportLateCommit logs the commit of a nested transaction whose context has ended. The driver would roll it back. The
-// guard keeps its writes, because a failed request would be retried, and could call a provider again.
+// reportLateCommit logs a warning if a nested transaction commits after its context was cancelled or timed out.
+// Without the guard, the driver would roll that transaction back. The guard keeps the writes instead, because a failed
+// request would be retried, and the retry could call a provider again.
 func reportLateCommit(ctx context.Context, ended error) {
 	if ended != nil {
 		slog.WarnContext(ctx, "payonce: a nested transaction keeps its writes although its context has ended", "error", ended)

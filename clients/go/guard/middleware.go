@@ -10,17 +10,18 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Middleware runs a net/http handler once per key. Put it after authentication: scope
-// identifies the caller, and a request with the scope "" is rejected. The handler's context
-// keeps its deadline, but a disconnect does not cancel it. Invalid options panic.
+// Middleware returns net/http middleware that runs a handler once per key. Put it after authentication, because the
+// scope function must identify the caller. If scope returns "", the request is rejected. The handler's context keeps
+// its deadline, but is not cancelled when the client disconnects. Middleware panics if the options are invalid.
 // With Gin or Echo, use guardgin or guardecho instead, because those frameworks render errors after the middleware has
 // returned.
 func (g *Guard) Middleware(scope func(*http.Request) string, options ...Option) func(http.Handler) http.Handler {
 	return g.Route(options...).wrap(scope)
 }
 
-// Legacy is the middleware that package examples/middleware/nethttp exports as Guard. Unlike Guard.Middleware, it
-// leaves requests with the scope "" unguarded, and stores a 408 response for replay. Its fields match the Options.
+// Legacy is the older middleware API, which package examples/middleware/nethttp exports as Guard. Unlike
+// Guard.Middleware, it runs a request unguarded if its scope is "", and stores a 408 response for replay. Recovers,
+// Lease, TTL, Limit and Store work like the options of the same names.
 type Legacy struct {
 	Pool     *pgxpool.Pool
 	Scope    func(*http.Request) string
@@ -62,7 +63,8 @@ func (s *Route) wrap(scope func(*http.Request) string) func(http.Handler) http.H
 				next.ServeHTTP(attempt, r)
 				return nil
 			})
-			// In net/http, returning without a response means 200, and existing programs rely on it.
+			// In net/http, a handler that writes nothing responds with 200, and existing programs rely on that. Strict
+			// routes, such as those with JoinPool, do not get this default.
 			if attempt.Response().Status == 0 && !s.strict && !rendersErrorsLater(w) {
 				attempt.WriteHeader(http.StatusOK)
 			}

@@ -10,8 +10,9 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
-// OnceIn reports whether a key is seen for the first time within ttl. Do the work in the same transaction.
-// It covers only writes to this database. For work that calls another service, use Run.
+// OnceIn records a key in tx, and reports whether the key is new, meaning not recorded within the last ttl. If it is
+// new, do the work in the same transaction. This protects only writes to this database. For work that calls another
+// service, use Run.
 func (g *Guard) OnceIn(ctx context.Context, tx pgx.Tx, scope, key string, ttl time.Duration) (first bool, err error) {
 	return g.once(ctx, queryPgx(tx), scope, key, ttl)
 }
@@ -31,9 +32,9 @@ func (g *Guard) once(ctx context.Context, query queryFunc, scope, key string, tt
 	return first, err
 }
 
-// Once runs work in a new transaction unless the key was seen within ttl, and reports
-// whether it ran. If work fails, the key is forgotten. It therefore covers only writes
-// to this database. For work that calls another service, use Run.
+// Once runs work in a new transaction, unless the key was recorded within the last ttl. It reports whether work ran
+// and committed. If work fails, the key is not recorded, so a retry runs work again. Once therefore protects only
+// writes to this database. For work that calls another service, use Run.
 func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, work func(pgx.Tx) error) (bool, error) {
 	if g.unusable != nil && testmode.IsStandingIn() {
 		err := work(newClosedTx())

@@ -10,14 +10,15 @@ import (
 	"time"
 )
 
-// mustBeginLate is an SQL expression that is true if the transaction should not begin before the handler's first
-// statement. A transaction that began earlier could time out while it is idle or, above READ COMMITTED, take its
-// snapshot too early.
+// mustBeginLate is an SQL expression that is true if the route's transaction should begin only at the handler's first
+// statement. There are two such cases. With idle_in_transaction_session_timeout, an earlier transaction could time out
+// while the handler calls a provider. Above READ COMMITTED, it would take its snapshot too early. The second case
+// applies only if idle_session_timeout is off.
 const mustBeginLate = `pg_catalog.current_setting('idle_in_transaction_session_timeout') <> '0'
 	OR pg_catalog.current_setting('default_transaction_isolation') <> 'read committed' AND pg_catalog.current_setting('idle_session_timeout') = '0'`
 
-// inspectRole returns the connection's current schema, and whether its user can switch to a role that may use the
-// guard's schema.
+// inspectRole is a query with two columns: the connection's current schema, and whether SET ROLE could give the
+// connection access to the guard's schema.
 const inspectRole = `SELECT coalesce(pg_catalog.current_schema()::text, ''), EXISTS (SELECT FROM pg_catalog.pg_roles AS r
 	WHERE pg_catalog.pg_has_role(session_user, r.oid, 'MEMBER') AND pg_catalog.has_schema_privilege(r.oid, $1::text, 'USAGE'))`
 
@@ -34,7 +35,8 @@ func formatUUID(random []byte) string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 }
 
-// claimKey commits the claim and prepares the route's transaction, or returns what to send instead of running the handler.
+// claimKey commits the claim and prepares the route's transaction. It returns nil if the handler should run. Otherwise
+// it returns the replay or the error to send.
 func (a *attempt) claimKey(ctx context.Context) *outcome {
 	s, claim, r, token := a.route, &a.claim, &a.request, newToken()
 	if s.unusable != nil {
@@ -80,8 +82,8 @@ func (a *attempt) claimKey(ctx context.Context) *outcome {
 	return &got
 }
 
-// openInPool commits the claim on the connection that the handler gets. It usually begins the handler's transaction in
-// the same round trip.
+// openInPool commits the claim on the same connection that the handler will use. It also begins the handler's
+// transaction in that round trip, unless the transaction must begin later (see mustBeginLate).
 func (a *attempt) openInPool(ctx context.Context, query statement, got *outcome) (sent int, err error) {
 	s := a.route
 	var schema string
@@ -110,8 +112,9 @@ func (a *attempt) openInPool(ctx context.Context, query statement, got *outcome)
 	return sent, err
 }
 
-// openForRole handles a connection that is allowed to call the guard only after the handler has run SET ROLE. It claims
-// the key on the guard's own pool instead.
+// openForRole is called if the route's connection was denied permission to call the guard. Some applications get their
+// privileges only when the handler runs SET ROLE. If such a role exists, openForRole claims the key on the guard's own
+// pool. Otherwise it returns denied.
 func (a *attempt) openForRole(ctx context.Context, tx *transaction, query statement, denied error) error {
 	var schema string
 	var hasRole bool
@@ -123,8 +126,9 @@ func (a *attempt) openForRole(ctx context.Context, tx *transaction, query statem
 	return a.call(ctx, a.route.guard.limitClaim(), query)
 }
 
-// confirm makes sure that the synchronous standby has the claim or the stored response. It uses the guard's own pool,
-// because only pgx exposes PostgreSQL's warning that the wait for the standby was cancelled.
+// confirm makes sure that the synchronous standby has the claim or the stored response. It is needed if the route's
+// driver is not pgx. Such a driver hides PostgreSQL's warning that a wait for the standby was cancelled, so confirm
+// makes another call on the guard's own pool.
 func (a *attempt) confirm(ctx context.Context, got *outcome) (err error) {
 	s, r := a.route, &a.request
 	var again outcome

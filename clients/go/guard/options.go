@@ -11,11 +11,13 @@ type Option func(*Route)
 // DurableClaim does nothing, because every claim is committed before its handler runs.
 func DurableClaim() Option { return func(*Route) {} }
 
-// Recovers declares that the handler checks Claim.Recovered, so it may run again for a key in doubt.
+// Recovers lets a retry run the handler again for a key in doubt. The handler must then check Claim.Recovered, and
+// find out whether the earlier attempt did the work.
 func Recovers() Option { return func(r *Route) { r.recovers = true } }
 
-// Lease sets how long a key stays claimed after the process that claimed it has died. On a route with a transaction, a
-// retry may also take over from a handler that runs for longer. The default is a minute.
+// Lease sets how long a key stays claimed if the process that claimed it dies. The default is a minute. On a route
+// with a transaction, the lease is not extended, so a retry can also take over from a handler that is still running
+// after that time.
 func Lease(length time.Duration) Option { return func(r *Route) { r.lease = length } }
 
 // TTL sets how long a response is replayed. The default is a day, and 30 days for Run.
@@ -33,32 +35,34 @@ func Limit(size int64) Option { return func(r *Route) { r.limit = size } }
 // Store names additional response headers to store and replay.
 func Store(headers ...string) Option { return func(r *Route) { r.store = append(r.store, headers...) } }
 
-// Key takes the key from a function instead of the Idempotency-Key header. The function returns "" if the request has
-// no key. It gets the body, and must not change it.
+// Key reads the idempotency key with find, instead of from the Idempotency-Key header. find must return "" if the
+// request has no key, and must not modify body.
 func Key(find func(r *http.Request, body []byte) string) Option {
 	return func(r *Route) { r.findKey = find }
 }
 
-// FingerprintJSON compares a retry's body by its meaning as JSON (RFC 8785), so the order of names and white
-// space may differ. A body that is not JSON, or that parsers may read differently, is compared byte by byte.
+// FingerprintJSON compares a retry's body with the first one as JSON (RFC 8785), so white space and the order of an
+// object's members may differ. A body is still compared byte by byte if it is not JSON, or if parsers could read it
+// differently.
 func FingerprintJSON() Option {
 	return Fingerprint(func(_ *http.Request, body []byte) string { return string(canonicalize(body)) })
 }
 
-// Fingerprint makes the guard compare a retry with the first request by the result of a function, instead of by the
-// body. If the function returns "", the body is compared.
-// The method, path and query are always compared. The function gets the body, and must not change it.
+// Fingerprint changes how the guard decides whether a retry is the same request as the first. It compares the results
+// of describe instead of the two bodies. If describe returns "", the body is compared. The method, path and query are
+// always compared. describe must not modify body.
 func Fingerprint(describe func(r *http.Request, body []byte) string) Option {
 	return func(r *Route) { r.describeBody = describe }
 }
 
-// Optional runs a request without a key unguarded. Its handler still gets a claim and the route's transaction.
+// Optional accepts requests that have no key, and runs them without protection against duplicates. The handler still
+// gets a Claim and the route's transaction.
 func Optional() Option { return func(r *Route) { r.optional = true } }
 
 // AllowEmpty declares that a handler which writes nothing has succeeded with status 200.
 func AllowEmpty() Option { return func(r *Route) { r.allowEmpty = true } }
 
-// Result is what a response means for its key and its transaction.
+// Result tells the guard whether to store a response, and whether to commit the handler's writes.
 type Result string
 
 // The results of a Classify function.

@@ -66,7 +66,8 @@ func (t *pgxTx) Commit(ctx context.Context) error {
 
 func (t *pgxTx) Rollback(ctx context.Context) error { return t.level.end(ctx, t.level.undoWrites) }
 
-// LargeObjects sets a private field by reflection, because pgx offers no way to build LargeObjects for a custom pgx.Tx.
+// LargeObjects returns pgx's large-object API for this transaction. It has to set a private field by reflection,
+// because pgx offers no way to build that API for a custom pgx.Tx.
 func (t *pgxTx) LargeObjects() (objects pgx.LargeObjects) {
 	field := reflect.ValueOf(&objects).Elem().FieldByName("tx")
 	reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().Set(reflect.ValueOf(t))

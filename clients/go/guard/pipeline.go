@@ -15,18 +15,19 @@ import (
 
 var errUnconfirmed = errors.New("the wait for a synchronous standby was cancelled, so a failover may lose the commit")
 
-// OnNotice does nothing, and an application need not install it. On every pool, the guard itself reads the warning that
-// a wait for a synchronous standby was cancelled.
+// OnNotice does nothing, and an application need not install it as a notice handler. The guard detects a cancelled
+// wait for a synchronous standby by itself, on any pool.
 func OnNotice(*pgconn.PgConn, *pgconn.Notice) {}
 
-// sendPipeline runs statements in one round trip. It avoids pgx.Batch, which would hide the warning that no standby
-// confirmed a commit, show the stored response to tracers, and use named statements, which are unsafe behind a pooler.
+// sendPipeline runs statements in one round trip. It does not use pgx.Batch, for three reasons. A batch hides the
+// warning that no standby confirmed a commit. It shows the stored response to tracers. And it uses named statements,
+// which are unsafe behind a pooler.
 func sendPipeline(ctx context.Context, conn *pgx.Conn, batch []statement) error {
 	server, names := conn.PgConn(), make([]string, len(batch))
 	if err := ctx.Err(); err != nil || server.IsBusy() || server.IsClosed() {
 		return cmp.Or(err, errors.New("the connection is closed, or has a result that was not read"))
 	}
-	// Skip preparing in a failed transaction, where PostgreSQL rejects it until the rollback.
+	// Do not prepare statements in a failed transaction. PostgreSQL rejects that until the transaction is rolled back.
 	if server.TxStatus() != 'E' && mayPrepare(ctx, conn) {
 		for i, s := range batch {
 			prepared, err := conn.Prepare(ctx, s.text, s.text)
@@ -56,14 +57,15 @@ func sendPipeline(ctx context.Context, conn *pgx.Conn, batch []statement) error 
 	if stop() && isReady {
 		return err
 	}
-	// Force a write to fail (the Ping). pgx then cancels the running statement and drops the connection in the
-	// background.
+	// The context has ended or the connection is unusable. Set a past deadline, so that the Ping fails. That makes pgx
+	// cancel the running statement and drop the connection in the background.
 	interrupt()
 	_, _ = server.Ping(context.WithoutCancel(ctx)), server.Close(ctx)
 	return cmp.Or(ctx.Err(), err)
 }
 
-// bindArguments sends bytes in binary format, and anything else as text. It reuses the memory of bind.
+// bindArguments queues a Bind message with args. It sends a []byte in binary format, and anything else as text. It
+// reuses the slices in bind, to save allocations.
 func bindArguments(out *pgproto3.Frontend, bind *pgproto3.Bind, args []any) {
 	bind.Parameters, bind.ParameterFormatCodes = bind.Parameters[:0], bind.ParameterFormatCodes[:0]
 	var texts []byte

@@ -1,6 +1,6 @@
 """A session engine that stores its rows in the default database.
 
-Django's own engine needs a table, which the twin test's role cannot create.
+Django's own engine needs a table of its own, and the database role that twin_test.go uses cannot create tables.
 """
 
 from typing import Any

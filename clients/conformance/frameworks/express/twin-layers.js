@@ -1,5 +1,6 @@
 'use strict'
-// The data layers of the twin test. Each runs a statement with numbered parameters on its client or a transaction, and returns the rows.
+// The database libraries that twin.js can use. Each has a function query(db, text, values), which runs a statement
+// with parameters $1, $2, ... and returns the rows. db is the library's client or one of its transactions.
 
 function openPrisma () {
   const { PrismaService } = require('prisma.service') // reuses the NestJS app's Prisma client

@@ -1,5 +1,6 @@
 'use strict'
-// The app of the twin test: patterns of real services, each with and without the guard. LAYER selects the data layer.
+// The app for twin_test.go. It serves code patterns from real services, each with and without the guard. LAYER selects
+// the database library.
 
 const { EventEmitter } = require('node:events')
 const { Readable } = require('node:stream')

@@ -1,4 +1,4 @@
-"""FastAPI with an asynchronous SQLAlchemy session. The session's dependency commits after its yield."""
+"""FastAPI with an asynchronous SQLAlchemy session. The get_db dependency commits after its yield."""
 
 import os
 import uuid

@@ -1,6 +1,7 @@
-"""FastAPI with a synchronous SQLAlchemy session. The session's dependency only closes, and /enveloped commits by itself.
+"""FastAPI with a synchronous SQLAlchemy session.
 
-It also runs on FastAPI 0.92 with SQLAlchemy 1.4.
+The get_db dependency closes the session but does not commit it. The handler of /enveloped calls commit itself.
+The app also runs on FastAPI 0.92 with SQLAlchemy 1.4.
 """
 
 import os

@@ -57,7 +57,7 @@ def pattern(work: Callable[[Session, str], Any]) -> None:
 
 def serve(handle: Callable[..., Any], name: str = "") -> None:
     patterns.append(name := name or handle.__name__)
-    # Wrap it, because the guard refuses a function that is also served unguarded.
+    # The plain route gets a wrapper, because the guard raises an error if a guarded function is also served unguarded.
     api.post("/plain/" + name, status_code=201)(functools.partial(handle))
     api.post("/guarded/" + name, status_code=201)(guard.route(scope="shop", transaction=Depends(get_db))(handle))
 
@@ -226,7 +226,7 @@ def masked_object(db: Session, order: str) -> str:
 
 
 def open_web_session(db: Session = Depends(get_db)) -> Iterator[dict[str, str]]:
-    """A visitor's session, which is saved when the handler has returned."""
+    """Simulates a visitor's web session, which is saved to the database after the handler has returned."""
     values: dict[str, str] = {}
     yield values
     save(db, values["order"], "session")
@@ -245,7 +245,7 @@ def upload(file: UploadFile, db: Session = Depends(get_db)) -> Any:
 
 
 async def app(scope: Any, receive: Any, send: Any) -> None:
-    """The twin test sends only JSON. For the upload patterns, this wraps the JSON as a file in a multipart form."""
+    """twin_test.go sends only JSON. For the upload patterns, this wraps the JSON as a file in a multipart form."""
 
     async def receive_form() -> Any:
         message = await receive()

@@ -52,7 +52,8 @@ func run(ctx context.Context, args []string) error {
 	return errors.Join(err, conn.Close(ctx))
 }
 
-// escapeScript puts the body of the script's DO statement in a string with escapes, and drops the comments before it.
+// escapeScript rewrites the script as one line without inner semicolons, for migration tools that split at them. The
+// body of the DO statement becomes an E'...' string, and the comments before it are dropped.
 func escapeScript(script string) string {
 	const quote = "$payonce$"
 	_, body, _ := strings.Cut(script, "\nDO "+quote)

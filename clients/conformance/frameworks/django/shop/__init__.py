@@ -1,1 +1,5 @@
-"""One Django project with two APIs: plain views under WSGI, or with API=drf, REST framework under ASGI and ATOMIC_REQUESTS."""
+"""One Django project with two APIs.
+
+By default it serves plain views under WSGI. With API=drf, it serves Django REST framework views under ASGI, with
+ATOMIC_REQUESTS on.
+"""

@@ -20,7 +20,7 @@ class DeclinedError(Exception):
 
 
 class ProviderError(Exception):
-    """The argument is the status to respond with."""
+    """A failed call to the provider. The exception's argument is the HTTP status to respond with."""
 
 
 def find_user(request: HttpRequest) -> User | None:

@@ -24,7 +24,8 @@ DATABASES = {
         "HOST": connection.pop("host"),
         "PORT": connection.pop("port", ""),
         "ATOMIC_REQUESTS": USES_DRF,
-        # Under ASGI every request has its own thread, so Django's manual asks for a pool. The timeout is for overloaded test machines.
+        # Under ASGI every request has its own thread, so Django's manual recommends a pool instead of persistent
+        # connections. The long timeout allows for overloaded test machines.
         "OPTIONS": {**connection, "pool": USES_DRF and {"min_size": int(os.environ.get("POOL_SIZE", 4)), "timeout": 600}},
         "CONN_MAX_AGE": 0 if USES_DRF else 600,
     },

@@ -54,7 +54,7 @@ func main() {
 	e.POST("/held", s.purchaseHeld, s.logIn, guarded(short))
 	e.POST("/webhooks", s.deliver)
 
-	// The test of round trips uses these routes for database/sql.
+	// checkRoundTrips uses the next three routes to count the guard's round trips with database/sql.
 	const insertOrder = "INSERT INTO orders (order_id) VALUES ($1)"
 	respond := func(c echo.Context, err error) error {
 		if err != nil {

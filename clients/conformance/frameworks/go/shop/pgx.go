@@ -18,7 +18,7 @@ type Store struct {
 	Guard *guard.Guard
 }
 
-// LogIn returns the ID of a request's user, or the status that refuses the request.
+// LogIn returns the ID of the request's user. If the user is unknown or inactive, refusal is the HTTP status to send.
 func (s Store) LogIn(r *http.Request) (user int64, refusal int, err error) {
 	var active bool
 	err = s.Pool.QueryRow(r.Context(), "SELECT id, active FROM users WHERE token = $1", ReadToken(r)).Scan(&user, &active)
@@ -30,7 +30,8 @@ func (s Store) LogIn(r *http.Request) (user int64, refusal int, err error) {
 	return user, 0, err
 }
 
-// Purchase writes in the route's transaction, or in its own on an unguarded route.
+// Purchase records a purchase and debits the user. It uses the guard's transaction, or begins its own on an unguarded
+// route.
 func (s Store) Purchase(ctx context.Context, user int64, order Order) (id int64, err error) {
 	var tx pgx.Tx
 	if claim := guard.FromContext(ctx); claim != nil {
@@ -54,7 +55,8 @@ func (s Store) Purchase(ctx context.Context, user int64, order Order) (id int64,
 	return id, err
 }
 
-// PurchaseHeld writes in a transaction of its own.
+// PurchaseHeld calls the provider, and then records the purchase in its own transaction. It calls Claim.Hold first, so
+// that it writes nothing if a retry has taken the key over.
 func (s Store) PurchaseHeld(ctx context.Context, user int64, order Order) error {
 	if err := Charge(ctx, order); err != nil {
 		return err

@@ -1,4 +1,4 @@
-// Package shop is what the Go tutorial apps have in common. ../../../README.md describes their routes.
+// Package shop holds the code that the Go tutorial apps share. ../../../README.md describes their routes.
 package shop
 
 import (
@@ -57,7 +57,7 @@ func ReadToken(r *http.Request) string {
 	return strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 }
 
-// Charge calls the provider, and fails as the order asks.
+// Charge calls the provider. It then returns the error that order.Then asks for, if any.
 func Charge(ctx context.Context, order Order) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+os.Getenv("PROVIDER")+"/step?order_id="+url.QueryEscape(order.ID), nil)
 	if err != nil {
@@ -105,7 +105,8 @@ func DescribePurchase(r *http.Request, id int64) (status int, body map[string]an
 	return http.StatusCreated, map[string]any{"id": id}
 }
 
-// Enveloped returns the options of a route whose key is in the request body, and whose result is in the response body.
+// Enveloped returns the options of /enveloped. That route reads its key from the request body, and reports success or
+// failure with a code in the response body.
 func Enveloped(join guard.Option) []guard.Option {
 	findKey := func(_ *http.Request, body []byte) string {
 		var fields struct {

@@ -100,7 +100,7 @@ func (c *call) debit(lock, suffix string) step {
 	}))
 }
 
-// with returns the call with another context.
+// with returns a new call that has the same store and the given context.
 func (c *call) with(ctx context.Context) *call { return &call{ctx: ctx, db: c.db} }
 
 var patterns = map[string]func(*call) error{

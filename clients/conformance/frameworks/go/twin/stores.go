@@ -13,12 +13,12 @@ import (
 	"github.com/payonce/payonce/clients/go/guardgorm"
 )
 
-// store is a pool or a transaction. In a statement, @id is the request's order.
+// store is a pool or a transaction. In its SQL statements, @id stands for the request's order ID.
 type store interface {
 	exec(ctx context.Context, text string) error
-	// each calls visit with the only column of each row, while the result is open.
+	// each runs a query with one column, and calls visit for each row while the rows are still open.
 	each(ctx context.Context, text string, visit func(string) error) error
-	// transact runs work in a transaction. It uses the default isolation level unless isStrict is true.
+	// transact runs work in a transaction: SERIALIZABLE if isStrict is true, and otherwise at the default level.
 	transact(ctx context.Context, isStrict bool, work func(store) error) error
 	outside(ctx context.Context) context.Context
 }

@@ -1,4 +1,5 @@
-// Package twin serves patterns of real services with and without the guard. ../../../twin_test.go describes its routes.
+// Package twin serves code patterns from real services, each with and without the guard. ../../../twin_test.go
+// describes its routes.
 package twin
 
 import (
@@ -19,7 +20,7 @@ import (
 	"github.com/payonce/payonce/clients/go/guardgorm"
 )
 
-// call is one request. Its result is the response's body.
+// call is the state of one request. The field result becomes the response's body.
 type call struct {
 	ctx        context.Context
 	db         store

@@ -16,7 +16,7 @@ import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RestController;
 import shop.ShopApplication;
 
-/** Starts an application with each nested controller, and prints why it did not start. */
+/** Starts one application for each nested class, and prints either "started" or the reason why startup failed. */
 public final class WrongRoutes {
     private WrongRoutes() {
     }

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Test;
 import org.springframework.http.ResponseEntity;
 import org.springframework.mock.web.MockHttpServletResponse;
 
-/** An application's aspects run before a replay or a refusal, and clean up after it. They cannot change it. */
+/**
+ * The application's own aspects still run when the guard replays or rejects a request, and so does their cleanup. They
+ * cannot change the guard's response.
+ */
 class AspectsTest {
     private static final String CREATE = "execution(* adoption.OrdersController.create(..))";
     private static final List<String> SEEN = new ArrayList<>();

@@ -32,7 +32,10 @@ import org.springframework.test.context.DynamicPropertySource;
 import org.springframework.test.context.TestPropertySource;
 import org.springframework.web.context.WebApplicationContext;
 
-/** Tests what a handler must still be able to do on a route with a transaction, in each data layer. A "charge" is a call to a provider. */
+/**
+ * Tests that a transactional route does not restrict its handler: table locks, isolation levels and slow provider
+ * calls must still work with each data layer. A "charge" is a call to a provider.
+ */
 @SpringBootTest(classes = Application.class, properties = "spring.datasource.hikari.maximum-pool-size=" + ClaimTest.POOL_SIZE)
 @Import(Scripted.class)
 @DirtiesContext
@@ -61,7 +64,7 @@ abstract class ClaimTest {
 
     abstract List<Layer> listLayers();
 
-    /** Prepares a handler whose result depends on when the snapshot is taken. */
+    /** Sets up a handler at REPEATABLE READ, where what it reads depends on when its snapshot is taken. */
     void useAtRepeatableRead(Layer layer, Scripted.Script script) throws Exception {
         setDefault(REPEATABLE_READ);
         use(layer, script);
@@ -198,7 +201,7 @@ abstract class ClaimTest {
         route.use(context, layer, DATABASE.source(), script);
     }
 
-    /** Gives the application's connections this setting, and no other. */
+    /** Makes this the database's only custom setting, and reopens the application's connections so that it applies. */
     void setDefault(String setting) {
         awaitFullPool(); // A connection that is being opened would miss the setting.
         Database.ADMIN.jdbc().execute("ALTER DATABASE " + DATABASE.name() + " RESET ALL; ALTER DATABASE " + DATABASE.name() + " SET " + setting);
@@ -266,7 +269,8 @@ abstract class ClaimTest {
         @MethodSource("listLayers")
         void letsTheHandlerSetItsIsolationLevel(Layer layer) throws Exception {
             useAtRepeatableRead(layer, (sql, claim) -> 201);
-            // Send another request first, because state that the guard keeps from it must not change the result.
+            // First send a request at REPEATABLE READ. Nothing that the guard remembers from that request may stop the
+            // later handlers from setting their isolation level.
             route.send("earlier", "{}");
             reset();
             use(layer, (sql, claim) -> {
@@ -279,7 +283,10 @@ abstract class ClaimTest {
         }
     }
 
-    /** Hibernate takes its connection before the guard can wrap it, so these tests use the workarounds from docs/spring.md. */
+    /**
+     * With JPA the transaction begins before the handler, because Hibernate takes its connection before the guard can
+     * wrap it. These tests therefore use the workarounds that clients/java/docs/spring.md recommends.
+     */
     @TestPropertySource(properties = "spring.autoconfigure.exclude=")
     static class WithJpa extends ClaimTest {
         @Override

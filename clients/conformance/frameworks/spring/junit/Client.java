@@ -34,7 +34,10 @@ record Client(MockMvc mvc, String tenant) {
         return mvc.perform(request).andReturn().getResponse();
     }
 
-    /** Orders an item, or sends a JSON object, once for each expected summary, such as "201 replay" or "422 key_reused". Returns the last body. */
+    /**
+     * Sends the same request once for each summary, such as "201 replay" or "422 key_reused", and checks that the
+     * responses match in order. item is an item's name or a whole JSON body. Returns the last response's body.
+     */
     String expect(String path, String key, String item, String... summaries) throws Exception {
         String body = null;
         for (String summary : summaries) {

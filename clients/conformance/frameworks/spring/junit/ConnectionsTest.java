@@ -65,7 +65,11 @@ class ConnectionsTest {
         }
     }
 
-    /** Open-in-view keeps the connection, so its transaction cannot be restarted. This is the only case in which the claim is a lock. */
+    /**
+     * The DataSource has already run a query at REPEATABLE READ, so the transaction's snapshot could not see a newly
+     * committed claim. Open-in-view holds the connection, so the guard cannot restart that transaction. Only in this
+     * case does the guard claim the key with a lock instead of a row.
+     */
     @Test
     void withAnOpenSnapshotInView() {
         Database database = Database.createWithGuard();
@@ -120,7 +124,7 @@ class ConnectionsTest {
         assertThat(real.count("guard.idempotency_keys")).isOne();
     }
 
-    /** Sends a success, a decline and an error, each twice. */
+    /** Checks three requests, each sent twice: one that succeeds, one that is declined and one that fails with 500. */
     private static void checkResults(WebApplicationContext context, Layer layer, DataSource claims, Database database) throws Exception {
         AtomicInteger runs = new AtomicInteger();
         Scripted route = context.getBean(Scripted.class).use(context, layer, claims, (sql, claim) -> {

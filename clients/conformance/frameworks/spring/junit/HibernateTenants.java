@@ -28,11 +28,14 @@ import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.RestController;
 
-/** Orders in Hibernate, with a schema for each tenant. Only its connection provider sets the schema, and the DataSource does not. */
+/**
+ * Stores orders through Hibernate, with a schema for each tenant. The schema is selected by Hibernate's connection
+ * provider, not by the application's DataSource.
+ */
 @Configuration(proxyBeanMethods = false)
 @Import({HibernateTenants.Rows.class, HibernateTenants.Renaming.class})
 class HibernateTenants {
-    /** The database of the tenant globex, if that is not the application's database. */
+    /** A separate database for the tenant globex. If source is null, globex uses the application's database. */
     record OtherDatabase(DataSource source) { }
 
     @Bean

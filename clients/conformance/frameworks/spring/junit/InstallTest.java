@@ -32,7 +32,7 @@ import org.springframework.core.io.ClassPathResource;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
-/** Runs the README's recipes. */
+/** Tests the documented ways to install the guard's SQL. */
 class InstallTest {
     private static final String FUNCTIONS = "SELECT proname || md5(prosrc) FROM pg_proc WHERE pronamespace = to_regnamespace('guard') ORDER BY 1";
 
@@ -166,9 +166,10 @@ class InstallTest {
         assertThat(database.jdbc().queryForList(FUNCTIONS)).isNotEmpty().isEqualTo(Database.createWithGuard().jdbc().queryForList(FUNCTIONS));
     }
 
-    /** Applies the change log, or rolls back the given number of change sets. */
+    /** Rolls back the given number of change sets or, if that number is zero, applies the change log. */
     private static void runLiquibase(DataSource database, Path folder, int rollbacks) throws Exception {
-        // Liquibase's cache assumes that a change log never changes within one process.
+        // Clear Liquibase's cache. It assumes that a change log never changes within one process, but this test edits
+        // it.
         Scope.getCurrentScope().getSingleton(FastCheckService.class).clearCache();
         try (Liquibase liquibase = new Liquibase("changelog.yaml", new DirectoryResourceAccessor(folder), new JdbcConnection(database.getConnection()))) {
             if (rollbacks == 0) {

@@ -33,7 +33,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests of Jobs.run in plain Java that the shared scenarios do not cover. */
+/** Tests Jobs.run without Spring. It covers the cases that the scenarios in jobs_test.go do not. */
 class JobsTest {
     private static final Database DATABASE = Database.createWithGuard();
     private static final RunOptions DEFAULTS = RunOptions.defaults();
@@ -48,7 +48,10 @@ class JobsTest {
 
     record Receipt(String id, LocalDate day) { }
 
-    /** Its field is private, so every instance would encode to the same JSON. */
+    /**
+     * An argument that the guard must reject. Its private field is left out of the JSON, so different amounts would
+     * look identical.
+     */
     static class Hidden {
         private final int amount = 5;
 

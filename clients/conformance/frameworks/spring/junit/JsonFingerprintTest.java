@@ -72,7 +72,7 @@ class JsonFingerprintTest {
         return Fingerprint.JSON.select(request);
     }
 
-    /** Reads JSON with another parser, and makes numbers comparable. */
+    /** Parses JSON with Jackson, independently of the guard. Numbers are normalized, so that 1.0 equals 1. */
     private static Object parse(String json) throws IOException {
         return normalize(MAPPER.readValue(json, Object.class));
     }
@@ -87,7 +87,10 @@ class JsonFingerprintTest {
         return value instanceof Number ? new BigDecimal(value.toString()).stripTrailingZeros() : Optional.ofNullable(value);
     }
 
-    /** Writes a random JSON value. The generator meaning chooses the value, and spelling chooses the order, spaces and escapes. */
+    /**
+     * Writes a random JSON value. {@code meaning} decides the value, and {@code spelling} decides its member order,
+     * spaces and escapes.
+     */
     private static String write(Random meaning, Random spelling, int depth) {
         int kind = meaning.nextInt(depth == 0 ? 3 : 6);
         String space = " \n".substring(spelling.nextInt(3));

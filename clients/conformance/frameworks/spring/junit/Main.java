@@ -9,7 +9,10 @@ import org.junit.platform.launcher.core.LauncherFactory;
 import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
 import org.junit.platform.launcher.listeners.TestExecutionSummary;
 
-/** Runs the tests of this package, or those whose class matches the argument. They use the starter as an existing application does. */
+/**
+ * Runs the JUnit tests of this package whose class name matches the argument, or all of them if it is empty. They test
+ * adding the Spring Boot starter to an existing application.
+ */
 public final class Main {
     private Main() {
     }

@@ -9,7 +9,7 @@ import org.springframework.test.context.DynamicPropertyRegistry;
 import org.springframework.test.context.DynamicPropertySource;
 import org.springframework.web.context.WebApplicationContext;
 
-/** The tests that share one application on PostgreSQL, whose pool has one connection. */
+/** The base class of tests that share one application on PostgreSQL. The application's pool has one connection. */
 @SpringBootTest(classes = Application.class, properties = {"spring.datasource.hikari.maximum-pool-size=1", "springdoc.api-docs.enabled=true"})
 @Import({OrdersController.class, OrdersInTable.class, Cors.class, OpenApiTest.Documented.class})
 abstract class OnPostgres {

@@ -10,7 +10,10 @@ import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.server.ResponseStatusException;
 
-/** Every route adds an order. The item "decline" then gets 402, "release" releases the key, and "throw" throws. */
+/**
+ * Routes that add an order. The item's name selects what happens next: "decline" responds 402, "release" releases the
+ * key, and "throw" throws an exception.
+ */
 @RestController
 class OrdersController {
     private static final String TENANT_AND_USER = "{@tenants.current(), remoteUser}";

@@ -29,7 +29,7 @@ import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.context.WebApplicationContext;
 
-/** Routes whose handler is a test's script, which reaches the database through one data layer. */
+/** Routes that run a {@link Script} supplied by the test. The script's SQL goes through the chosen {@link Layer}. */
 @RestController
 @RequestMapping("/scripted")
 class Scripted {
@@ -69,7 +69,10 @@ class Scripted {
     private Client withLongLease;
     private String path;
 
-    /** Prepares the transactional route for a data layer. The servlet filter uses the DataSource claims as the guard's pool. */
+    /**
+     * Sets the script and the data layer for the following requests. {@code claims} is the guard's own pool, and
+     * matters only for {@link Layer#FILTER}.
+     */
     Scripted use(WebApplicationContext context, Layer chosen, DataSource claims, Script handler) throws Exception {
         DataSource pool = context.getBean(DataSource.class);
         Sql shared = switch (chosen) {
@@ -95,7 +98,7 @@ class Scripted {
         return Client.summarize(client.send(path, key, body));
     }
 
-    /** Sends the same request to a deployment with another lease. */
+    /** Works like send, but with a lease of 120 seconds instead of 60, as on a server with other settings. */
     String sendWithLongLease(String key, String body) throws Exception {
         return Client.summarize(withLongLease.send(path, key, body));
     }
@@ -138,7 +141,10 @@ class Scripted {
         return run(claim);
     }
 
-    /** Only one test may use this route, because the guard runs its check only on a route's first success. */
+    /**
+     * Only one test may use this route. That test expects a warning about a late table lock, and the guard looks for
+     * such a lock only on a route's first success.
+     */
     @PostMapping("/locking")
     @Idempotent(transaction = true)
     public ResponseEntity<Void> runWithLock(Claim claim) {

@@ -24,7 +24,7 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
-/** GuardTemplate.run, with Spring's transactions and the application's mapper. */
+/** Tests GuardTemplate.run with Spring's transactions and the application's JSON mapper. */
 @WithFreshKeys
 class SpringJobsTest extends OnPostgres {
     private static final RunOptions IN_TRANSACTION = RunOptions.defaults().transaction(true);

@@ -119,7 +119,7 @@ class StandInTest {
         }
     }
 
-    /** An embedded database that is not behind HikariCP, in a transaction of the test. */
+    /** Runs inside a transactional test, on an embedded database whose DataSource is not HikariCP. */
     @Nested
     @Transactional
     @WithStandInClaim

@@ -16,7 +16,10 @@ import org.springframework.boot.test.context.runner.WebApplicationContextRunner;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 
-/** The tenants acme and globex each have a user admin, and both users send the same keys and bodies. */
+/**
+ * Tests that tenants never get each other's responses. The tenants acme and globex each have a user named admin, and
+ * both users send the same keys and bodies.
+ */
 class TenantsTest {
     private static final List<String> TRANSACTIONAL = List.of("/orders", "/orders/durable", "/orders/recovering");
     private static final List<String> DOCUMENTED = List.of("/tenant/orders", "/tenant/orders/durable", "/tenant/charges");
@@ -49,7 +52,8 @@ class TenantsTest {
             checkSchemas(new Client(context), database, DOCUMENTED);
             assertThat(Logs.take()).doesNotContain("has one part");
 
-            // The guard's query for the schema must neither detach nor flush an entity that open-in-view loaded before the claim.
+            // Open-in-view loads and changes an entity before the claim. The guard then queries the tenant's schema,
+            // and that query must neither detach the entity nor flush its change.
             Client client = new Client(context).as("acme");
             client.expect("/rename?to=decline", "rename-1", "", "402");
             assertThat(database.count("acme.orders WHERE item = 'decline'")).isZero();

@@ -51,7 +51,10 @@ class WaitTest {
             });
     }
 
-    /** The waiting duplicate holds one of four connections, and takes over when the first request releases the key. */
+    /**
+     * With open-in-view, a waiting duplicate keeps its connection, so only one may wait on this pool of four. When the
+     * first request releases the key, the duplicate runs, and its change to an entity loaded before the wait is saved.
+     */
     @Test
     void keepsTheEntitiesOfAWaiterInView() {
         Database database = Database.createWithGuard();
@@ -82,7 +85,9 @@ class WaitTest {
         Awaitility.await().atMost(Duration.ofMinutes(1)).until(() -> duplicates.stream().filter(CompletableFuture::isDone).count() >= count);
     }
 
-    /** Each rendering of a form has a different CSRF token. */
+    /**
+     * Posts a form. The CSRF token differs every time, as in a real browser, so a duplicate's body is not identical.
+     */
     private static CompletableFuture<String> submit(Client client, String path, String amount) {
         return CompletableFuture.supplyAsync(() -> {
             try {

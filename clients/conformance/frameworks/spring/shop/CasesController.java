@@ -27,7 +27,7 @@ import org.springframework.web.bind.annotation.ResponseStatus;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.server.ResponseStatusException;
 
-/** The ways in which Spring code can leave, or break, the request's transaction. */
+/** Handlers that write outside the request's transaction, or end it, in the various ways that Spring allows. */
 @RestController
 class CasesController {
     private final ShopService shop;
@@ -150,8 +150,8 @@ class CasesController {
     }
 
     /**
-     * Registers the servlet filter, whose transaction Spring does not know about. It can share the application's pool here, because the tests send
-     * one request at a time.
+     * Registers the guard's servlet filter. Spring does not know about the filter's transaction. The filter can share
+     * the application's pool here, because the tests send one request at a time.
      */
     @Configuration
     static class Filters {

@@ -1,5 +1,8 @@
 package shop;
 
-/** A checked exception. By default, Spring commits the transaction after a checked exception. */
+/**
+ * A declined payment. It is a checked exception on purpose: Spring commits after those by default, and the guard must
+ * still roll back.
+ */
 class DeclinedException extends Exception {
 }

@@ -20,7 +20,10 @@ import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.context.WebApplicationContext;
 
-/** Runs a transactional MockMvc test with Spring's test framework. It uses the running application, which saves starting another. */
+/**
+ * Runs a transactional MockMvc test when it gets a request. The test runs inside this application, which saves
+ * starting a second one.
+ */
 @RestController
 class RollbackTestController {
     private static WebApplicationContext context;
@@ -49,7 +52,10 @@ class RollbackTestController {
     @ContextConfiguration(classes = ShopApplication.class, loader = RunningContext.class)
     @TestExecutionListeners(TransactionalTestExecutionListener.class)
     static class PurchaseTest {
-        /** Returns the status of each response, its replay header and the user's balance after it. */
+        /**
+         * Sends seven requests. For each, returns the status, whether it was a replay, and the user's balance
+         * afterwards.
+         */
         public List<String> buy() throws Exception {
             context.getBean(JdbcTemplate.class).update("INSERT INTO users VALUES (-1, 'fixture', true, 1000)");
             MockMvc mvc = MockMvcBuilders.webAppContextSetup(context).build();

@@ -47,7 +47,10 @@ class Security implements WebMvcConfigurer {
             .build();
     }
 
-    /** With JPA this query runs in open-in-view's EntityManager, which then keeps its connection until the request ends. */
+    /**
+     * Adds an interceptor that queries the caller's balance. With JPA, that query makes open-in-view hold a connection
+     * until the request ends.
+     */
     @Override
     public void addInterceptors(InterceptorRegistry registry) {
         registry.addInterceptor(new HandlerInterceptor() {

@@ -27,7 +27,10 @@ import org.springframework.web.context.request.RequestContextHolder;
 import org.springframework.web.multipart.MultipartFile;
 import org.springframework.web.multipart.MultipartHttpServletRequest;
 
-/** The twin test sends only JSON. For a pattern that needs a cookie or a form, this class sends that request to the app, and reports what it got. */
+/**
+ * Acts as a browser for the patterns that need a cookie or a form, because twin_test.go sends only JSON. It receives
+ * the test's request, sends the app a form with a session cookie, and reports the result.
+ */
 @RestController
 class Browser {
     private static final String FORM = """
@@ -52,7 +55,7 @@ class Browser {
         this.patterns = patterns;
     }
 
-    /** Responds with the pattern's response, whether it set a cookie, and what the session holds afterwards. */
+    /** Runs a pattern. Reports its response, whether it set a cookie, and the session's contents afterwards. */
     @PostMapping("/{twin:plain|guarded}/{name:(?:session|upload)-.*}")
     public ResponseEntity<String> visit(@PathVariable String twin, @PathVariable String name, @RequestBody Map<String, String> body) throws Exception {
         HttpClient client = HttpClient.newBuilder().cookieHandler(new CookieManager()).build();

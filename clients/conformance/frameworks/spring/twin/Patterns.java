@@ -22,7 +22,10 @@ import org.springframework.stereotype.Component;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** Code patterns from real services. Each pattern takes an order ID, and returns either a status or the body of a 201. */
+/**
+ * Code patterns from real services. Each takes an order ID. If it returns an Integer, that is the HTTP status. Any
+ * other result becomes the body of a 201 response.
+ */
 @Component
 class Patterns {
     private final Map<String, Function<String, Object>> patterns = new LinkedHashMap<>();

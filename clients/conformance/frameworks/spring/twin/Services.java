@@ -29,7 +29,10 @@ class Services {
         work.run();
     }
 
-    /** A second serializable method, because the guard logs its warning only once for each method. */
+    /**
+     * A copy of serialize. The guard warns about an isolation level only once for each method, and two patterns expect
+     * that warning.
+     */
     @Transactional(isolation = Isolation.SERIALIZABLE)
     public void serializeToo(Runnable work) {
         work.run();

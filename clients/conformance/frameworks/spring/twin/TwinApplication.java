@@ -17,7 +17,7 @@ import org.springframework.web.bind.annotation.ResponseStatus;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.bind.annotation.RestControllerAdvice;
 
-/** The app of the twin test. It serves each of {@link Patterns} without and with the guard. */
+/** The app for twin_test.go. It serves each of the {@link Patterns} with and without the guard. */
 @SpringBootApplication
 public class TwinApplication {
     private static final String SCOPE = "getHeader('Authorization')";
@@ -61,7 +61,7 @@ public class TwinApplication {
         }
     }
 
-    /** A controller like those that JHipster generates. */
+    /** A controller whose whole class is transactional, like those that JHipster generates. */
     @RestController
     @Transactional
     static class TransactionalRoutes {
