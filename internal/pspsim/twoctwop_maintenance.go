@@ -11,7 +11,8 @@ import (
 	"github.com/go-jose/go-jose/v4"
 )
 
-// The kinds of payment maintenance (payment-maintenance-how-it-works).
+// The kinds of request in 2C2P's "payment maintenance" API, which acts on an existing payment
+// (payment-maintenance-how-it-works).
 const (
 	twoctwopInquiry      = "I"
 	twoctwopVoid         = "V"
@@ -19,8 +20,7 @@ const (
 	twoctwopRefundStatus = "RS"
 )
 
-// twoctwopOps maps each kind of payment maintenance to the operation that it
-// counts as.
+// twoctwopOps maps each kind of payment maintenance to the operation under which it is counted and gets its faults.
 var twoctwopOps = map[string]string{
 	twoctwopInquiry: opQuery, twoctwopVoid: "void", twoctwopRefunding: opRefund, twoctwopRefundStatus: opQuery,
 }
@@ -48,7 +48,7 @@ type twoctwopAction struct {
 	IdempotencyID string   `xml:"idempotencyID"`
 	NotifyURL     string   `xml:"notifyURL"`
 	twoctwopOwn
-	// hold leaves a refund pending until an action ends it.
+	// hold leaves a refund pending until the action refund_succeeds or refund_fails ends it.
 	hold bool
 }
 
@@ -124,9 +124,8 @@ func (a *twoctwopAPI) maintain(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// unseal reads a request. The XML is encrypted to 2C2P as a JWE (RSA-OAEP and
-// A256GCM), which the merchant then signs as a JWS (PS256); see
-// reference-jwt-with-key.
+// unseal verifies and decrypts a request. The merchant has encrypted the XML with 2C2P's key as a JWE (RSA-OAEP and
+// A256GCM), and then signed the result as a JWS (PS256); see reference-jwt-with-key.
 func (a *twoctwopAPI) unseal(body string) (twoctwopAction, error) {
 	var action twoctwopAction
 	outer, err := jose.ParseSignedCompact(body, []jose.SignatureAlgorithm{jose.PS256})

@@ -61,7 +61,7 @@ func publicKey(t *testing.T, text string) *rsa.PublicKey {
 	return key.(*rsa.PublicKey)
 }
 
-// sealed is a request as a merchant with the given keys sends it.
+// sealed encrypts and signs a request, as a merchant with the given keys does.
 func sealed(t *testing.T, keys *pspsim.Keys, by algorithms, text string) string {
 	t.Helper()
 	encrypter, err := jose.NewEncrypter(by.content, jose.Recipient{Algorithm: by.key, Key: publicKey(t, keys.TwoCTwoPPublicKey)}, nil)
@@ -79,7 +79,7 @@ func sealed(t *testing.T, keys *pspsim.Keys, by algorithms, text string) string 
 	return body
 }
 
-// unsealed parses a response, which must verify and decrypt.
+// unsealed verifies, decrypts and parses a response. The test fails if any step does.
 func (f *fixture) unsealed(body string) maintenanceAnswer {
 	f.t.Helper()
 	outer, err := jose.ParseSignedCompact(body, []jose.SignatureAlgorithm{jose.PS256})
@@ -101,8 +101,8 @@ func (f *fixture) maintain(text string) maintenanceAnswer {
 	return f.unsealed(answer)
 }
 
-// action sends a request with the elements of the documentation's sample, plus
-// the XML in more.
+// action sends a maintenance request with the same elements as the sample in 2C2P's documentation. The parameter
+// more is XML to append to them.
 func (f *fixture) action(kind, invoiceNo, amount, more string) maintenanceAnswer {
 	f.t.Helper()
 	return f.maintain("<PaymentProcessRequest><version>4.3</version><merchantID>" + f.keys.TwoCTwoPMerchantID + "</merchantID>" +

@@ -26,7 +26,7 @@ type twoctwopOrder struct {
 
 var twoctwopInvoiceNo = regexp.MustCompile(`^[A-Za-z0-9]+$`)
 
-// twoctwopRefusal is a response code with its description.
+// twoctwopRefusal is a response code with its description. Despite the name, the code may also report success.
 type twoctwopRefusal struct{ code, description string }
 
 // twoctwopLimits are the field lengths of api-payment-token-request-parameter, in characters.
@@ -82,7 +82,8 @@ func (c twoctwopClaims) order() (twoctwopOrder, *twoctwopRefusal) {
 // twoctwopPageLife is how long the buyer can pay if the request has no paymentExpiry.
 const twoctwopPageLife = 20 * time.Minute
 
-// twoctwopTokenLife is how long a buyer can begin to pay: api-payment-token-response-parameter.
+// twoctwopTokenLife is how long a payment token is valid. The buyer must begin to pay within that time
+// (api-payment-token-response-parameter).
 const twoctwopTokenLife = 30 * time.Minute
 
 func (c twoctwopClaims) checkExpiry(order *twoctwopOrder) *twoctwopRefusal {
@@ -99,9 +100,9 @@ func (c twoctwopClaims) checkExpiry(order *twoctwopOrder) *twoctwopRefusal {
 	return nil
 }
 
-// twoctwopGroups matches the channel group codes that a payment token request accepts
-// (2C2P's page reference-payment-channels). Some exceed the limit of six characters
-// on its page api-payment-token-request-parameter.
+// twoctwopGroups matches the codes of the channel groups that a payment token request accepts
+// (reference-payment-channels). Some have more than six characters, although 2C2P's page
+// api-payment-token-request-parameter gives six as the limit.
 var twoctwopGroups = regexp.MustCompile(`^(CC|IPP|CWALLET|EWALLET|QRC?|BNPL|WEBPAY|IMBANK|OTCTR|APM|[A-Z]{2}QR|QR[A-Z]{2})$`)
 
 // checkChannels validates the payment channels. A payment by QR code requires a shorter

@@ -13,8 +13,8 @@ import (
 // twoctwopInvoice holds the 2C2P-specific data of a trade.
 type twoctwopInvoice struct {
 	asked twoctwopClaims // the fields of its payment token request
-	// told is the response code of the buyer's last attempt, if that code is more specific
-	// than the trade's status. It applies only while the trade's status still equals left.
+	// told is the response code of the buyer's last attempt, if that code says more than the trade's status does.
+	// left is the status in which that attempt left the trade. Once the status changes, told no longer applies.
 	told      twoctwopRefusal
 	left      tradeStatus
 	voided    bool
@@ -23,7 +23,7 @@ type twoctwopInvoice struct {
 	converted bool                       // paid with multi-currency pricing
 }
 
-// These codes report a payment that differs from the request (response-code-payment).
+// These codes report an outcome other than plain success (response-code-payment).
 var (
 	twoctwopPaidMore = twoctwopRefusal{"5015", "Payment amount is more than the invoice amount"}
 	twoctwopPaidLess = twoctwopRefusal{"5016", "Payment amount is less than the invoice amount"}
@@ -82,10 +82,9 @@ func (a *twoctwopAPI) outcome(t *trade) twoctwopRefusal {
 }
 
 // payment builds the fields of a payment for an inquiry response or a webhook
-// (api-payment-inquiry-response-parameter, api-payment-response-back-end-parameter). The
-// documentation does not say which amount is reported if the buyer paid a different one
-// than requested. The simulator reports the order's amount, so the amount does not reveal
-// the mismatch.
+// (api-payment-inquiry-response-parameter, api-payment-response-back-end-parameter). If the buyer paid more or less
+// than requested, the documentation does not say which amount is reported. The simulator reports the requested
+// amount, so only the response code reveals the mismatch.
 func (a *twoctwopAPI) payment(t *trade, reference string, told twoctwopRefusal) twoctwopClaims {
 	channel := t.method
 	if channel == "" {
@@ -145,8 +144,8 @@ var twoctwopEvents = map[string]twoctwopRefusal{
 	eventClosed:   {"0003", "Transaction is cancelled"},
 }
 
-// message builds a payment webhook (api-payment-response-backend). Each attempt by the
-// buyer has its own tranRef. Any 2xx is an acknowledgement.
+// message builds a payment webhook (api-payment-response-backend). A declined attempt has a different tranRef than
+// the payment. Any 2xx response acknowledges the webhook.
 func (a *twoctwopAPI) message(t *trade, e event) (message, error) {
 	if e.kind == eventRefundTold {
 		return a.refundMessage(t, e.refund)

@@ -29,9 +29,9 @@ const (
 // and QR code payments are asynchronous (payment-maintenance-refund).
 const twoctwopRefundTime = 500 * time.Millisecond
 
-// twoctwopActionAmount matches 2C2P's type N 13, which has two decimals even if the currency
-// has none (payment-maintenance-refund). That page does not cover currencies with three
-// decimals.
+// twoctwopActionAmount matches an amount of 2C2P's type N 13. It has two decimals, even if the currency has none
+// (payment-maintenance-refund). That page says nothing about currencies with three decimals, so three are accepted
+// too.
 var twoctwopActionAmount = regexp.MustCompile(`^[0-9]{1,10}\.[0-9]{2,3}$`)
 
 // twoctwopMaxNotifyURL is the length limit of a refund's notifyURL (api-parameters-2).
@@ -128,7 +128,7 @@ func (a *twoctwopAPI) records(t *trade) *twoctwopRefundList {
 		return list
 	}
 	for _, made := range a.allRefunds(t) {
-		// A refund made in the portal has no stored request.
+		// A refund that was made in 2C2P's dashboard may have no entry in refunds, and then counts as completed.
 		listed := cmp.Or(a.invoices[t].refunds[made.ownNumber], &twoctwopRefund{status: twoctwopRefunded})
 		list.Refund = append(list.Refund, twoctwopRefundRecord{
 			Amount: twoctwopTwoDecimals(made.amount, t.currency), Status: listed.status, ReferenceNo: made.ownNumber,
@@ -210,7 +210,7 @@ func (a *twoctwopAPI) refundTold(t *trade, action twoctwopAction, made *twoctwop
 	return a.sealed(action, told)
 }
 
-// allRefunds includes the failed refunds, oldest first.
+// allRefunds returns a trade's refunds, including the failed ones, oldest first.
 func (a *twoctwopAPI) allRefunds(t *trade) []refund {
 	all := slices.Concat(t.refunds, a.invoices[t].failed)
 	slices.SortFunc(all, func(a, b refund) int { return strings.Compare(a.ownNumber, b.ownNumber) })
@@ -242,7 +242,7 @@ func (a *twoctwopAPI) endRefund(t *trade, made *twoctwopRefund, status string) b
 		}
 		a.record(t, "refund_failed", made.amount, clock.Now())
 	}
-	if made.own.UserDefined1 != "" || made.notifyURL != "" { // a portal refund has no request, and so no webhook
+	if made.own.UserDefined1 != "" || made.notifyURL != "" { // a dashboard refund has no webhook
 		a.announce(t, event{kind: eventRefundTold, refund: made.refund})
 	}
 	return true

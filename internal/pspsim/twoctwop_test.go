@@ -262,7 +262,7 @@ func TestTwoCTwoPNotifications(t *testing.T) {
 	require.Equal(t, "/own", box.next(t).path)
 }
 
-// A payment page can be opened for half an hour, however late the order expires.
+// The buyer can pay for only half an hour after the token was issued, even if the order expires later.
 func TestTwoCTwoPTokenIsShorterThanItsOrder(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{Buyer: pspsim.BuyerWaits})
@@ -275,8 +275,7 @@ func TestTwoCTwoPTokenIsShorterThanItsOrder(t *testing.T) {
 	require.Empty(t, f.sim.Ledger())
 }
 
-// The buyer returns to the shop by a form POST, which has an unsigned payment
-// status.
+// The buyer's browser returns to the shop by posting a form. The payment status in that form is not signed.
 func TestTwoCTwoPSendsTheBuyerBackByAForm(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})

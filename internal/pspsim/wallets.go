@@ -19,11 +19,14 @@ type WalletRules struct {
 	OneQRCode bool
 	// PaceRefunds makes WeChat Pay respond 429 to a second refund of one order within a minute.
 	PaceRefunds bool
-	// RefuseReversalWhilePaying makes WeChat Pay refuse a reversal with USERPAYING for as long as the password prompt lasts.
+	// RefuseReversalWhilePaying makes WeChat Pay reject a reversal while the buyer is being asked for a password.
+	// The error code is USERPAYING.
 	RefuseReversalWhilePaying bool
-	// ReversalBarsReference makes WeChat Pay accept the reversal of an unknown out_trade_no, and reject a later payment under it.
+	// ReversalBarsReference makes WeChat Pay accept the reversal of an unknown out_trade_no, and then reject any
+	// payment with that out_trade_no.
 	ReversalBarsReference bool
-	// OmitReversedPayment leaves the payment out of WeChat Pay's query response for an order that was paid and reversed.
+	// OmitReversedPayment applies to a WeChat Pay order that was paid and then reversed. A query then omits the
+	// fields of the payment, such as transaction_id.
 	OmitReversedPayment bool
 }
 
@@ -68,8 +71,8 @@ func (s *Simulator) RefundInWalletDashboard(provider, outTradeNo string, amount 
 	return nil
 }
 
-// WalletRejections lists documented codes with which a wallet definitely rejects a
-// charge or a refund.
+// WalletRejections lists values for Fault.Code: documented error codes with which Alipay or WeChat Pay definitely
+// rejects a charge or a refund.
 func WalletRejections(provider, op string) []string {
 	return map[[2]string][]string{
 		{alipayName, opCharge}: {"ACQ.ACCESS_FORBIDDEN", "ACQ.MERCHANT_PERM_RECEIPT_DAY_LIMIT", "ACQ.RISK_MERCHANT_IP_NOT_EXIST"},

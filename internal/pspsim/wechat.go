@@ -15,8 +15,8 @@ import (
 
 const wechatName = "wechat"
 
-// wechatPath is an optional prefix of WeChat Pay's API paths. payonce signs the path without
-// it, whereas an SDK whose base URL has a path signs the whole path.
+// wechatPath is an optional prefix of WeChat Pay's API paths. payonce signs the path without the prefix, whereas an
+// SDK whose base URL includes the prefix signs the whole path. verify accepts both.
 const wechatPath = "/wechat"
 
 const (
@@ -25,7 +25,7 @@ const (
 	maxWeChatBytes  = 1 << 20
 )
 
-// wechatZone is the time zone of WeChat Pay's times.
+// wechatZone is the time zone of WeChat Pay's timestamps.
 var wechatZone = time.FixedZone("CST", 8*60*60)
 
 // wechatAPI is WeChat Pay's API v3 for one merchant. Page numbers in comments are relative to

@@ -18,8 +18,8 @@ import (
 	"time"
 )
 
-// WeChatCertificates are the platform certificates of a merchant that uses them instead of
-// WeChat Pay's public key, or in addition to it during a migration (page 4012154180).
+// WeChatCertificates are WeChat Pay's platform certificates. Some merchants verify signatures with them instead of
+// with WeChat Pay's public key, and a merchant that is migrating uses both (page 4012154180).
 type WeChatCertificates struct {
 	// PublicKeyPercent is the percentage of webhooks that must be verified with the public
 	// key during the merchant's migration. WeChat Pay chooses the key for each webhook.
@@ -69,7 +69,8 @@ func (c *WeChatCertificates) Renew() error {
 	return nil
 }
 
-// find is the certificate with a serial number, or the newest.
+// find returns the certificate with the given serial number. If there is none, it returns the newest one, and exact
+// is false.
 func (c *WeChatCertificates) find(serial string) (found wechatCertificate, exact bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -138,7 +139,7 @@ func (a *wechatAPI) certificates(wechatRequest) answer {
 	return a.json(http.StatusOK, map[string]any{"data": list})
 }
 
-// unseal decrypts a field that the merchant encrypted with the key that the request names.
+// unseal decrypts a field that the merchant encrypted. The request's Wechatpay-Serial header names the key.
 func (a *wechatAPI) unseal(r wechatRequest, text string) (string, bool) {
 	serial, key := a.signer(r.Header.Get("Wechatpay-Serial"))
 	sealed, err := base64.StdEncoding.DecodeString(text)

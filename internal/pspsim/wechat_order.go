@@ -25,18 +25,18 @@ type wechatProduct struct {
 	answer    func(t *trade, page string) map[string]string
 }
 
-// wechatCodeLife is how long a code or a prepay_id can be used; an h5_url lasts five
+// wechatCodeLife is how long a QR code or a prepay_id can be used. It does not apply to an h5_url, which lasts five
 // minutes.
 const wechatCodeLife = 2 * time.Hour
 
-// wechatPrepayID returns the prepay_id by which the wallet finds the order. It is not a link, so a person finds
-// the payment page in the list of open payments.
+// wechatPrepayID returns the prepay_id by which the wallet app finds the order. A prepay_id is not a link, so to
+// pay such an order by hand, open the simulator's list of open payments.
 func wechatPrepayID(t *trade, _ string) map[string]string {
 	return map[string]string{"prepay_id": "wx" + fingerprint(t.tradeNo, t.page)[:34]}
 }
 
-// Pages 4012791856 (JSAPI), 4012791877 (Native), 4013070347 (app), 4012791834
-// (H5).
+// wechatProducts are the payment methods, by the last part of their API paths. They are documented on pages
+// 4012791856 (JSAPI), 4012791877 (Native), 4013070347 (app) and 4012791834 (H5).
 var wechatProducts = map[string]wechatProduct{
 	"jsapi": {"JSAPI", func(o wechatOrder) string {
 		if o.Payer.OpenID == "" {
@@ -91,8 +91,8 @@ var (
 	wechatOutRefundNo = regexp.MustCompile(`^[A-Za-z0-9_\-|*@]{1,64}$`)
 )
 
-// lastMoment returns time_expire, after which nobody can pay although the order is not closed (page
-// 4012791877). It is zero if the field is not a valid time.
+// lastMoment returns the order's time_expire, or zero if that is not a valid time. After time_expire nobody can
+// pay, but the order is not closed (page 4012791877).
 func (o wechatOrder) lastMoment() time.Time {
 	moment, _ := time.Parse(time.RFC3339, o.TimeExpire)
 	return moment
@@ -169,7 +169,8 @@ func (a *wechatAPI) prepay(r wechatRequest, product wechatProduct) answer {
 	return response
 }
 
-// checkMerchant returns the rejection of another merchant or of an application that is not bound to it, or nil.
+// checkMerchant rejects an unknown merchant ID, or an app ID that is not bound to the merchant. It returns nil if
+// both are valid.
 func (a *wechatAPI) checkMerchant(mchID, appID string) func() answer {
 	switch {
 	case mchID != a.options.Keys.WeChatMchID:

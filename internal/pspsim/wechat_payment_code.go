@@ -11,12 +11,12 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// The first two digits of a WeChat Pay payment code select what happens. Any other code from 10 to 15 asks for the
-// buyer's password with the state USERPAYING.
+// The first two digits of a payment code select what the simulated WeChat Pay does. The valid prefixes are 10 to
+// 15. With 11 or 13, the buyer is asked for a password, and the response is a 200 with the state USERPAYING.
 const (
 	// WeChatCodeNoPassword is debited without any action of the buyer.
 	WeChatCodeNoPassword = "10"
-	// WeChatCodePasswordError asks for the password with the error code USERPAYING.
+	// WeChatCodePasswordError also asks for the password, but reports USERPAYING as an error code.
 	WeChatCodePasswordError = "12"
 	// WeChatCodeNoFunds is declined with NOTENOUGH.
 	WeChatCodeNoFunds = "14"
@@ -76,8 +76,8 @@ func (o wechatCodeOrder) invalid() string {
 	return ""
 }
 
-// payByCode debits a payment code, which works once. A repeated request is rejected and never returns the first result.
-// The error codes are those of API v2 (v2 page 4011937125), because none were found for v3.
+// payByCode debits a payment code. A code can be used only once, and a repeated request gets an error instead of
+// the first result. The error codes are those of API v2 (v2 page 4011937125), because none were found for v3.
 func (a *wechatAPI) payByCode(r wechatRequest) answer {
 	var order wechatCodeOrder
 	if err := json.Unmarshal(r.body, &order); err != nil {
@@ -129,7 +129,8 @@ func (a *wechatAPI) payByCode(r wechatRequest) answer {
 	return a.json(http.StatusOK, a.transaction(t))
 }
 
-// reverse closes an unpaid order and refunds a paid one. Its response is the same for both, and for a repetition.
+// reverse closes an unpaid order and refunds a paid one. The response is the same in both cases, and also when the
+// request is repeated.
 func (a *wechatAPI) reverse(r wechatRequest) answer {
 	var request wechatOrder
 	if err := json.Unmarshal(r.body, &request); err != nil {

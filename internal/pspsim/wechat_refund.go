@@ -88,8 +88,8 @@ func (a *wechatAPI) refundTo(r wechatRequest, status string) answer {
 
 const wechatMaxRefunds = 50
 
-// checkRefundLimits returns the rejection of a new refund, or nil (pages 4013071036
-// and 4013071200).
+// checkRefundLimits rejects a new refund that breaks one of WeChat Pay's limits, and otherwise returns nil (pages
+// 4013071036 and 4013071200).
 func (a *wechatAPI) checkRefundLimits(t *trade, amount int64) func() answer {
 	accepted, left := a.acceptedRefunds(t), t.amount-t.refunded()-a.processingAmount(t)
 	switch {
@@ -107,7 +107,8 @@ func (a *wechatAPI) checkRefundLimits(t *trade, amount int64) func() answer {
 	return nil
 }
 
-// acceptRefund creates a refund in the given status. The response never says SUCCESS.
+// acceptRefund creates a refund in the given status. If that is SUCCESS, the response still says PROCESSING, so the
+// merchant learns of the success only from a webhook or a query.
 func (a *wechatAPI) acceptRefund(t *trade, request wechatRefundRequest, status string) answer {
 	made := refund{
 		number: request.OutRefundNo, ownNumber: a.nextNumber(), amount: request.Amount.Refund, notifyURL: request.NotifyURL,

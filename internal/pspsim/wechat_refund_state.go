@@ -13,8 +13,8 @@ const (
 	wechatAbnormal   = "ABNORMAL"
 )
 
-// wechatUnpaidRefund is an accepted refund that has moved no money: it is PROCESSING
-// or CLOSED. A refund that has moved money belongs to its trade.
+// wechatUnpaidRefund is an accepted refund that has moved no money: it is PROCESSING or CLOSED. Once a refund has
+// moved money, it is kept in trade.refunds instead.
 type wechatUnpaidRefund struct {
 	refund
 	trade  *trade

@@ -40,8 +40,8 @@ type signedFigures struct {
 	}
 }
 
-// restore computes the signed report for a period within the month. The report for a part of the month
-// has no balances, because the amounts in transit depend on where the period ends.
+// restore recomputes the report as it was signed off, for the whole month or a part of it. For a part, the report
+// has no balances, because the amounts in transit were stored only for the end of the month.
 func (f *signedFigures) restore(provider, account string, period statements.Period) (*AccountReport, error) {
 	a := &AccountReport{Provider: provider, Account: account}
 	var days []Day
@@ -67,7 +67,8 @@ func (f *signedFigures) restore(provider, account string, period statements.Peri
 	return a, err
 }
 
-// findAdjustments compares the account with the sign-off that is in force.
+// findAdjustments compares the account's present figures with those of its latest sign-off, and records what has
+// changed. It does nothing if the month is not signed off.
 func (a *AccountReport) findAdjustments(period statements.Period) error {
 	if !a.SignedOff() || a.SignOffs[len(a.SignOffs)-1].signed == nil {
 		return nil
@@ -129,8 +130,8 @@ func (a *AccountReport) getTotal(currency string) Day {
 	return Day{Currency: currency}
 }
 
-// getBalance returns the balance in one currency without the previous closing balance, which belongs to
-// another month.
+// getBalance returns the balance in one currency, for comparison with a sign-off. It leaves out the previous
+// closing balance, because a change to that figure belongs to an earlier month.
 func (a *AccountReport) getBalance(currency string) Balance {
 	at := slices.IndexFunc(a.Balances, func(b Balance) bool { return b.Currency == currency })
 	if at < 0 {

@@ -77,8 +77,8 @@ func TestPartOfADay(t *testing.T) {
 	require.Empty(t, s.OpenCases())
 }
 
-// A day that lacks most of its lines opens one case instead of thousands. Importing
-// the right file closes that case.
+// If a day's statement lacks most of its lines, one case is opened instead of thousands. Importing the right file
+// closes that case.
 func TestWrongFile(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)

@@ -9,7 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// Balance checks the provider's balances against the lines that payonce counts.
+// Balance is the balance check of one account in one currency. The provider's opening balance, plus Movements,
+// InTransit and Differences, should equal its closing balance.
 type Balance struct {
 	Currency                    string
 	Opening, Movements, Closing statements.Amount
@@ -33,7 +34,8 @@ func (b Balance) Unexplained() statements.Amount {
 	return b.Closing - b.Opening - b.Movements - b.InTransit - b.Differences
 }
 
-// Transit is a payment or refund whose money is booked in another period, or not yet.
+// Transit is a payment or refund whose money the provider booked in a different period, or has not booked yet. An
+// example is a refund that is accepted just before midnight on the month's last day and debited just after.
 type Transit struct {
 	Day                                       time.Time
 	Kind, Number, TradeNo, RefundNo, Currency string
@@ -57,7 +59,8 @@ type fundsRow struct {
 	Amount                                                             int64
 }
 
-// readFunds completes the balances. It lists at most limit Transits for each account.
+// readFunds adds to each account's balances what explains them: the amounts in transit, the discrepancies and the
+// previous closing balance. It lists at most limit Transits for each account.
 func (r *Report) readFunds(ctx context.Context, b *Books, limit int) error {
 	return forEach(ctx, b, func(row fundsRow) error { return r.account(row.Provider, row.Account).addFundsFact(row, limit) }, `
 SELECT fact, provider, account, currency, kind, number, trade_no, refund_no, day, amount

@@ -16,9 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// BenchmarkImport reconciles one day's WeChat Pay statement with the same number
-// of payments in the database: go test -bench Import -benchtime 1x
-// ./internal/reconciliation
+// BenchmarkImport reconciles one day's WeChat Pay statement against a database that has a payment for each line.
+// Run it with: go test -bench Import -benchtime 1x ./internal/reconciliation
 func BenchmarkImport(b *testing.B) {
 	for _, lines := range []int{100_000, 1_000_000} {
 		b.Run(fmt.Sprint(lines), func(b *testing.B) {

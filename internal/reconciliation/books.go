@@ -24,17 +24,19 @@ type Books struct {
 		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 	}
-	// Account is a listed merchant's name. If it is empty, imports go to the provider accounts that the environment
-	// variables configure, and reports cover all accounts.
+	// Account is the name of a merchant that has its own provider accounts in the merchants file. If it is empty,
+	// imports go to the provider accounts that the environment variables configure, and reports cover all accounts.
 	Account string
 	// Providers are the account's configured adapters.
 	Providers []psp.Provider
-	// Prefix is the prefix of our merchant references, for a provider account that several programs share.
+	// Prefix starts each of our merchant references. If several programs share a provider account, it identifies
+	// our lines in the statements.
 	Prefix string
 	Terms  Terms
 }
 
-// writeTimeout bounds one step of an import in a server, which may wait for another import of a million lines.
+// writeTimeout bounds each database call of an import that runs in a server. It is long because a call may have to
+// wait for another import of a million lines.
 const writeTimeout = 30 * time.Minute
 
 // write runs do in a transaction that holds the import lock, so that one change to the
@@ -100,7 +102,7 @@ func appendTo[T any](list *[]T) func(T) error {
 	}
 }
 
-// scope selects a period at all providers.
+// scope holds the SQL arguments that select a period at all providers, each in its own time zone.
 type scope struct {
 	First     time.Time `sql:"p_first,date"`
 	Last      time.Time `sql:"p_last,date"`
@@ -117,7 +119,7 @@ func (b *Books) scope(period statements.Period) scope {
 	return s
 }
 
-// today is a provider's current day.
+// today returns the current date in the provider's time zone.
 func today(provider string) time.Time {
 	return statements.DayOf(clock.Now().In(providers.Describe(provider).Zone))
 }

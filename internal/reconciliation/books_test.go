@@ -83,8 +83,8 @@ func TestDay(t *testing.T) {
 	require.Equal(t, planted, s.OpenCases())
 }
 
-// addsUp checks the report's sums against the providers' ledger and the database, and
-// checks that the listed discrepancies add up to the total difference.
+// addsUp checks the report's sums against the simulator's ledger and against the database. It also checks that the
+// listed discrepancies add up to the total difference.
 func addsUp(s *shop) {
 	s.T.Helper()
 	read := reconciliation.Books{DB: s.Conn}

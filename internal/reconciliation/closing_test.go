@@ -36,7 +36,8 @@ func forEachWallet(t *testing.T, test func(t *testing.T, s *shop, provider strin
 	}
 }
 
-// importBills imports both reports of a period, and returns a function that undoes them.
+// importBills imports the trade bill and the funds report of a period, and returns a function that undoes both
+// imports.
 func importBills(s *shop, provider string, period statements.Period, trades, funds []line) (undo func()) {
 	s.T.Helper()
 	var ids []int64
@@ -125,7 +126,8 @@ func TestLeftoversAreNamed(t *testing.T) {
 	})
 }
 
-// randomDays makes three days in which times and balances recur, and a day may end where it began.
+// randomDays generates the lines of three days whose order is hard to reconstruct: several lines have the same time
+// or the same balance, and a day may close with its opening balance.
 func randomDays(random *rand.Rand) (trades, funds []line) {
 	for day := 10; day <= 12; day++ {
 		var gained int64
@@ -174,8 +176,8 @@ func TestRemovedLineIsAlwaysNamed(t *testing.T) {
 		for seed := range uint64(12) {
 			random := rand.New(rand.NewPCG(seed, 2))
 			trades, funds := randomDays(random)
-			// The dropped line is from the second day, because only a later balance can reveal a missing
-			// payout.
+			// Drop one line of the second day. A payout is only in the funds report, so a missing one shows only as
+			// a gap between the balances before and after it.
 			from, ofFunds := &trades, seed%3 > 0
 			if ofFunds {
 				from = &funds
@@ -206,7 +208,8 @@ func TestRemovedLineIsAlwaysNamed(t *testing.T) {
 	})
 }
 
-// statement_match_funds rounds fees to two decimals.
+// The SQL function statement_match_funds rounds fees to two decimals, so every funds report must be in a currency
+// with two decimals.
 func TestFundsReportsAreInCents(t *testing.T) {
 	t.Parallel()
 	for _, format := range providers.StatementReader().Formats {
@@ -266,8 +269,8 @@ func TestReleasedFundsReportsAreMatchedLater(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Empty(t)
 	require.NoError(t, upgrade.Releases[2].Restore(t.Context(), db.Conn(t)))
-	// Complete the dump's day, which had not ended, and store a wrong opening balance, as that release did for
-	// a file with the newest line first.
+	// The dump was taken before its last day had ended, so mark that day as complete. Also store a wrong opening
+	// balance, as the dump's release did when a file listed its newest line first.
 	_, err := db.Conn(t).Exec(t.Context(), `
 UPDATE payments.statement_imports SET complete_days = ARRAY[first_day] WHERE provider = 'wechat' AND first_day = '2026-12-26';
 INSERT INTO payments.statements (provider, day, funds, imported_at) VALUES ('wechat', '2026-12-26', true, now()), ('wechat', '2026-12-26', false, now());

@@ -16,7 +16,8 @@ import (
 const (
 	// publishDelay is how long after a day's end its statement is requested.
 	publishDelay = 10 * time.Hour
-	// quietAfterDays is the number of days after which an absent statement counts as empty.
+	// quietAfterDays is how many days to wait for a statement that the provider says does not exist. After that,
+	// the day counts as empty if payonce knows of no payment or refund on it.
 	quietAfterDays = 2
 )
 
@@ -25,7 +26,7 @@ type Fetched struct {
 	Provider, Account, Report string
 	Day                       time.Time
 	Entries                   int
-	// Format is the name of the report in imports. Report is its name in the provider's API.
+	// Format is the report's name in the list of imports, whereas Report is its name in the provider's API.
 	Format string
 	// Err is psp.ErrStatementLater if the provider has not published the statement yet.
 	Err error
@@ -56,8 +57,8 @@ func (b *Books) Fetch(ctx context.Context, all []psp.Provider, day time.Time) ([
 	return FetchAll(ctx, []*Books{&account}, day)
 }
 
-// FetchAll downloads and imports the statements of day or, if it is zero, all that are
-// due. The accounts share one database.
+// FetchAll downloads and imports the statements of one day. If day is zero, it fetches all statements that are due.
+// All accounts must use the same database.
 func FetchAll(ctx context.Context, accounts []*Books, day time.Time) ([]Fetched, error) {
 	var sources []source
 	for _, b := range accounts {

@@ -20,18 +20,19 @@ type Day struct {
 	Provider, Account, Currency string
 	// Disputes are chargebacks less their reversals.
 	Payments, Refunds, Disputes, Payout Sum
-	// Other sums the remaining changes of the balance, such as transfers. Others sums the payments and refunds of other
-	// programs on the account.
+	// Other sums the changes of the balance that are of none of the kinds above, such as transfers. Others is
+	// unrelated: it sums the payments and refunds that other programs made on the same provider account.
 	Other, Others Sum
 	// Coupons is the part of our payments, net of refunds, that the merchant funded through coupons.
 	Coupons int64
 	// Converted is the amount that currency conversion moved into or out of this currency.
 	Converted int64
-	// Fees is the total of the fees, including Tax and minus Withheld. It omits the fees of other programs' lines.
+	// Fees is all that the provider kept: its fees, plus the Tax on them, minus the Withheld tax. It omits the fees
+	// of other programs' lines.
 	Fees, Tax, Withheld statements.Amount
 	// OthersNet is the net change of the balance from other programs' lines, and Net is the change from all lines.
 	OthersNet, Net statements.Amount
-	// Difference is how much more the statement has than payonce.
+	// Difference is the statement's total minus the total that payonce has recorded.
 	Difference int64
 }
 
@@ -60,7 +61,8 @@ func (b *Books) Days(ctx context.Context, first, last time.Time) ([]Day, error) 
 	return days, err
 }
 
-// addToDays adds a row to the last element, or starts a new one.
+// addToDays adds a row to the last Day in days if it has the same date, account and currency. Otherwise it appends
+// a new Day.
 func addToDays(days *[]Day, row sumRow) error {
 	if n := len(*days); n > 0 {
 		if d := &(*days)[n-1]; d.Day.Equal(row.Day) && d.Provider == row.Provider && d.Account == row.Account && d.Currency == row.Currency {
@@ -120,7 +122,8 @@ type Difference struct {
 	Number, TradeNo, RefundNo, Currency        string
 	// Amount is the amount in the statement, and Known is the amount that payonce has recorded.
 	Amount, Known int64
-	// Fee and AgreedFee are nil unless the fee is what differs. Earlier versions did not store AgreedFee.
+	// Fee and AgreedFee are nil unless the fee is what differs. AgreedFee is also nil for a line that was imported
+	// by a release that did not store it.
 	Fee, AgreedFee *statements.Amount
 	// ResolvedBy and Reason are empty unless a person resolved its case.
 	ResolvedBy, Reason string
@@ -143,8 +146,8 @@ SELECT l.day, l.provider, l.account, l.difference AS kind, coalesce(l.merchant, 
        LATERAL (SELECT (d.line).*) AS l`, first, last, b.Account)
 }
 
-// Compared returns what the statement has and what was expected, as decimal numbers: the two fees, or else the two amounts.
-// expected is empty if it is not known.
+// Compared returns the statement's value and the expected value, as decimal numbers. They are fees if the fee is
+// what differs, and amounts otherwise. expected is empty if it is not known.
 func (d Difference) Compared() (statement, expected string) {
 	if d.Fee != nil {
 		return d.formatFee(d.Fee), d.formatFee(d.AgreedFee)
@@ -167,7 +170,7 @@ func (d Difference) ToDo(locale i18n.Locale) string {
 	return d.describe(locale).ToDo
 }
 
-// Title is the name that the difference has as a case.
+// Title returns the title of the case that this kind of difference opens.
 func (d Difference) Title(language i18n.Language) string {
 	return d.describe(i18n.Locale{Language: language}).Title
 }

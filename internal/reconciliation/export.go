@@ -15,7 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// Figure is one named sum of a Day.
+// Figure is one named amount in a report: a sum of a Day, or a term of a Balance.
 type Figure struct {
 	// Name is in lower case, with underscores.
 	Name string
@@ -91,7 +91,7 @@ func (r Report) monthAccounts() []*AccountReport {
 	return r.Accounts
 }
 
-// WriteJSON writes one object a line. Its member "row" names its type.
+// WriteJSON writes the report as one JSON object per line. The member "row" gives each object's type.
 func (r Report) WriteJSON(out io.Writer) (err error) {
 	encoder := newEncoder(out)
 	write := func(row, provider, account string, o object) {

@@ -7,12 +7,13 @@ import (
 	"fmt"
 )
 
-// maxHeld limits a compressed statement, in bytes. Ten million payments need less.
+// maxHeld limits the compressed size of a downloaded statement, in bytes. It is enough for ten million payments.
 const maxHeld = 512 << 20
 
 var errTooLarge = errors.New("the statement is too large to be fetched: download it yourself and run `payonce statement import`")
 
-// held buffers a compressed file in memory, because a container may have no writable disk.
+// held keeps a download in memory, because a container may have no writable disk. It compresses the file unless it
+// arrives compressed.
 type held struct {
 	file bytes.Buffer
 	pack *gzip.Writer

@@ -50,7 +50,7 @@ SELECT import_id AS id, provider, account, report, to_char(first_day, 'YYYY-MM-D
 	return list, err
 }
 
-// Undo reverts an import, which restores the earlier lines and their cases.
+// Undo reverts an import. The lines that it overrode count again, and their cases are restored.
 func (b *Books) Undo(ctx context.Context, importID int64, actor string) error {
 	return b.write(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		var outcome string
@@ -65,8 +65,8 @@ func (b *Books) Undo(ctx context.Context, importID int64, actor string) error {
 	})
 }
 
-// Review matches the recent discrepancies of all accounts against the database
-// again.
+// Review matches the recent discrepancies of all accounts again, because payonce may have learned of their
+// transactions since the import.
 func (b *Books) Review(ctx context.Context) error {
 	return b.write(ctx, func(ctx context.Context, tx pgx.Tx) error { return review(ctx, tx, nil) })
 }

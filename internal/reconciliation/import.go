@@ -32,14 +32,15 @@ type File struct {
 	Period statements.Period
 	// Replaces is the import that this file corrects, or 0.
 	Replaces int64
-	// SameAccount confirms that a funds report which names no account belongs to the account that receives the
-	// payments.
+	// SameAccount is the user's confirmation that a funds report belongs to the account that receives the payments.
+	// It matters only if the report itself names no account; see ErrStrayFunds.
 	SameAccount bool
 	// WithoutTotals, Limits and Progress are as in statements.Reader.
 	Limits        statements.Limits
 	WithoutTotals bool
 	Progress      func(done float64)
-	// MaxLookUps, if set, lowers the limit on the lines of a file whose IDs must be looked up at the provider.
+	// MaxLookUps, if set, replaces defaultMaxLookUps. It limits how many lines are looked up at the provider when a
+	// file lacks the IDs that matching needs.
 	MaxLookUps int
 
 	// downloaded means that the file was just downloaded from the provider for Period.
@@ -50,18 +51,19 @@ type File struct {
 type Imported struct {
 	statements.Statement
 	ID int64
-	// Duplicate means that this file was imported before, as the import with this ID, so nothing was stored.
+	// Duplicate means that this file was imported before, so nothing was stored. ID is then the ID of the earlier
+	// import.
 	Duplicate bool
 	// Replaced is set only with Duplicate. It means that the earlier import has since been replaced and no longer
 	// counts.
 	Replaced bool
 	// Changed counts the lines whose amounts override those of an earlier import.
 	Changed int64
-	// LastDay is the last day of its lines or its period.
+	// LastDay is the last day that the file's lines or its period cover.
 	LastDay time.Time
-	// Shift is not zero if the file's days were delimited in another time zone than the provider's. It is positive if
-	// the file ends before its declared period does, and negative if it begins late. PartialDay is the day that
-	// therefore stays incomplete.
+	// Shift is not zero if the file was exported in a different time zone than the provider's, so that it lacks
+	// some hours of its declared period. Shift is positive if they are missing at the end, and negative if they are
+	// missing at the start. PartialDay is the day that stays incomplete as a result.
 	Shift      time.Duration
 	PartialDay time.Time
 }
@@ -126,7 +128,8 @@ func (b *Books) ImportFile(ctx context.Context, file File) (Imported, error) {
 	if !errors.Is(err, errUnmatchable) || adapter == nil {
 		return result, err
 	}
-	// The first attempt has rolled back, so no transaction stays open during the calls to the provider.
+	// The file lacks IDs that matching needs, so fetch them from the provider and import again. The first try has
+	// rolled back, so no transaction stays open during these calls.
 	lookedUp, err := lookUpLines(ctx, adapter, opened, cmp.Or(file.MaxLookUps, defaultMaxLookUps))
 	if err != nil {
 		return Imported{}, RefusedError{err}
@@ -214,8 +217,9 @@ func endedDays(provider string, days []time.Time) []time.Time {
 	return slices.DeleteFunc(append([]time.Time{}, days...), func(day time.Time) bool { return !day.Before(current) })
 }
 
-// findOwnAccount returns our merchant account if the file has the lines of several accounts, and "" otherwise. Our
-// account is the configured one or, if the file has no configured account, the account for which the file was made.
+// findOwnAccount picks our merchant account in a file that has the lines of several accounts. It returns the
+// configured account if the file has lines of it, and otherwise the account for which the file was made. For a file
+// of a single account it returns "".
 func (b *Books) findOwnAccount(ctx context.Context, file *statements.File) (string, error) {
 	if !file.Format.SharedFiles {
 		return "", nil
@@ -283,7 +287,8 @@ func span(days []time.Time) statements.Period {
 	return statements.Period{First: slices.MinFunc(days, time.Time.Compare), Last: slices.MaxFunc(days, time.Time.Compare)}
 }
 
-// setAccount refuses the statement of another merchant account.
+// setAccount records the merchant account number that the file names. It refuses the file if that is not the
+// configured account.
 func (r *importRecord) setAccount(configured []psp.Provider, number string) error {
 	r.AccountNumber = number
 	for _, provider := range configured {
@@ -343,8 +348,8 @@ func (r *importRecord) finish(ctx context.Context, tx pgx.Tx) error {
 	return nil
 }
 
-// DeclareEmpty records that a provider had no transactions on those days of a period that
-// have no lines.
+// DeclareEmpty records a person's declaration that a provider had no transactions in a period. It skips the days
+// that already have statement lines.
 func (b *Books) DeclareEmpty(ctx context.Context, provider string, period statements.Period, actor string) error {
 	if !slices.Contains(providers.Names(), provider) {
 		return refusef(i18n.Text{"unknown provider %q: use one of %s", "未知渠道 %q：请使用 %s 之一"}, provider, strings.Join(providers.Names(), ", "))

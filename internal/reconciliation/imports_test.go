@@ -118,7 +118,8 @@ func TestOrderOfImportsDoesNotMatter(t *testing.T) {
 		for i := range 6 { // the second file of each day overlaps the first
 			day := noon.AddDate(0, 0, i/2)
 			s.Pay(provider, fmt.Sprint("tea", i), 1000, day, true)
-			// The simulated payout grows with each payment, so files would disagree on it.
+			// Remove Stripe's payout line. The simulator's payout grows with each payment, so the two files of a
+			// day would disagree on it.
 			files = append(files, regexp.MustCompile(`(?m)^txn.*,payout,.*\n`).ReplaceAll(s.Download(provider, day), nil))
 		}
 		s.Commit()

@@ -30,7 +30,7 @@ const (
 	maxDays = 4000
 )
 
-// lineBatch holds lines by column.
+// lineBatch holds a batch of lines as one array for each column, as payments.statement_store takes them.
 type lineBatch struct {
 	ImportID      int64         `sql:"p_import_id,bigint"`
 	Provider      string        `sql:"p_provider,text"`
@@ -65,7 +65,8 @@ type lineBatch struct {
 
 var storeLines = postgres.Named[lineBatch]("SELECT payments.statement_store(...)")
 
-// lineWriter stores the entries of a file, one batch while the next is being read.
+// lineWriter stores the entries of a file in batches. It stores one batch in the background while the next is being
+// read.
 type lineWriter struct {
 	books    *Books
 	tx       pgx.Tx
@@ -80,7 +81,7 @@ type lineWriter struct {
 	// storing receives the result of the batch that is being stored, if there is one.
 	storing chan error
 	days    map[time.Time]bool
-	// seen counts the lines that share the first 12 bytes of a key.
+	// seen counts how often each line has occurred in the file, by the 12-byte hash that identify computes.
 	seen map[[12]byte]uint32
 }
 
@@ -169,8 +170,9 @@ func isMirrored(e statements.Entry) bool {
 	return e.Format.Funds && (e.Kind == statements.Payment || e.Kind == statements.Refund || e.Kind == statements.Fee && e.Number != "")
 }
 
-// identify derives a line's key from the provider's IDs. A line without IDs is identified by
-// its day and its position among identical lines.
+// identify returns the key by which a line is recognized in other imports. The key is a hash of the provider's IDs,
+// followed by the number of earlier lines in the file with the same hash. For a line without an ID of its own, the
+// hash also covers the day and currency. repeated is true if a line's own ID has occurred in the file before.
 func (w *lineWriter) identify(e statements.Entry) (key [16]byte, repeated bool) {
 	parts := []string{e.Format.Provider, w.books.Account, e.ID}
 	if !e.Format.UniqueIDs {

@@ -31,12 +31,14 @@ const (
 	rowTotal      = "total"
 	rowSigned     = "signed"
 	rowAdjustment = "adjustment"
-	// A repayment did not pass through the provider's account, so no other type of row includes it.
+	// A repayment is a refund that an operator made outside the provider. It did not pass through the provider's
+	// account, so the rows and totals above leave it out.
 	rowRepayment      = "repayment"
 	rowRepaymentTotal = "repayment_total"
 )
 
-// logRow is a movement or a sum of movements. A sum has a Day only if it is an adjustment.
+// logRow is a row of the log, the export that lists each movement of a period. A row is one movement or a sum of
+// movements. Among the sums, only an adjustment has a Day.
 type logRow struct {
 	Type                                                   string
 	Day, At                                                time.Time
@@ -93,7 +95,7 @@ func (b *Books) forEachLogRow(ctx context.Context, period statements.Period, eac
 
 var logAmountNames = []string{"amount", "fee", "coupon", "settled", "tax", "withheld", "net", "unconfirmed"}
 
-// amounts writes the values of logAmountNames.
+// amounts returns the row's amounts as decimal numbers, in the order of logAmountNames.
 func (m logRow) amounts() ([]string, error) {
 	settled, err := statements.FromMinor(money.Money{Amount: m.Settled, Currency: m.FeeIn})
 	return []string{
@@ -102,7 +104,7 @@ func (m logRow) amounts() ([]string, error) {
 	}, err
 }
 
-// WriteLogCSV exports each of our movements of a period once, followed by totals and adjustments.
+// WriteLogCSV exports a period as CSV, with one row for each of our movements, followed by totals and adjustments.
 func (b *Books) WriteLogCSV(ctx context.Context, out io.Writer, period statements.Period) error {
 	sheet, err := csvexport.New(out, slices.Concat([]string{
 		"row", "day", "time", "provider", "kind", "order", "payonce number", "number at the provider", "provider's number",
@@ -131,7 +133,7 @@ func (b *Books) WriteLogCSV(ctx context.Context, out io.Writer, period statement
 	return cmp.Or(err, sheet.End())
 }
 
-// WriteLogJSON is WriteLogCSV with one JSON object a line. Empty members are omitted.
+// WriteLogJSON is like WriteLogCSV, but writes one JSON object per line. Empty members are omitted.
 func (b *Books) WriteLogJSON(ctx context.Context, out io.Writer, period statements.Period) error {
 	encoder := newEncoder(out)
 	return b.forEachLogRow(ctx, period, func(m logRow) error {

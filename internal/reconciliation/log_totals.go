@@ -40,7 +40,7 @@ func (t logTotals) list() (rows []logRow) {
 	return rows
 }
 
-// logSum is an element of payments.statement_sum_log.
+// logSum is one of the sums that payments.statement_sum_log returns.
 type logSum struct {
 	logAmounts
 	Day            storedDay
@@ -54,8 +54,8 @@ type signedLog struct {
 	Signed, Present   []logSum
 }
 
-// listLogAdjustments covers each account whose log has changed in a month that was signed off. For each, it returns
-// the signed totals for the period's days, followed by the change on each day.
+// listLogAdjustments returns the rows that show how signed-off months have changed. First come the totals as they
+// were signed off, for the period's days. Then comes the change on each day. Accounts without a change get no rows.
 func (b *Books) listLogAdjustments(ctx context.Context, period statements.Period) ([]logRow, error) {
 	signed, changes := logTotals{}, logTotals{}
 	err := forEach(ctx, b, func(month signedLog) error {

@@ -15,14 +15,15 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// defaultMaxLookUps bounds the memory of a command, which holds about 400 bytes for each line that it looks up.
+// defaultMaxLookUps limits how many lines of one file are looked up at the provider. Each takes about 400 bytes of
+// memory.
 const defaultMaxLookUps = 1_000_000
 
 // errUnmatchable means that a line lacks the IDs that payonce stores.
 var errUnmatchable = i18n.Errorf(i18n.Text{"matching needs the columns", "对账需要以下列"})
 
-// identity is the transaction that a line refers to. It has no amounts, because the amounts to check are those in the
-// file.
+// identity holds the kind and IDs that the provider's own report gives for a line. It has no amounts, because the
+// amounts to reconcile are those in the imported file.
 type identity struct {
 	kind                                                                 statements.Kind
 	number, tradeNo, refundNo, refundTradeNo, mark, orderID, cardCountry string
@@ -48,8 +49,8 @@ func (all identities) complete(e statements.Entry) (statements.Entry, error) {
 	return e, nil
 }
 
-// findDownloader returns the adapter through which a format's lines can be looked up. It returns nil unless the
-// provider is configured and its own report has the same line IDs as the format.
+// findDownloader returns the adapter that can look up a file's lines at the provider. It returns nil if the
+// provider is not configured, or if the format has no line IDs that also appear in the provider's own report.
 func (b *Books) findDownloader(format *statements.Format) psp.Statements {
 	for _, provider := range b.Providers {
 		if adapter, ok := provider.(psp.Statements); ok && provider.Name() == format.Provider && format.UniqueIDs {
@@ -59,9 +60,9 @@ func (b *Books) findDownloader(format *statements.Format) psp.Statements {
 	return nil
 }
 
-// lookUpLines finds the lines of a file in the provider's own reports of the same days. This supplies the IDs and kinds
-// that the file lacks. Stripe's balance history, for example, names a payment only by its charge, may name a refund by
-// that charge too, and calls a dispute an adjustment.
+// lookUpLines downloads the provider's own reports for the file's days, and finds each line of the file in them.
+// This supplies the IDs and kinds that the file lacks. For example, Stripe's balance history export has no
+// PaymentIntent IDs, may give a refund the ID of its charge, and labels a dispute as an "adjustment".
 func lookUpLines(ctx context.Context, adapter psp.Statements, file *statements.File, limit int) (identities, error) {
 	all, days := identities{}, map[time.Time]bool{}
 	_, err := file.Read(func(e statements.Entry) error {
@@ -102,8 +103,8 @@ func lookUpLines(ctx context.Context, adapter psp.Statements, file *statements.F
 	return all, nil
 }
 
-// appendNeighbors returns the days, followed by the days before and after them, because a file's times may be in
-// another zone than the provider's.
+// appendNeighbors returns the given days, followed by the days just before and after them. A file's times may be in
+// another zone than the provider's, so a line may be in the report of a neighboring day.
 func appendNeighbors(days map[time.Time]bool) []time.Time {
 	own, beside := slices.SortedFunc(maps.Keys(days), time.Time.Compare), map[time.Time]bool{}
 	for _, day := range own {
@@ -113,7 +114,7 @@ func appendNeighbors(days map[time.Time]bool) []time.Time {
 	return append(own, slices.SortedFunc(maps.Keys(beside), time.Time.Compare)...)
 }
 
-// readDownload reads the report that lists a provider's payments of one day.
+// readDownload downloads the provider's payments report for one day, and calls each for every entry.
 func readDownload(ctx context.Context, adapter psp.Statements, day time.Time, each func(statements.Entry) error) error {
 	var download held
 	if err := adapter.Statement(ctx, adapter.StatementReports()[0], day, &download); errors.Is(err, psp.ErrStatementEmpty) {

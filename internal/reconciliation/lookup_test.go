@@ -44,7 +44,7 @@ func TestStripeExportsWithoutPaymentIntentsMatch(t *testing.T) {
 		kind := strings.Replace(c["reporting_category"], "dispute", "adjustment", 1)
 		return []string{c["balance_transaction_id"], kind, c["charge_id"], c["gross"], c["fee"], c["net"], c["currency"], c["created_utc"]}
 	})
-	// In Los Angeles, these lines are of the day before.
+	// This export has Los Angeles times, which put its lines on the previous day.
 	report := exportStripe(s, "balance_transaction_id,created,currency,gross,fee,reporting_category,source_id", func(c map[string]string) []string {
 		at, err := time.Parse(time.DateTime, c["created_utc"])
 		require.NoError(t, err)
@@ -66,7 +66,7 @@ func TestStripeExportsWithoutPaymentIntentsMatch(t *testing.T) {
 	require.Contains(t, i18n.Chinese.Explain(err), "可能属于其他账户")
 	require.Empty(t, s.OpenCases())
 
-	// The amounts that count are the file's.
+	// The lookup supplies only IDs. The amounts still come from the file, so a changed amount opens a case.
 	_, err = importText(s, strings.ReplaceAll(report, "-30.00", "-31.00"), reconciliation.File{})
 	require.NoError(t, err)
 	require.Len(t, s.OpenCases(), len(planted)+1)

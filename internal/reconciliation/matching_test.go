@@ -32,7 +32,7 @@ func stripeReport(rows ...string) string {
 	return text
 }
 
-// openStripeShop has order-1, paid with 100.00 and refunded 30.00.
+// openStripeShop opens a shop with one order, order-1, which was paid with 100.00 USD and refunded by 30.00.
 func openStripeShop(t *testing.T) *shop {
 	t.Helper()
 	s := openShop(t)
@@ -57,8 +57,8 @@ func TestWhatALineMeans(t *testing.T) {
 	for _, test := range []struct {
 		name, state string
 		rows        []string
-		// want is the match result of each line, and cases are the open cases once the time for a
-		// status query has passed.
+		// want is the match result of each line. cases are the cases that are open an hour later, when payonce has
+		// stopped waiting for the result of a status query.
 		want, cases string
 	}{
 		{"no metadata", "", []string{paid, refunded}, "ok ok", ""},
@@ -186,7 +186,8 @@ func TestReleasedLinesMigrate(t *testing.T) {
 	s.Books.Prefix = ""
 	const state = `SELECT (day, provider, kind, entries, amount, fee, known)::text FROM payments.statement_sums
 UNION ALL SELECT (case_id, kind, resolved_at IS NULL)::text FROM payments.cases ORDER BY 1`
-	// The dump has payments that were made after its statements were read.
+	// The dump has payments that were made after its statements were imported. Move them to a later day, so that
+	// they do not count as missing from those statements.
 	s.Exec(`UPDATE payments.movements SET updated_at = (updated_at AT TIME ZONE 'UTC' + interval '9 days') AT TIME ZONE 'UTC'
  WHERE created_at > (SELECT max(imported_at) FROM payments.statements)`)
 	cases := strings.ReplaceAll(strings.Join(s.OpenCases(), "\n"), "paid_twice", "unknown_payment")
@@ -194,7 +195,7 @@ UNION ALL SELECT (case_id, kind, resolved_at IS NULL)::text FROM payments.cases 
 	require.ElementsMatch(t, strings.Split(cases, "\n"), s.OpenCases(), "only the unproven advice to refund is withdrawn")
 	before := s.Query(state)
 
-	// The same transactions again, this time with the IDs that version 7 did not store.
+	// Import the same transactions again, this time with the IDs that schema version 7 did not store.
 	rows := s.Query(`
 SELECT concat_ws(',', line_id, at AT TIME ZONE 'UTC', currency, round(fee / 1e5, 2), round(amount / 1e2, 2), replace(kind, 'payment', 'charge'),
                  trade_no, refund_no, order_id, number)

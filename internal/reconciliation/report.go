@@ -16,7 +16,8 @@ type Report struct {
 	Period   statements.Period
 	Days     []Day
 	Accounts []*AccountReport
-	// Differences lists the first discrepancies, open ones first. DifferenceCount counts all of them.
+	// Differences lists the discrepancies up to the report's limit, with the open ones first. DifferenceCount
+	// counts all of them.
 	Differences     []Difference
 	DifferenceCount int
 }
@@ -26,8 +27,8 @@ type AccountReport struct {
 	Provider, Account string
 	// Totals has the sums of the period, one for each currency.
 	Totals []Day
-	// MissingDays have no complete statement. MissingFundsDays have no funds report,
-	// although other days have one.
+	// MissingDays are the days without a complete statement. MissingFundsDays are the days without a funds report,
+	// which lists the changes of the balance. They count only if the account has such a report for other days.
 	MissingDays, MissingFundsDays []time.Time
 	Awaited                       []Awaited
 	Balances                      []Balance
@@ -35,7 +36,8 @@ type AccountReport struct {
 	Transit []Transit
 	// SignOffs lists the sign-offs and reopenings of the month that contains the period, oldest first.
 	SignOffs []SignOff
-	// Adjustments are the figures that have changed since the sign-off, and AdjustedDays the days whose sums did.
+	// Adjustments are the figures that have changed since the sign-off. AdjustedDays are the days whose sums have
+	// changed.
 	Adjustments  []Adjustment
 	AdjustedDays []time.Time
 	// Unfinished means that the period has days that have not ended yet. Those days do not count as missing.
@@ -83,7 +85,7 @@ type statusRow struct {
 
 var readStatus = postgres.Named[scope]("SELECT fact, provider, account, currency, day, lines, amount FROM payments.statement_status(...)")
 
-// AllDifferences is the limit of a report that lists every difference.
+// AllDifferences is the limit to pass to Books.Report to get every difference.
 const AllDifferences = math.MaxInt
 
 // Report reads a period from one snapshot. It lists at most limit differences.
@@ -139,7 +141,8 @@ func (r *Report) read(ctx context.Context, b *Books, limit int) error {
 	return err
 }
 
-// account finds or adds an account, and keeps them sorted.
+// account returns the report of one provider account. If there is none yet, it inserts one, keeping Accounts
+// sorted.
 func (r *Report) account(provider, account string) *AccountReport {
 	at, found := slices.BinarySearchFunc(r.Accounts, provider, func(a *AccountReport, provider string) int {
 		return cmp.Or(cmp.Compare(a.Account, account), cmp.Compare(a.Provider, provider))

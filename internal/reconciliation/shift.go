@@ -12,10 +12,11 @@ import (
 )
 
 const (
-	// No time zone is further from UTC than maxZoneOffset. A time difference below minZoneOffset is treated as a delay,
-	// not as a time zone offset.
+	// A time difference between these two bounds is taken for a time zone offset. A smaller one is treated as a
+	// delay, and no time zone is further from UTC than maxZoneOffset.
 	minZoneOffset, maxZoneOffset = 45 * time.Minute, 14 * time.Hour
-	// zoneSamples is how many payments are compared with payonce's times.
+	// zoneSamples is how many of a file's payments are compared with payonce's own timestamps, to find the file's
+	// time zone.
 	zoneSamples = 200
 )
 
@@ -50,9 +51,9 @@ func keepZoneOffset(offset time.Duration) time.Duration {
 	return offset
 }
 
-// findShift estimates by how much the file's time range is shifted against a period: positive if the file begins and
-// ends earlier, and negative if later. It returns zero if the file has a line in the hours that a shifted file would
-// lack.
+// findShift estimates how far the file's time range is shifted against the period from start to end. The result is
+// positive if the file begins and ends too early, and negative if it begins and ends too late. A shifted file lacks
+// some hours at one end of the period, so the result is zero if the file has a line in those hours.
 func (c *coverage) findShift(start, end time.Time) time.Duration {
 	early, late := c.offset, -c.offset
 	if before := start.Sub(c.first); before <= maxZoneOffset {
@@ -71,8 +72,9 @@ func (c *coverage) findShift(start, end time.Time) time.Duration {
 	return 0
 }
 
-// measureShift checks a file without totals against the period that was declared for it. A month that was exported in
-// another time zone lacks some hours of its first or last day, whose payments would count as missing.
+// measureShift detects a file that was exported in another time zone than the provider's; see findShift. Such a
+// file lacks some hours of its first or last day, and the payments of those hours would wrongly count as missing.
+// It checks only files that a person imports with a declared period, and whose format has no totals.
 func (b *Books) measureShift(ctx context.Context, file File, opened *statements.File, lookedUp identities) (time.Duration, error) {
 	if file.Period.IsZero() || file.downloaded || opened.Format.Totals != nil {
 		return 0, nil

@@ -20,8 +20,8 @@ type SignOff struct {
 	Provider, Account, Actor, Reason string
 	SignedOff                        bool
 	At                               time.Time
-	// FiguresAt is when the month's figures were stored, or nil if they never were. It is later than At if the sign-off
-	// itself stored no figures.
+	// FiguresAt is when the month's figures were stored, or nil if they never were. It is later than At if the
+	// sign-off stored no figures and an upgrade added them.
 	FiguresAt *time.Time
 
 	signed *AccountReport
@@ -32,7 +32,7 @@ func (a *AccountReport) SignedOff() bool {
 	return len(a.SignOffs) > 0 && a.SignOffs[len(a.SignOffs)-1].SignedOff
 }
 
-// Totals has the stored sums of the report's period, one for each currency.
+// Totals returns the sums of the report's period as they were signed off, one for each currency.
 func (s SignOff) Totals() []Day {
 	if s.signed == nil {
 		return nil
@@ -56,9 +56,12 @@ func (r *Report) readSignOffs(ctx context.Context, b *Books) error {
   FROM payments.statement_list_signoffs(p_month => $1::date, p_account => nullif($2::text, ''))`, r.Period.First, b.Account)
 }
 
-// SignOff locks a reconciled month and stores its figures. It applies to the given provider, or to all providers if
-// provider is empty. It returns the providers that it locked. If any of them is not reconciled, it locks none. Unlike
-// in a report, an empty Account means only the accounts from the environment.
+// SignOff locks a reconciled month against changes, and stores its figures. It applies to the given provider, or to
+// all providers if provider is empty, and returns those that it locked. If any of them is not reconciled, it locks
+// none.
+//
+// If b.Account is empty, it covers only the accounts that the environment variables configure, whereas a report
+// then covers all accounts.
 func (b *Books) SignOff(ctx context.Context, provider string, month statements.Period, actor, note string) ([]string, error) {
 	return b.recordSignOff(ctx, month, SignOff{Provider: provider, Actor: actor, Reason: strings.TrimSpace(note), SignedOff: true})
 }
@@ -119,7 +122,8 @@ func (b *Books) recordSignOff(ctx context.Context, month statements.Period, s Si
 	return changed, err
 }
 
-// explainSignedOff turns the error of payments.statement_require_open into a refusal.
+// explainSignedOff turns the error that payments.statement_require_open raises for a signed-off month into a
+// RefusedError.
 func explainSignedOff(err error) error {
 	var raised *pgconn.PgError
 	if errors.As(err, &raised) && raised.Code == "55P03" && raised.TableName == "statement_signoffs" {

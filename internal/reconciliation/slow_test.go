@@ -57,8 +57,8 @@ SELECT (SELECT count(*) FROM payments.statement_lines) + (SELECT count(*) FROM p
 		"SET default_transaction_isolation = 'repeatable read'")
 	require.NoError(t, err)
 	for range 2 { // FF-54
-		// The import's transaction first waits for the lock that another import holds, and then for
-		// the file.
+		// The import must outlast the 1-second timeouts above twice: first it waits for the lock that another
+		// import holds, and then it pauses while reading the file.
 		other, err := conn.Begin(t.Context())
 		require.NoError(t, err)
 		_, err = other.Exec(t.Context(), "SELECT pg_advisory_xact_lock(7215500982130664)")
@@ -96,8 +96,8 @@ func TestMonthClosesToTheCent(t *testing.T) {
 			got = append(got, figuresOf(balance.Figures()))
 		}
 	}
-	// The daily sales are 7,150.00 at each provider. Every provider except 2C2P also reports a daily payout of the net
-	// amount.
+	// RunMonth's one sale a day adds up to 7,150.00 at each provider. Every provider except 2C2P also reports a
+	// daily payout of the net amount.
 	require.Equal(t, []string{
 		"2c2p THB payments=7330.00 refunds=-30.00 fees=235.36 tax=15.46 other_programs=9.00 other_programs_net=8.71 net=7073.35 difference=100.00",
 		"alipay CNY payments=7330.00 refunds=-80.00 coupons=10.00 fees=43.50 payout=-7205.45 other_programs=9.00 other_programs_net=8.95 difference=-50.00",

@@ -23,8 +23,8 @@ type term struct {
 
 var scopeSyntax = regexp.MustCompile(`^([^/]*)(?:/([a-z]{3}))?(?:/([a-z]{2}))?$`)
 
-// ParseTerms reads terms such as alipay=0.6%,stripe/USD=4.4%+0.30,stripe/USD/US=2.9%+0.30. After the provider may come a
-// currency, and the country that issued the card.
+// ParseTerms reads a fee schedule such as alipay=0.6%,stripe/USD=4.4%+0.30,stripe/USD/US=2.9%+0.30. A provider's
+// name may be followed by a currency, by the country that issued the card, or by both.
 func ParseTerms(text string) (Terms, error) {
 	terms := Terms{}
 	for each := range strings.SplitSeq(text, ",") {
@@ -51,8 +51,8 @@ func ParseTerms(text string) (Terms, error) {
 	return terms, nil
 }
 
-// findExceeded returns a payment's agreed fee, and whether the actual fee exceeds it by more than the rounding of the
-// fee and its tax can explain.
+// findExceeded returns a payment's agreed fee, and whether the actual fee is higher. It tolerates two minor units,
+// because the provider rounds both the fee and its tax.
 func (t Terms) findExceeded(e statements.Entry) (agreed statements.Amount, exceeded bool) {
 	if len(t) == 0 || e.Kind != statements.Payment || e.Amount <= 0 || e.SettledCurrency != e.Currency {
 		return 0, false

@@ -108,7 +108,8 @@ var transitKinds = map[string]i18n.Text{
 	"payment": {"1 payment", "1笔收款"}, "payments": {"%d payments", "%d笔收款"}, "refund": {"1 refund", "1笔退款"}, "refunds": {"%d refunds", "%d笔退款"},
 }
 
-// TransitNotes sums the amounts in transit. They do not keep a period from being reconciled.
+// TransitNotes describes the amounts in transit, with one sentence for each sum. Such amounts do not keep a period
+// from being reconciled.
 func (a *AccountReport) TransitNotes(language i18n.Language) []string {
 	var notes []string
 	for _, s := range a.transitSums {
@@ -125,7 +126,8 @@ func (a *AccountReport) TransitNotes(language i18n.Language) []string {
 	return notes
 }
 
-// History says who signed off and reopened the month, and what is known of the figures that they signed.
+// History returns sentences that say who signed off or reopened the month. A sign-off may be followed by a sentence
+// about its figures; see describeFigures.
 func (a *AccountReport) History(locale i18n.Locale) []string {
 	var history []string
 	for i, s := range a.SignOffs {
@@ -141,8 +143,9 @@ func (a *AccountReport) History(locale i18n.Locale) []string {
 	return history
 }
 
-// describeFigures returns a sentence about a sign-off's stored figures, with its facts. It returns
-// nothing if the report already shows those figures.
+// describeFigures returns a sentence about a sign-off's stored figures, and the values for its placeholders. The
+// values are nil if there is nothing to say, as when the sign-off is still in force and the report already shows
+// its figures.
 func (s SignOff) describeFigures(locale i18n.Locale, inForce bool) (i18n.Text, i18n.Facts) {
 	switch {
 	case s.SignedOff && s.FiguresAt == nil:
@@ -162,13 +165,13 @@ func (s SignOff) describeFigures(locale i18n.Locale, inForce bool) (i18n.Text, i
 	return i18n.Text{"The signed net was {net}.", "当时结账的净变动为{net}。"}, i18n.Facts{"net": strings.Join(nets, ", ")}
 }
 
-// MissingPeriods lists the runs of days that lack one of their reports.
+// MissingPeriods lists the days that lack a statement or a funds report, with consecutive days as one range.
 func (a *AccountReport) MissingPeriods() []string {
 	days := slices.SortedFunc(slices.Values(slices.Concat(a.MissingDays, a.MissingFundsDays)), time.Time.Compare)
 	return strings.FieldsFunc(formatDays(days), func(r rune) bool { return r == ',' || r == ' ' })
 }
 
-// formatDays writes sorted days, and consecutive ones as a range.
+// formatDays joins sorted days with commas, and writes consecutive days as a range.
 func formatDays(days []time.Time) string {
 	var ranges []string
 	first := 0

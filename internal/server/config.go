@@ -20,22 +20,23 @@ type Config struct {
 	BatchSize int
 	// MaxConnections bounds the open client connections. Zero or less means no limit.
 	MaxConnections int
-	// PurgeEvery is the interval at which expired keys are deleted unless pg_cron does that. Zero turns it off.
+	// PurgeEvery is how often the server deletes expired keys, unless pg_cron does that. Zero turns it off.
 	PurgeEvery time.Duration
 	// EraseAfter is the age at which an order's personal data is erased. Zero means never.
 	EraseAfter time.Duration
 	// DrainDelay is how long the server keeps serving after SIGTERM while /readyz fails.
 	DrainDelay time.Duration
-	// StopWithin is how long running requests may take after that.
+	// StopWithin is how long running requests may take to finish after DrainDelay.
 	StopWithin time.Duration
 	// Fees is the agreed fee schedule, in the syntax of --fees.
 	Fees string
-	// AllowUnlisted lets unlisted merchants charge on a distributed database, which cannot keep their order IDs apart.
-	// No flag sets it. It lets the API's tests, which use the shared account, also run on Citus.
+	// AllowUnlisted lets merchants that are not in the merchants file charge on Citus. That is normally refused:
+	// such merchants share provider accounts, and a distributed database cannot keep their references apart. No
+	// flag sets it. It exists so that the API's tests, which use unlisted merchants, also run on Citus.
 	AllowUnlisted bool
 	// Tracing is nil if tracing is off.
 	Tracing *tracing.Tracing
-	// Webhooks sends the merchant webhooks. Nil is the default transport.
+	// Webhooks is the HTTP transport for merchant webhooks. Nil means the default transport.
 	Webhooks http.RoundTripper
 }
 
@@ -47,7 +48,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate names each flag whose value cannot work. It needs no database.
+// Validate returns an error that names each flag with an invalid value. It needs no database.
 func (c Config) Validate() error {
 	_, errFees := c.ParseFees()
 	var errPurge error
@@ -71,8 +72,8 @@ func (c Config) ParseFees() (reconciliation.Terms, error) {
 	return terms, nil
 }
 
-// MaxRequests bounds the requests for new work that run at once. It leaves a quarter of the connections
-// for provider webhooks, reads and refusals.
+// MaxRequests returns how many requests may be starting new work at the same time. It leaves a quarter of the
+// connections free for provider webhooks, for reads and for rejecting the excess requests.
 func (c Config) MaxRequests() int { return c.MaxConnections - c.MaxConnections/4 }
 
 // HaltAfter is the time from SIGTERM until running provider calls are cancelled.

@@ -30,7 +30,7 @@ import (
 	"github.com/payonce/payonce/internal/reconciliation"
 )
 
-// recordAgainAfter is the pause between attempts to record the policy.
+// recordAgainAfter is the pause before recordPolicy is called again after a failure.
 const recordAgainAfter = 10 * time.Second
 
 // Server is the payment API with its background work.
@@ -111,8 +111,8 @@ func (s *Server) SetMerchants(set merchants.Set) {
 // Books returns the statement reconciliation of each provider account.
 func (s *Server) Books() []*reconciliation.Books { return *s.books.Load() }
 
-// OpenBooks returns the statement reconciliation of each account in set, sorted by name.
-// prefix is that of the shared accounts.
+// OpenBooks returns the statement reconciliation of each account in set, sorted by name. prefix is the prefix of
+// merchant references in the provider accounts that all unlisted merchants share.
 func OpenBooks(pool *pgxpool.Pool, set merchants.Set, prefix string, fees reconciliation.Terms) []*reconciliation.Books {
 	var all []*reconciliation.Books
 	for _, name := range slices.Sorted(maps.Keys(set)) {
@@ -133,7 +133,8 @@ func (s *Server) NewConsole(ctx context.Context, pool *pgxpool.Pool, access cons
 	})
 }
 
-// Run does the background work until ctx ends. deliver says whether any merchant may have a webhook endpoint.
+// Run does the background work until ctx ends. It sends merchant webhooks only if deliver is true, so pass true if
+// any merchant may have a webhook endpoint.
 func (s *Server) Run(ctx context.Context, deliver bool) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -153,8 +154,9 @@ func (s *Server) Run(ctx context.Context, deliver bool) {
 	}
 }
 
-// recordPolicy stores the server's policy in the database. It only logs a failure, because a server must be
-// able to start while commits wait for an unavailable standby.
+// recordPolicy stores the server's policy in the database, where the command-line tools read it. A failure is only
+// logged, and Run retries it. A server must be able to start even while commits are blocked by an unavailable
+// standby.
 func (s *Server) recordPolicy(ctx context.Context) {
 	err := payments.RecordPolicy(ctx, s.pool, s.config.Policy)
 	if s.recorded = err == nil; err != nil && ctx.Err() == nil {
@@ -162,7 +164,8 @@ func (s *Server) recordPolicy(ctx context.Context) {
 	}
 }
 
-// checkPolicy compares the configuration with what the database has been used with.
+// checkPolicy validates the number prefix, and warns if the policy differs from the one that the last server
+// stored. Unless the providers are simulated, it also warns if the public development API key is valid.
 func (s *Server) checkPolicy(ctx context.Context) error {
 	stored, err := payments.ReadPolicy(ctx, s.pool)
 	if err != nil {
@@ -170,7 +173,8 @@ func (s *Server) checkPolicy(ctx context.Context) error {
 	}
 	prefix := s.config.NumberPrefix
 	if !payments.IsValidPrefix(prefix) {
-		// Earlier versions accepted any prefix, and an installation that has used one must keep it.
+		// Older releases accepted any prefix, and an installation with orders must keep the one that it has used.
+		// So an invalid prefix is refused only if there are no orders yet, or if a different prefix is on record.
 		if !stored.HasOrders || stored.Recorded && stored.NumberPrefix != prefix {
 			return fmt.Errorf("--number-prefix is %q, but must be at most 10 ASCII letters and digits", prefix)
 		}

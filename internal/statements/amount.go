@@ -85,8 +85,8 @@ var (
 // marksSeen collects evidence about the separators that a file uses.
 type marksSeen struct {
 	point, comma string
-	// likelyComma means that an amount such as 1.234 suggests a decimal comma. It counts
-	// only if no other amount is conclusive.
+	// likelyComma means that an ambiguous amount suggests a decimal comma: in 1.234 EUR, the point probably
+	// separates thousands. It counts only if no other amount is conclusive.
 	likelyComma bool
 }
 
@@ -144,7 +144,7 @@ func (m *marksSeen) decide(workbook bool) (decimalMarks, error) {
 	return pointDecimals, nil
 }
 
-// currencySigns stand around amounts that a spreadsheet shows as money.
+// currencySigns are the symbols and spaces that a spreadsheet puts around an amount in a currency format.
 const currencySigns = "¥￥$€£฿元 \t\u00a0\u202f"
 
 var errNumber = i18n.Errorf(i18n.Text{"is not an amount", "不是有效的金额"})
@@ -200,8 +200,8 @@ func (m decimalMarks) read(text string) (Amount, error) {
 	return Amount(value), nil
 }
 
-// scientific parses an amount such as 1.0000E+02. It fails unless the text has all digits
-// down to the hundredths.
+// scientific parses an amount such as 1.0000E+02. It fails if the mantissa has too few digits to give the
+// hundredths, because the spreadsheet may then have rounded the amount.
 func (m decimalMarks) scientific(text string) (Amount, error) {
 	mantissa, exponent, _ := strings.Cut(strings.ToUpper(text), "E")
 	_, digits, _ := strings.Cut(mantissa, m.decimal)

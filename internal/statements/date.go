@@ -59,8 +59,8 @@ func (d *datesSeen) decide(documented dateOrder) (dateOrder, error) {
 	return documented, nil
 }
 
-// dateParts splits 2026-12-18 09:12:09, 18/12/2026 9:12, 2026年12月18日 and their
-// like into three numbers and the time.
+// dateParts splits a date into its three numbers and the time of day. It accepts forms such as 2026-12-18 09:12:09,
+// 18/12/2026 9:12 and 2026年12月18日.
 func dateParts(text string) (parts [3]string, clock string, ok bool) {
 	day, clock, _ := strings.Cut(strings.Replace(strings.TrimSpace(text), "T", " ", 1), " ")
 	numbers := strings.FieldsFunc(day, func(r rune) bool { return strings.ContainsRune("-/.年月日", r) })
@@ -87,10 +87,10 @@ var errDate = i18n.Errorf(i18n.Text{
 // clocks are the accepted time formats. A spreadsheet may drop the seconds.
 var clocks = []string{"15:04:05", "15:04", "15:04:05.000", "3:04:05 PM", "3:04 PM", "150405", "15:04:05Z07:00"}
 
-// groupedClock is a time such as 091209 that a spreadsheet formatted as the number 91,209.
+// groupedClock matches a time such as 091209 that a spreadsheet formatted as the number 91,209.
 var groupedClock = regexp.MustCompile(`^(\d{1,3})[,.'’\pZ](\d{3})(?:[,.]00)?$`)
 
-// spelled are dates with the month's name.
+// spelled are the accepted date formats that have the month's name.
 var spelled = []string{"2 Jan 2006", "2-Jan-2006", "2-Jan-06", "Jan 2, 2006", "January 2, 2006", "2 January 2006"}
 
 // spelledOut reads a date with the month's name, or the count of days that a

@@ -32,8 +32,9 @@ type Entry struct {
 	Kind   Kind
 	// At is in the provider's time zone.
 	At time.Time
-	// ExportOffset is how far the zone of the merchant's export is ahead of the provider's, if the line shows it.
-	// ZoneUnknown means that At may be in that zone instead.
+	// A merchant can choose the time zone of some exports. ExportOffset is how far that zone is ahead of the
+	// provider's, if the line has both times. ZoneUnknown means that the line has only one time and does not name
+	// its zone, so At may be in the merchant's zone.
 	ExportOffset time.Duration
 	ZoneUnknown  bool
 	// CardCountry is the ISO 3166 code of the country that issued the card, if the line has it.
@@ -44,8 +45,7 @@ type Entry struct {
 	Number, TradeNo string
 	// RefundNo is the merchant's reference of a refund, and RefundTradeNo the provider's ID.
 	RefundNo, RefundTradeNo string
-	// Mark and OrderID are the payment's metadata. HasMark means that the file has a
-	// column for it.
+	// Mark and OrderID come from the payment's metadata. HasMark means that the file has a column for Mark.
 	Mark, OrderID string
 	HasMark       bool
 	// Account is the provider's number of the merchant account, if the line has it.
@@ -53,7 +53,8 @@ type Entry struct {
 	// MissingColumns, if set, names the columns that the file would need for this entry to be matched, and says
 	// how to get them.
 	MissingColumns error
-	// Detail ranks the reports that list the same line. The report with the highest value is the most exact.
+	// Detail says how detailed the entry's report is. If several reports list the same line, the entry with the
+	// highest Detail is the most exact.
 	Detail int16
 
 	// Amount is the gross amount in the buyer's Currency. Coupon is the part of it that
@@ -64,14 +65,15 @@ type Entry struct {
 	// are in SettledCurrency.
 	SettledCurrency string
 	Settled         Amount
-	// Fee is all that the provider kept: its fee, plus Tax on it, minus Withheld tax.
+	// Fee is all that the provider kept: its own fee, plus the Tax on that fee, minus the Withheld tax.
 	Fee, Tax, Withheld Amount
 	// Balance is the account's balance after the entry, if HasBalance.
 	Balance    Amount
 	HasBalance bool
 }
 
-// readEntry fills in the plain fields and lets the format complete them.
+// readEntry builds an entry from the columns that mean the same in every format, and then calls Format.Entry to
+// complete it.
 func (r Row) readEntry(tally *Tally) (Entry, error) {
 	at, err := r.time(TimeField)
 	if err != nil {
@@ -149,8 +151,8 @@ func IsFormattedNumber(text string) bool {
 	return strings.ContainsAny(text, ",.'’ \u00a0\u202f") && formattedNumber.MatchString(text)
 }
 
-// isRounded recognizes a long number of which a spreadsheet kept 15 digits. Ten trailing zeros are too unlikely
-// in a real ID.
+// isRounded recognizes a long numeric ID that a spreadsheet rounded to 15 significant digits. It requires at least
+// 25 digits, so that ten or more trailing zeros remain, which is too unlikely in a real ID.
 func isRounded(number string) bool {
 	return len(number) >= 25 && len(strings.TrimRight(number, "0")) <= 15 && strings.Trim(number, digits) == ""
 }

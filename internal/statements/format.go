@@ -13,7 +13,7 @@ import (
 // Field is the meaning of a column, whatever a provider calls it.
 type Field int
 
-// The fields. Those from AmountField on are amounts.
+// These are the fields. AmountField and all fields after it are amounts.
 const (
 	TimeField Field = iota
 	ClockField
@@ -50,11 +50,11 @@ const (
 type Coverage int
 
 const (
-	// WholeDays files list everything of their days, if their totals are intact.
+	// WholeDays means that a file lists every line of its days, provided that its totals are intact.
 	WholeDays Coverage = iota
 	// Batches means that a day may have several files, and that a file may have lines of other days too.
 	Batches
-	// Subset files list only some kinds of lines, and never complete a day.
+	// Subset means that a file lists only some kinds of lines, so it never makes a day complete.
 	Subset
 )
 
@@ -79,23 +79,26 @@ type Format struct {
 	// Currency applies to files without a currency column.
 	Currency string
 
-	// Columns lists the names of each field's column, the preferred one first: in lower
-	// case, without spaces and units. Required fields identify the format.
+	// Columns lists the possible column names of each field, with the preferred one first. The names are in lower
+	// case, without spaces and units. A file has this format if it has a column for each Required field.
 	Columns  map[Field][]string
 	Required []Field
-	// FreeText names the columns in which the provider leaves separators unquoted. The
-	// columns named in Times, and those with amounts, show where such a text ends.
+	// FreeText names the columns whose text may contain a separator that the provider does not quote. Times names
+	// the columns that hold dates. The reader finds the end of such a text by checking that the dates and amounts
+	// after it fall into their columns.
 	FreeText, Times []string
-	// Positions, counted from 1, replace Columns in a file without column names.
-	// IsFirstRecord identifies such a file.
+	// Positions is used instead of Columns for a file without column names. It gives each field's column, counted
+	// from 1. IsFirstRecord recognizes such a file by its first record.
 	Positions     map[Field]int
 	IsFirstRecord func(cells []string) bool
-	// Refusal marks a known but unusable report. It says what to download instead.
+	// Refusal is set for a report that is recognized but cannot be reconciled. It tells the user what to download
+	// instead.
 	Refusal i18n.Text
 
-	// Entry completes an entry whose plain fields are set, and adds it to the tally.
+	// Entry does the format-specific part of reading a row. It completes the entry that readEntry began, and adds
+	// it to the tally.
 	Entry func(Row, *Entry, *Tally) error
-	// Totals is nil if the format has none.
+	// Totals checks the file's own totals. It is nil if the format has none.
 	Totals TotalsReader
 	// Title, if set, reads the account or the period from a line outside the table.
 	Title func(line string) (account string, period Period)
@@ -110,13 +113,14 @@ func (f *Format) IsUsable() bool { return f.Refusal == i18n.Text{} }
 // header is the position of a format's columns in one file.
 type header struct {
 	format *Format
-	// at has the index of each field, or -1.
+	// at has the column index of each field, or -1 if the file has no such column.
 	at [fields]int
 	// titles are the cells of the header row, and names their normalized forms.
 	titles, names []string
 }
 
-// findColumn returns the index of a name, or -1. People write reporting_category as Reporting Category too.
+// findColumn returns the index of the column with the wanted name, or -1. It ignores underscores and hyphens, so
+// that reporting_category also finds a column titled "Reporting Category".
 func (h *header) findColumn(wanted string) int {
 	return slices.IndexFunc(h.names, func(name string) bool {
 		for want := wanted; ; name, want = name[1:], want[1:] {
@@ -168,7 +172,7 @@ func matchHeader(formats []*Format, cells []string) (*header, error) {
 	return nil, err
 }
 
-// matchFirstRecord finds the format without column names that begins with this record.
+// matchFirstRecord finds the format of a file that has no column names, from the file's first record.
 func matchFirstRecord(formats []*Format, cells []string) *header {
 	for _, format := range formats {
 		if format.Positions != nil && format.IsFirstRecord(cells) {
@@ -184,7 +188,7 @@ func matchFirstRecord(formats []*Format, cells []string) *header {
 
 var nameReplacer = strings.NewReplacer("(utc)", "_utc", "（", "(", "）", ")", " ", "", "\u00a0", "", "\u3000", "", `"`, "", "\ufeff", "")
 
-// normalizeName removes a column name's unit, spaces and letter case.
+// normalizeName converts a column name to lower case, and removes its spaces and any unit in parentheses.
 func normalizeName(cell string) string {
 	name := nameReplacer.Replace(strings.ToLower(cell))
 	if begin, end := strings.IndexByte(name, '('), strings.IndexByte(name, ')'); begin >= 0 && end > begin {

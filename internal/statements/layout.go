@@ -9,7 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 )
 
-// layout is how one part of a file was saved.
+// layout describes how one part of a file is written: its columns, its separator, and its notation of amounts and
+// dates.
 type layout struct {
 	header
 	part      part
@@ -64,8 +65,8 @@ func findHeader(formats []*Format, p part) (*layout, error) {
 	return nil, unknown
 }
 
-// learnNotation reads the part once, so that 1,234 and 05/12/2026 have one meaning in
-// all of it.
+// learnNotation reads the whole part to find out how it writes amounts and dates. A value such as 1,234 or
+// 05/12/2026 is ambiguous by itself, so the other rows decide what it means.
 func (l *layout) learnNotation() error {
 	var marks marksSeen
 	var dates datesSeen
@@ -99,8 +100,8 @@ func (l *layout) learnNotation() error {
 
 const progressLines = 10_000
 
-// forEachRow calls each for every non-empty record. pass is 0 for the first reading of
-// the file and 1 for the second, which the progress report needs.
+// forEachRow calls each for every non-empty record. A file is read twice, and pass says which reading this is, 0 or
+// 1. It is used only to report progress.
 func (l *layout) forEachRow(pass int, each func(Row) error) error {
 	text, err := l.part.open()
 	if err != nil {

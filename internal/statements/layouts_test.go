@@ -20,7 +20,7 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// describe lists all the money of each entry.
+// describe reads a file, and returns a line for each entry with its date, kind and amounts.
 func describe(content string) ([]string, error) {
 	var got []string
 	_, err := providers.StatementReader().Read(strings.NewReader(content), int64(len(content)), func(e statements.Entry) error {

@@ -7,7 +7,8 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 )
 
-// Period is a range of calendar days, both included. A day is midnight UTC of its date.
+// Period is a range of calendar days that includes both First and Last. A day is represented as midnight UTC of its
+// date.
 type Period struct{ First, Last time.Time }
 
 // DayOf returns the date that t has in its own time zone.
@@ -16,7 +17,7 @@ func DayOf(t time.Time) time.Time {
 	return time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
 }
 
-// OneDay is the period of t's date. It is zero if t is.
+// OneDay returns the period that consists of t's date. If t is zero, so is the period.
 func OneDay(t time.Time) Period { return Period{DayOf(t), DayOf(t)} }
 
 // MonthOf is the calendar month of t's date.
@@ -70,7 +71,7 @@ func (p Period) Days() []time.Time {
 	return days
 }
 
-// String writes a day or a month as ParsePeriod reads it, and otherwise both ends.
+// String formats the period as a day (2026-12-19), a month (2026-12) or a range (2026-12-19..2026-12-21).
 func (p Period) String() string {
 	switch {
 	case p.IsZero():

@@ -19,8 +19,8 @@ const (
 	maxJoined = 50
 )
 
-// records splits text into records. Providers quote nothing, although a name may contain a quote or a comma.
-// Spreadsheets quote where needed, and a quoted cell may span lines.
+// records splits text into records, and accepts two styles. Alipay's and WeChat Pay's own files quote nothing, even
+// if a product name contains a quote or a comma. Other files are proper CSV, in which a quoted cell may span lines.
 type records struct {
 	lines     *bufio.Scanner
 	ahead     []string
@@ -86,7 +86,7 @@ func (r *records) next() (int, []string, error) {
 	return begins, cells, nil
 }
 
-// peek looks at a line ahead of the next record without taking it.
+// peek returns an unread line without consuming it. at is 0 for the next line, 1 for the one after it, and so on.
 func (r *records) peek(at int) (string, bool) {
 	for len(r.ahead) <= at {
 		if !r.lines.Scan() {
@@ -107,8 +107,9 @@ func (r *records) end() error {
 	return io.EOF
 }
 
-// cut splits a line at the separators. Every WeChat Pay cell starts with a backtick, so a separator that no
-// backtick follows is part of a name. Text that somebody added after the last cell is not part of that cell.
+// cut splits a line at the separators. In a WeChat Pay line every cell starts with a backtick, so a separator that
+// is not followed by a backtick is part of a product name. In the last cell, such a separator starts a note that
+// somebody added, which is dropped.
 func (r *records) cut(text string) []string {
 	if !strings.HasPrefix(text, "`") {
 		return strings.Split(text, r.separator)
@@ -126,8 +127,8 @@ func (r *records) cut(text string) []string {
 	return cells
 }
 
-// quoted parses a CSV record and returns the number of lines consumed, which is zero if the quotes are
-// literal text inside a name rather than CSV quoting.
+// quoted parses a record as CSV, and returns its cells and the number of lines that it spans. That number is zero
+// if the quotes turn out to be literal text in a product name, and not CSV quoting.
 func (r *records) quoted(text string) ([]string, int) {
 	for lines := 1; lines <= maxJoined; lines++ {
 		reader := csv.NewReader(strings.NewReader(text))
@@ -148,7 +149,8 @@ func (r *records) quoted(text string) ([]string, int) {
 	return nil, 0
 }
 
-// rejoined merges the parts of a name that a spreadsheet split into several cells.
+// rejoined repairs a WeChat Pay record in which a product name was split at its commas. Every real cell starts with
+// a backtick, so a non-empty cell without one is joined to the cell before it.
 func (r *records) rejoined(cells []string) []string {
 	if !strings.HasPrefix(cells[0], "`") {
 		return cells

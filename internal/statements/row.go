@@ -37,10 +37,11 @@ func (r Row) Cell(position int) string {
 	return r.cells[position-1]
 }
 
-// Amount returns a field's amount, 0 if it is empty. Only Format.Entry may call it.
+// Amount returns a field's amount, or 0 if its cell is empty. Only Format.Entry may call it, because the amounts
+// are parsed just before that call.
 func (r Row) Amount(f Field) Amount { return r.amounts[f] }
 
-// name is what an error calls a field's column.
+// name returns the name of a field's column, for error messages.
 func (r Row) name(f Field) i18n.Text {
 	if r.Has(f) && r.names != nil {
 		return i18n.Text{r.names[r.at[f]], r.names[r.at[f]]}
@@ -79,16 +80,15 @@ func (r Row) isTruncated() bool {
 	if r.unterminated == "" || strings.HasSuffix(r.unterminated, `"`) && strings.Count(r.unterminated, `"`)%2 == 0 {
 		return false
 	}
-	// If the last cell says which money moved when (a time, kind, line ID, currency or
-	// amount), no other check would notice that it was cut short, so the row counts as
-	// truncated.
+	// The file ends without a line break, so its last cell may have been cut short. If that cell is a time, kind,
+	// state, line ID, currency or amount, no other check would notice, so the row counts as truncated.
 	f := Field(slices.Index(r.at[:], len(r.cells)-1))
 	return f >= 0 && (f < AccountField || f >= AmountField && f != NetField)
 }
 
-// joinFreeText repairs a row with unquoted separators. Each free-text column absorbs the
-// number of surplus cells that best aligns the following times and amounts with their
-// headings.
+// joinFreeText repairs a row that has too many cells, because a free-text column contains unquoted separators. It
+// joins surplus cells back into that column. It picks how many by trying each count, and keeps the one that puts
+// the most dates and amounts into their own columns.
 func (l *layout) joinFreeText(cells []string) []string {
 	for at, name := range l.names {
 		surplus := len(cells) - len(l.names)

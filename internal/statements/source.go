@@ -28,14 +28,15 @@ const (
 	maxParts = 1000
 	// maxDirectory limits the list of an archive's members, in bytes.
 	maxDirectory = 1 << 20
-	// An archive may expand to maxExpansion times its size, and always to minUnpacked.
+	// An archive may expand to maxExpansion times its size or to minUnpacked bytes, whichever is more.
 	maxExpansion = 200
 	minUnpacked  = 8 << 20
 )
 
 // Limits bound the time and memory that one file can take.
 type Limits struct {
-	// Unpacked limits the file's size, and SharedStrings the texts of a workbook, in bytes.
+	// Unpacked limits the file's unpacked size, and SharedStrings limits the total size of a workbook's texts. Both
+	// are in bytes.
 	Unpacked      int64
 	SharedStrings int
 	Lines         int
@@ -61,7 +62,7 @@ func readError(err error) error {
 
 type opener func() (io.ReadCloser, error)
 
-// part is one text of a file: all of it, a member of an archive, or a worksheet.
+// part is one text within a file: the whole file, a member of an archive, or a worksheet.
 type part struct {
 	// open returns UTF-8 without a byte order mark.
 	open     opener
@@ -144,7 +145,8 @@ func (f *meteredFile) ReadAt(into []byte, at int64) (int, error) {
 }
 
 func unpackZip(file io.ReaderAt, size int64, limits *budget) ([]part, error) {
-	// Package zip loads the whole list of members, at several times its size.
+	// Package zip loads the whole list of members into memory, where it takes several times its size in the file.
+	// So limit how much it may read while it opens the archive.
 	metered := &meteredFile{ReaderAt: file, left: maxDirectory}
 	archive, err := zip.NewReader(metered, size)
 	if metered.left < 0 || err == nil && len(archive.File) > maxParts {

@@ -1,6 +1,6 @@
-// Package statements reads the files in which payment providers list the money they
-// moved, as downloaded or as saved again by a spreadsheet, and verifies each file
-// against its own totals. Each provider describes its files as a Format.
+// Package statements reads the files in which payment providers list the money they moved. It accepts a file as it
+// was downloaded, or after a spreadsheet has saved it again, and verifies it against its own totals. Each provider
+// describes its files as a Format.
 package statements
 
 import (
@@ -18,7 +18,8 @@ type Statement struct {
 	Format *Format
 	// Account is the provider's number of the merchant account, if the file has it.
 	Account string
-	// Accounts has every account with lines in a file of a format with SharedFiles.
+	// Accounts lists the merchant accounts that have lines in the file. It is set only if the format has
+	// SharedFiles.
 	Accounts []string
 	// Period is the range of days that the file states, if any.
 	Period  Period
@@ -32,10 +33,10 @@ type Statement struct {
 // Reader reads statements of the given formats.
 type Reader struct {
 	Formats []*Format
-	// WithoutTotals accepts a file whose format has totals although they are absent.
+	// WithoutTotals accepts a file that lacks the totals which its format normally has.
 	WithoutTotals bool
-	// Limits, if set, replace the default limits, which suit a command that has the
-	// machine's memory to itself.
+	// Limits, if set, replace the default limits. The defaults are high: they suit a command that can use all of
+	// the machine's memory.
 	Limits Limits
 	// Progress, if set, is called now and then with the part that is done, from 0 to 1.
 	Progress func(done float64)

@@ -154,7 +154,7 @@ func TestOtherCurrency(t *testing.T) {
 	require.Equal(t, "USD 3.43", lines[2].Currency+" "+lines[2].Fee.Text("USD"))
 }
 
-// saved is a report as a spreadsheet holds it.
+// saved is a sample report, both as the provider's file and as the rows of cells that a spreadsheet would hold.
 type saved struct {
 	content []byte
 	rows    [][]string

@@ -18,14 +18,16 @@ type Tally struct {
 	counts  map[string]int
 	sums    map[string]Amount
 	checked int
-	// expected are totals that precede their entries, in line expectedLine.
+	// expected are totals that the file states before their entries, so they are checked later. expectedLine is the
+	// line that states them.
 	expected     []Total
 	expectedLine int
 	// titles are the column names of the totals in the next row.
 	titles []string
 }
 
-// Total is what a file states about a named sum: its value, or the count of its terms.
+// Total is a total that a file states. Value is the sum of the entries with this Name or, if Count is set, their
+// number.
 type Total struct {
 	Name  string
 	Count bool
@@ -80,8 +82,8 @@ func (t *Tally) check(totals ...Total) error {
 	return nil
 }
 
-// Expect records totals that precede their entries. It first checks the totals that it
-// recorded before.
+// Expect records totals that the file states before their entries. It first checks the previous such totals,
+// because their entries end here.
 func (t *Tally) Expect(r Row, totals ...Total) error {
 	err := t.checkExpected()
 	t.expected, t.expectedLine = totals, r.line
@@ -95,8 +97,8 @@ func (t *Tally) checkExpected() error {
 	return nil
 }
 
-// SentenceTotals reads totals that are written as text. The pattern of each sum captures
-// its count and its value.
+// SentenceTotals reads totals that are written as a sentence. patterns maps the name of each sum to a pattern with
+// two groups: the number of entries and their amount.
 func SentenceTotals(patterns map[string]*regexp.Regexp) TotalsReader {
 	return func(r Row, t *Tally) (bool, error) {
 		if _, _, isDate := dateParts(r.Text(TimeField)); isDate {
@@ -116,7 +118,7 @@ func SentenceTotals(patterns map[string]*regexp.Regexp) TotalsReader {
 	}
 }
 
-// TableTotals reads one row of totals below column names of their own.
+// TableTotals reads totals that form a small table of their own: a row of column names, then a row of values.
 func TableTotals(columns map[string]Total) TotalsReader {
 	isTitle := func(cell string) bool { return columns[normalizeName(cell)].Name != "" }
 	return func(r Row, t *Tally) (bool, error) {

@@ -16,9 +16,9 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 )
 
-// A workbook is streamed, because spreadsheet libraries need ten times its unpacked size in
-// memory or a writable disk, and the payment server has neither. Only the shared strings
-// are held.
+// This file streams a workbook instead of using a spreadsheet library. Those libraries need either a writable disk
+// or ten times the workbook's unpacked size in memory, and the payment server has neither. Only the shared strings
+// are held in memory.
 
 const (
 	// maxColumns is the limit of Excel.
@@ -184,7 +184,8 @@ func (s *sheet) convertRow() error {
 	return err
 }
 
-// readCells returns the stored values of a row, because a display format may hide decimals or seconds.
+// readCells returns the values of a row as they are stored, not as they are displayed, because a display format may
+// hide decimals or seconds.
 func (s *sheet) readCells() (cells []string, err error) {
 	for column, size := 0, 0; size <= maxLine; {
 		token, err := s.next()
@@ -213,7 +214,8 @@ func (s *sheet) readCells() (cells []string, err error) {
 	return nil, errLongLine
 }
 
-// parseColumn returns 28 for the cell AB7, and 0 without a name.
+// parseColumn returns the column number of a cell reference, such as 28 for AB7. It returns 0 for an empty
+// reference.
 func parseColumn(cell string) (column int) {
 	for _, letter := range strings.ToUpper(cell) {
 		if letter < 'A' || letter > 'Z' || column > maxColumns {
