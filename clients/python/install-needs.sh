@@ -1,6 +1,7 @@
 #!/bin/sh
-# Installs tests/*requirements*.txt from PyPI into a virtual environment outside the tree,
-# unless they are there already, and prints its folder. With the argument "path" it only prints.
+# Installs tests/*requirements*.txt from PyPI into a virtual environment outside the tree, unless they are
+# there already, and prints its folder. With the argument "path", it prints the folder without installing
+# anything.
 set -eu
 cd "$(dirname "$0")/../.."
 tests=clients/python/tests

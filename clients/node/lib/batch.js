@@ -19,8 +19,8 @@ const nameStatement = (text) => ({ text, name: `payonce_${createHash('sha256').u
 const encodeValue = (value) => value === null || Buffer.isBuffer(value) ? value : String(value)
 
 /**
- * Whether a step has an object among its values. idempotencyGuard() accepts any object as a scope, and only pg knows how to
- * encode it.
+ * Whether a step has an object among its values. Such a step must go through pg's normal query method, because only pg knows how to
+ * encode an object. It happens with idempotencyGuard(), which accepts any object as a scope.
  * @type {(step: Step) => boolean}
  */
 const hasObject = ({ values = [] }) => values.some((value) => typeof value === 'object' && value !== null && !Buffer.isBuffer(value))
@@ -32,7 +32,7 @@ function writeSteps (wire, steps, prepared) {
     const name = prepared ? step.name : ''
     const isNew = !name || !prepared?.has(name)
     if (isNew) {
-      if (name) wire.close({ type: 'S', name }) // an earlier batch that failed may already have prepared this name
+      if (name) wire.close({ type: 'S', name }) // close first: an earlier batch may have prepared this name and then failed
       wire.parse({ name, text: step.text })
     }
     wire.bind({ statement: name, values: step.values?.map(encodeValue) })
@@ -51,7 +51,7 @@ async function sendInTurn (client, steps) {
 }
 
 /**
- * Returns the batch's row. Tracers see the text of its statements, but never their values.
+ * Sends the steps, and returns the row of the step that has values. Tracing libraries see the SQL text, but not the values.
  * @type {(client: PoolClient, steps: Step[], prepared?: Prepared) => Promise<any>}
  */
 function sendBatch (client, steps, prepared) {
@@ -61,8 +61,8 @@ function sendBatch (client, steps, prepared) {
     let columns = prepared?.get(steps.find(({ values }) => values)?.name ?? '') ?? []
     /** @type {Record<string, unknown> | undefined} */
     let row
-    // Use pg's Query class, because pg's pipeline mode accepts no other. Every method is an own property, because a wrapper may
-    // copy the query.
+    // Use pg's Query class, because pg's pipeline mode accepts no other. Assign the methods to the instance instead of subclassing, so
+    // that they survive if a wrapper makes a shallow copy of the query.
     const query = Object.assign(new Query(steps.map(({ text }) => text).join('; ')), {
       name: '',
       submit: (/** @type {unknown} */ wire) => writeSteps(wire, steps, prepared),

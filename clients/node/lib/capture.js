@@ -54,8 +54,8 @@ class Capture {
       this.#closing = this.#ended && !error
       return this.#closing
     })
-    // An optimization: deleting a property switches res to V8's dictionary mode. Otherwise V8 would copy the hidden class of res,
-    // which is unique for each Express response, for every property that is added below.
+    // An optimization for V8. Each Express response has its own hidden class, which V8 would copy for every property added below.
+    // Deleting a property first switches res to dictionary mode, which avoids those copies.
     const { req } = res
     Reflect.deleteProperty(res, 'req')
     res.req = req
@@ -107,8 +107,8 @@ class Capture {
   }
 
   /**
-   * Restores the response's original methods and calls send. If head is null, the status and headers from before the handler are
-   * used.
+   * Restores the response's original methods, applies the status and headers in `head`, and calls send. If head is null, it restores
+   * the status and headers that the response had before the handler ran.
    * @param {Head | null} head @param {() => void} send
    */
   flush (head, send) {

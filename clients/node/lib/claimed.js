@@ -1,6 +1,6 @@
 'use strict'
-// Used only by the testing module. It remembers the keys that this process has claimed, which reset() may delete even in a
-// non-test database.
+// Used only by the testing module. It remembers the keys that this process has claimed. In a database that may not be a test database,
+// reset() deletes only those keys.
 /** @import { Source } from './connection' */
 /** @import { Database } from './database' */
 /**
@@ -10,8 +10,8 @@
 const { commitCall } = require('./connection')
 const { renameSchema } = require('./sql')
 
-// A fencing token is the time of its claim, so it distinguishes a key that this process claimed from an unrelated key with the
-// same name in another database.
+// Match the fencing token too, because this process may have claimed the key in another database, and this database may have an
+// unrelated key with the same name. The token tells them apart, because it is the time of the claim.
 const DELETE = `WITH deleted AS (
   DELETE FROM guard.idempotency_keys AS k USING unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) WITH ORDINALITY AS own (scope, key, first, last, place)
   WHERE k.scope = own.scope AND k.key = own.key AND k.fence BETWEEN own.first AND own.last RETURNING own.place::int)
@@ -35,8 +35,8 @@ class ClaimedKeys {
   }
 
   /**
-   * Runs the SQL of once() and remembers its key. That SQL does not return the fencing token, so the time at which it ran is
-   * noted instead.
+   * Runs the SQL of once() and remembers its key. That SQL does not return the fencing token. The token is the time of the claim, so
+   * the statement's start and end times are stored as its bounds.
    * @param {string} scope @param {string} key @param {string} statement @param {(statement: string) => Promise<any>} send
    */
   async watchOnce (scope, key, statement, send) {

@@ -9,7 +9,7 @@
  * @property {(client: PoolClient, broken: boolean) => void} release
  * @property {() => boolean} isFull
  * @property {() => boolean} isClosed
- * @property {(client: PoolClient) => boolean} [isShared] Whether the handler's statements reach the client without going through the guard.
+ * @property {(client: PoolClient) => boolean} [isShared] Whether the handler can use this client without the guard seeing it, as in a test.
  */
 
 const { setTimeout: sleep } = require('node:timers/promises')
@@ -36,8 +36,8 @@ class PoolFullError extends Error {
 const isTransient = (error) => error.severity ? TRANSIENT.test(error.code) || error.code === UNKNOWN_STATEMENT : !(error instanceof TypeError)
 
 /**
- * Whether the error is a lock timeout on the key's row, and not on the whole table. Only the error for a row has a tuple ID in
- * its context.
+ * Whether the error is a timeout while waiting for the lock on the key's row. A timeout on a table lock has the same SQLSTATE, but
+ * only a row lock has a tuple ID such as (0,1) in the error's context.
  * @type {(error: any) => boolean}
  */
 const isKeyLocked = (error) => error.code === '55P03' && /\(\d+, ?\d+\)/.test(error.where)
@@ -50,7 +50,7 @@ const withDeadline = (work, deadline, describe = describeTimeout) => new Promise
 
 const describeTimeout = () => new Error('the database did not respond in time')
 
-/** @type {WeakMap<PoolClient, { prepared?: Prepared, status?: string }>} Behind a pooler, nothing is prepared. */
+/** @type {WeakMap<PoolClient, { prepared?: Prepared, status?: string }>} The state of each client. `prepared` is unset behind a pooler. */
 const clients = new WeakMap()
 
 class Connection {
@@ -76,8 +76,8 @@ class Connection {
   }
 
   /**
-   * Detects a pooler by the fake process ID that it announces. A pooler may run each statement in another session, so nothing is
-   * prepared then.
+   * Detects a connection pooler, which gives the driver a fake process ID that differs from pg_backend_pid(). A pooler may run each
+   * statement in a different session, so the guard uses no named prepared statements behind one.
    * @param {number} deadline
    */
   async detectPooler (deadline) {
@@ -89,8 +89,8 @@ class Connection {
   }
 
   /**
-   * Whether the connection is in a transaction. Unless the driver reports it as idle, the server is asked, because the driver's
-   * status can be out of date after an error.
+   * Whether the connection is in a transaction. The driver's status is trusted only if it says "idle". Otherwise PostgreSQL is asked,
+   * because the status can be out of date after an error.
    * @param {number} deadline
    */
   async hasTransaction (deadline) {
@@ -132,7 +132,8 @@ class Connection {
 }
 
 /**
- * Calls use with a connection, retrying transient errors. On success, use owns the connection.
+ * Calls `use` with a connection, and retries after transient errors. If `use` succeeds, it is responsible for releasing the
+ * connection.
  * @template T
  * @param {Source} source @param {number} timeout
  * @param {(connection: Connection, deadline: number) => Promise<T>} use

@@ -1,5 +1,5 @@
 'use strict'
-// The guard's statements and its own connections.
+// Holds the guard's SQL statements for one schema, and runs them on the guard's own pool.
 /** @import { Statement, Step } from './batch' */
 /** @import { Source } from './connection' */
 /** @typedef {keyof typeof contract.statements} Name */

@@ -6,7 +6,7 @@
 
 /** @type {WeakSet<Request>} */
 const failed = new WeakSet()
-/** @type {WeakMap<object, string[]>} the methods of each route that have noteError */
+/** @type {WeakMap<object, string[]>} For each route, the HTTP methods to which noteError has been added. */
 const watched = new WeakMap()
 
 /** @type {ErrorRequestHandler} */

@@ -11,7 +11,7 @@ const { callOption } = require('./request')
 const hash = (data) => createHash('sha256').update(data).digest()
 
 /**
- * Returns the body without its multipart boundary, which changes on a retry, or null if it has none.
+ * Returns the body without its multipart boundary, which changes on a retry. Returns null if the request is not multipart.
  * @type {(req: Request, body: Buffer) => Buffer | null}
  */
 function removeBoundary (req, body) {
@@ -28,7 +28,8 @@ async function findMeaning (req, body, fingerprint) {
 }
 
 /**
- * Returns the request's hash, and a second hash that matches keys stored before the route used this kind of fingerprint.
+ * Returns the body's hash, and a second hash that the guard also accepts. The second hash ignores the route's `fingerprint` option, so
+ * that a key stored before that option was added still matches its retry.
  * @type {(req: Request, body: Buffer, fingerprint: Fingerprint) => Promise<[Buffer, Buffer]>}
  */
 async function hashBody (req, body, fingerprint) {

@@ -84,8 +84,8 @@ class Guard {
   /** @type {api.Guard['run']} */
   run (scope, key, args, work, options) {
     const run = () => runJob(this.#base, (message) => this.#warnOnce(message, 'run: '), scope, key, args, /** @type {(claim: api.Claim<any>) => unknown} */ (work), options)
-    // A job's result commits independently, so run it outside the caller's transaction, whose rollback must not undo the job's
-    // writes.
+    // Run the job outside the caller's transaction. The job's result commits on its own, so a rollback by the caller must not undo the
+    // job's writes.
     return testing.standIn || isInTestTransaction() ? run() : leaveTransaction(run)
   }
 
@@ -138,8 +138,8 @@ class Guard {
   }
 
   /**
-   * NestJS calls this at startup. It only logs a failed check, because an application may start before its database is up or
-   * migrated.
+   * NestJS calls this at startup. Missing or old SQL is logged, and other errors are ignored. Neither is fatal, because an application
+   * may start before its database is up or migrated.
    */
   async onApplicationBootstrap () {
     for (const pool of [this.#claims, this.#transactions]) pool.resume?.()

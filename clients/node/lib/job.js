@@ -4,7 +4,10 @@
 /** @import { Row } from './database' */
 /** @import { Base } from './route' */
 /** @import { Claim, RunOptions } from './types' */
-/** @typedef {{ reply: Reply, value?: unknown, error?: unknown }} Ended With status 200, error says why the reply has no body. */
+/**
+ * How the job's function ended. error is what the function threw or, if it returned, why its value could not be encoded.
+ * @typedef {{ reply: Reply, value?: unknown, error?: unknown }} Ended
+ */
 
 const { Attempt } = require('./attempt')
 const contract = require('./contract.json')
@@ -16,8 +19,8 @@ const { readRunOptions } = require('./options')
 const { formatScope } = require('./scope')
 const { testing } = require('./setup')
 
-// Matches text that PostgreSQL stores faithfully: up to 255 code points, without NUL or lone surrogates, which would all become
-// the same character.
+// Matches text that PostgreSQL stores unchanged, of up to 255 code points. It cannot store NUL. Lone surrogates would all become
+// U+FFFD, so different keys could collide.
 const STORABLE = /^[^\0\p{Surrogate}]{1,255}$/u
 const HEADERS = new Map([['Content-Type', 'application/json']])
 const [RETURNED, THREW, STILL_RUNNING] = [200, 500, 504]

@@ -1,5 +1,5 @@
 'use strict'
-// The canonical form of JSON (RFC 8785), for fingerprints, and the JSON of a job's arguments and result.
+// Writes canonical JSON (RFC 8785) for fingerprints, and encodes a job's arguments and result.
 
 const { isUtf8 } = require('node:buffer')
 
@@ -27,11 +27,12 @@ function findStringEnd (text, start) {
 }
 
 /**
- * Tells whether every parser reads the same value from a text. JSON.parse checks the syntax afterwards.
+ * Whether all JSON parsers would read the same value from this text: no duplicate names, no numbers that get rounded, and no invalid
+ * Unicode. The syntax is not checked here; the caller does that with JSON.parse.
  * @param {string} text
  */
 function isExact (text) {
-  /** @type {(Set<string> | null)[]} The names of each open object, and null for an array. */
+  /** @type {(Set<string> | null)[]} One entry per nesting level: an object's property names so far, or null for an array. */
   const open = []
   let string = ''
   for (let at = 0; at < text.length;) {
@@ -63,7 +64,8 @@ function isExact (text) {
 }
 
 /**
- * Writes a value with sorted names. Unlike JSON.stringify, it throws if two different values would get the same text.
+ * Writes a value as JSON with sorted property names. Unlike JSON.stringify, it throws for values such as NaN or a Map, which would get
+ * the same text as a different value.
  * @param {any} value
  * @returns {string}
  */
@@ -81,8 +83,8 @@ function serialize (value, depth = 0) {
 }
 
 /**
- * Returns the canonical form of a JSON body, or null if some parser might round or drop part of it (RFC 7493). Otherwise two
- * different amounts could get the same form.
+ * Returns the canonical form of a JSON body, or null if some parser might round or drop part of it (RFC 7493). Without that check, two
+ * requests with different amounts could get the same canonical form.
  * @param {Buffer} body
  */
 function canonicalize (body) {
@@ -96,7 +98,8 @@ function canonicalize (body) {
 }
 
 /**
- * Throws for whatever serialize would leave out, such as a misspelled property or the private fields of a class.
+ * Throws if a job's arguments contain something that serialize would silently leave out. Examples are an undefined property, often
+ * from a typo, and the private fields of a class.
  * @type {(given: any, path: string, depth: number) => void}
  */
 function checkArguments (given, path, depth) {

@@ -1,5 +1,6 @@
 'use strict'
-// The NestJS decorators. An interceptor runs after Nest's guards, and the response is captured after its exception filters.
+// The NestJS decorators. They add an interceptor, so the key is claimed after Nest's own guards have run. The response is captured
+// after Nest's exception filters.
 /** @import { CallHandler, ExecutionContext } from '@nestjs/common' with { 'resolution-mode': 'import' } */
 /** @import { Request, Response } from 'express' */
 /** @import * as api from './nestjs-types' */
@@ -54,7 +55,8 @@ const guardHandler = (route, req, res, next) => new Observable((subscriber) => {
 })
 
 /**
- * Returns a function that gets a request-scoped provider, such as a tenant's DataSource, as the request's controller does.
+ * Returns a function that resolves a request-scoped provider, such as a tenant's DataSource, to the same instance that the request's
+ * controller gets.
  * @type {(modules: Modules, token: any) => (req: Request) => Promise<unknown>}
  */
 const chooseProvider = (modules, token) => (req) => {
@@ -65,7 +67,8 @@ const chooseProvider = (modules, token) => (req) => {
 }
 
 /**
- * Returns the route's option transaction, with an injection token replaced by what it stands for.
+ * Resolves the route's `transaction` option. If the option is an injection token, returns the provider's client. Any other value is
+ * returned unchanged.
  * @type {(modules: Modules, option: any) => any}
  */
 function findClient (modules, option) {

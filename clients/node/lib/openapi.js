@@ -39,8 +39,8 @@ function markMethod (prototype, name, { key, optional }) {
 }
 
 /**
- * Documents the Idempotency-Key header on a method, or on all methods of a controller. It first awaits, so that the class's other
- * decorators have run.
+ * Documents the Idempotency-Key header on a method, or on all methods of a controller. The initial `await` delays the work until the
+ * class's other decorators have run.
  * @type {(target: any, name: string | symbol | undefined, options: api.IdempotentOptions) => Promise<void>}
  */
 async function markRoutes (target, name, options) {

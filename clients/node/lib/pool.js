@@ -13,8 +13,8 @@ const { outsideTransaction } = require('./transaction')
 // Keep idle connections open. By default pg closes them after 10 seconds, and each new session has to compile the guard's
 // functions again.
 const DEFAULTS = { idleTimeoutMillis: 0, keepAlive: true, keepAliveInitialDelayMillis: 60000, allowExitOnIdle: true }
-// After close(), idle connections end within a second, so that a test's DROP DATABASE, which waits five seconds for other
-// sessions, succeeds.
+// A request that is still running after close() may open a new connection. Close that connection after one idle second, because a
+// test's DROP DATABASE waits only five seconds for other sessions.
 const AFTER_CLOSE = { idleTimeoutMillis: 1000, min: 0 }
 
 /**

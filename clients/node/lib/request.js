@@ -23,22 +23,24 @@ function parseKey (value) {
 }
 
 /**
- * Returns the header's key, or the name of a problem. Earlier middleware may have set the header.
+ * Returns the key from the Idempotency-Key header, or the name of the error response to send. Earlier middleware may have set the
+ * header.
  * @type {(req: Request) => Key}
  */
 function readHeaderKey (req) {
   const value = req.headers['idempotency-key']
   if (value === undefined) return { problem: 'key_missing' }
   if (typeof value !== 'string') return { problem: 'key_repeated' }
-  // Node.js joins repeated headers with commas. Adapters such as serverless-http leave headersDistinct empty.
+  // Node.js joins repeated headers with commas, so use headersDistinct to tell them from one key that contains a comma. Adapters such
+  // as serverless-http leave headersDistinct empty.
   if (value.includes(',') && (req.headersDistinct?.['idempotency-key']?.length ?? 0) > 1) return { problem: 'key_repeated' }
   const key = parseKey(value)
   return key ? { key } : { problem: 'key_invalid' }
 }
 
 /**
- * Calls one of the route's option functions. It throws if that function reads the body before a body parser has run. Without this
- * check, `req.body?.id` would be undefined, and an optional route would run unguarded.
+ * Calls the route's `key` or `fingerprint` function. Throws if that function reads req.body before a body parser has run. Otherwise a
+ * key such as `req.body?.id` would be undefined, and a route with an optional key would silently run unguarded.
  * @type {<T>(req: Request, name: string, find: (req: Request) => T) => Promise<Awaited<T>>}
  */
 async function callOption (req, name, find) {
@@ -55,7 +57,7 @@ async function callOption (req, name, find) {
 }
 
 /**
- * Returns the key that a route's function finds, or the name of a problem.
+ * Returns the key from the route's `key` function, or the name of the error response to send.
  * @type {(req: Request, find: KeyFunction) => Promise<Key>}
  */
 async function findKey (req, find) {
@@ -67,7 +69,8 @@ async function findKey (req, find) {
 }
 
 /**
- * Returns the body, which the handler can still read, or the name of a problem.
+ * Reads the body and puts it back, so that the handler can still read it. If the body is too large or incomplete, returns the name of
+ * the error response to send.
  * @type {(req: Request, limit: number) => Promise<Buffer | string>}
  */
 async function readBody (req, limit) {

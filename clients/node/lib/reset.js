@@ -15,8 +15,8 @@ const TEST_DATABASE = /(?:^|[^a-z])test(?:s|ing|db)?(?:[^a-z]|$)/i
 const claimed = testing.claimed = new ClaimedKeys()
 const warnOnce = createWarner()
 /**
- * @type {WeakSet<object>} Guards that were reset on a non-test database. They delete their last keys when they close, because a
- * later run could not recognize those keys.
+ * @type {WeakSet<object>} Guards on which reset() was called in a non-test database. When such a guard closes, it deletes the keys
+ * claimed since the last reset(), because a later test run would not know that they are its own.
  */
 const cautious = new WeakSet()
 /** @type {Map<string, Guard>} For each non-test database and schema, the guard that deletes the leftover keys at exit. */

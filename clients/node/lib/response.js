@@ -1,5 +1,5 @@
 'use strict'
-// Replays and problem responses.
+// Sends replays and the guard's own error responses (application/problem+json).
 /** @import { Response } from 'express' */
 /** @import { Row } from './database' */
 
@@ -20,7 +20,8 @@ function sendProblem (res, name) {
 }
 
 /**
- * Splits the stored Set-Cookie value, and adds the cookies with other names that earlier middleware has set for this request.
+ * Returns the cookies for a replay: the stored ones, plus any that earlier middleware has set for this request. If both have the same
+ * name, the stored cookie wins.
  * @type {(res: Response, stored: string) => string[]}
  */
 function mergeCookies (res, stored) {

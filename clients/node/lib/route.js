@@ -6,7 +6,7 @@
 /** @import { Options } from './options' */
 /** @import { StandIn } from './testing' */
 /** @import { Layer } from './transaction' */
-/** @typedef {{ database: Database, ownLayer?: Layer, legacy: boolean }} Base ownLayer serves `transaction: true`. */
+/** @typedef {{ database: Database, ownLayer?: Layer, legacy: boolean }} Base ownLayer is the pool for `transaction: true`. */
 /**
  * run starts the handler. It is not called if the guard sends its own response.
  * @typedef {{ run: () => void, watchErrors: () => () => boolean }} Handler
@@ -27,7 +27,8 @@ const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS', 'TRACE']
 const TENANTS = 'this route seems to serve several tenants, but its scope has one part; unless that is unique across tenants, return [tenant, user]'
 
 /**
- * Whether a response was already sent, or the client has disconnected, in which case Node.js discards the request's body.
+ * Whether it is too late to run the handler: a response was already sent, or the client has disconnected. After a disconnect, Node.js
+ * discards the request's body.
  * @type {(req: Request, res: Response) => boolean}
  */
 const isOver = (req, res) => res.headersSent || req.socket.readable === false
@@ -53,7 +54,8 @@ class Route {
   #fixed
   #warnOnce = createWarner()
   /**
-   * @type {WeakMap<Request, (handler: Handler) => void>} Reruns a request's handler under the same claim when an interceptor retries it.
+   * @type {WeakMap<Request, (handler: Handler) => void>} For each running request, a function that runs its handler again under the
+   *   same claim. It is used when a NestJS interceptor retries the handler.
    */
   #running = new WeakMap()
 
@@ -113,7 +115,7 @@ class Route {
   }
 
   /**
-   * Runs the handler without a claim in the database. A test may not log in, so an invalid scope is only logged.
+   * Runs the handler without a claim in the database. Tests often skip authentication, so an invalid scope causes only a warning.
    * @param {StandIn} standIn @param {Request} req @param {Response} res @param {Handler} handler
    */
   async #handleInTest (standIn, req, res, handler) {

@@ -18,7 +18,7 @@ function formatScope (scope) {
 }
 
 /**
- * Whether an invalid scope merely has an empty part, such as for an anonymous caller, as opposed to a part of the wrong type.
+ * For an invalid scope, returns true if a part is empty, as for an anonymous caller, and false if a part has the wrong type.
  * @type {(scope: unknown) => boolean}
  */
 const isScopeMissing = (scope) => listParts(scope).every((part) => !part || isPart(part))

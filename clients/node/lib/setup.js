@@ -1,5 +1,5 @@
 'use strict'
-// Setup errors, and the switch with which the testing module turns on the stand-in.
+// Setup errors, and the state through which the testing module replaces the guard with a stand-in.
 /** @import { ClaimedKeys } from './claimed' */
 /** @import { Source } from './connection' */
 /** @import { StandIn } from './testing' */
@@ -8,7 +8,7 @@ const contract = require('./contract.json')
 
 const STAND_IN_HINT = "In a test without the database, call useStandIn() of 'payonce/testing' first"
 
-/** @type {{ standIn?: StandIn, claimed?: ClaimedKeys, onClose?: (guard: object) => Promise<void> }} Only testing.js sets this. */
+/** @type {{ standIn?: StandIn, claimed?: ClaimedKeys, onClose?: (guard: object) => Promise<void> }} Set by testing.js and reset.js. */
 const testing = {}
 
 /** Extends TypeError, because the guard never retries after a TypeError. */

@@ -1,6 +1,6 @@
 'use strict'
-// Hides a disconnect from a running handler. Body parsers and sendFile give up silently when the socket closes, so the guard
-// would store a wrong response, or none.
+// Hides a disconnect from a running handler. Otherwise body parsers and sendFile would silently give up when the socket closes, and
+// the guard would store a wrong response, or none.
 /** @typedef {(error?: Error) => boolean} DelayDestroy */
 /** @typedef {{ holders: Set<DelayDestroy>, delayed: (() => void)[] }} State */
 

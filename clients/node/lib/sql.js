@@ -1,5 +1,5 @@
 'use strict'
-// The install script, and statements in the application's transaction.
+// Implements sql(), which returns the install script, and once(), which runs in the application's transaction.
 /** @import * as api from './types' */
 
 const contract = require('./contract.json')

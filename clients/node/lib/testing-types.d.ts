@@ -1,7 +1,8 @@
 import type { Claim, Guard } from './types'
 
 /**
- * Runs guarded handlers without the guard's SQL, with or without a key, and de-duplicates nothing. Call it before the app is built.
+ * Replaces the guard with a stand-in that needs none of the guard's SQL. Every request then runs its handler, with or without a key, and
+ * nothing is de-duplicated. Call it before the app is built.
  * A route's transaction still commits or rolls back. If you pass `tx`, or the route's client is a mock, no transaction is opened, and that
  * object becomes `claim.tx`.
  * Returns a function that turns the stand-in off. With `NODE_ENV=production`, it throws outside a test runner.

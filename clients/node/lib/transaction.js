@@ -5,37 +5,40 @@
 /** @import { Source } from './connection' */
 /** @import { Row } from './database' */
 /**
- * A request's use of the application's database.
+ * One request's connection and transaction on the application's database.
  * @typedef {object} Session
- * @property {boolean} [isDirect] The guard reaches the connection itself, and not through an ORM.
- * @property {boolean} [isNested] It is a savepoint in a test's transaction, which only the test may end.
+ * @property {boolean} [isDirect] True if the guard sends its SQL directly on the connection, not through an ORM.
+ * @property {boolean} [isNested] True if the session is a savepoint inside a test's transaction, which only the test may end.
  * @property {Caller['call']} call
  * @property {() => Promise<void>} start Called after the key is claimed.
  * @property {(text: string) => Promise<unknown>} execute Runs a command after the handler's earlier statements.
  * @property {(savepoint: string | null) => Promise<unknown>} rollBackTo Without a savepoint, undoes everything.
  * @property {(keep: boolean, call?: Step) => Promise<Row | null>} end Commits or undoes the handler's rows, and frees the connection.
- *   It returns the call's row if that is known to be committed.
+ *   It also runs `call`, which stores the response, and returns that call's row if the commit is confirmed.
  * @property {(text: any) => Promise<unknown> | undefined} [seal] Called before raw SQL that the session does not send itself.
  */
 /**
  * A transaction that the handler begins, nested in the guard's.
  * @typedef {object} Nested
  * @property {Nested | null} parent
- * @property {symbol[]} calls The marks (see markCall) of the context that requested it.
+ * @property {symbol[]} calls One symbol for each transaction callback that was running when it was begun (see markCall).
  * @property {string | null} savepoint
- * @property {boolean} mixed A statement from outside this transaction has run since it began.
- * @property {boolean} isNew Its BEGIN has not returned, so a transaction that is requested now cannot be inside it.
- * @property {Promise<unknown>} [turn] Set while it waits for a sibling.
- * @property {(() => Nested)[]} siblings Each opens a transaction that waits for this one.
+ * @property {boolean} mixed True if a statement that is not part of it has run since it began. Its rollback would undo that too.
+ * @property {boolean} isNew True until its BEGIN has returned. A transaction begun in that time runs in parallel with it, not inside it.
+ * @property {Promise<unknown>} [turn] Set while it waits for a parallel transaction (a "sibling") to end.
+ * @property {(() => Nested)[]} siblings The functions that start the siblings which are waiting for it.
  * @property {NodeJS.Timeout} [timer] Stops the siblings from waiting forever.
  */
-/** @typedef {{ transaction: Transaction, nested: Nested | null, calls: symbol[] }} Context calls has a mark for each enclosing call of markCall. */
 /**
- * A data layer. lifetime is the longest that a transaction may last, in milliseconds.
+ * The async context of a running handler. `calls` has one symbol for each enclosing transaction callback (see markCall).
+ * @typedef {{ transaction: Transaction, nested: Nested | null, calls: symbol[] }} Context
+ */
+/**
+ * The adapter for a data layer, such as pg or Prisma. join's `lifetime` is the longest that a transaction may last, in milliseconds.
  * @typedef {object} Layer
  * @property {Source} [source] Its pool, if the guard can reach it.
  * @property {(timeout: number) => Promise<Session>} open
- * @property {() => string | undefined} [findSchema] The schema with which it qualifies its tables, whatever the search path is.
+ * @property {() => string | undefined} [findSchema] The schema that the ORM puts before its table names, overriding the search path.
  * @property {(session: Session, lifetime: number) => Promise<Transaction>} join Makes the session available to a handler.
  */
 
@@ -58,8 +61,8 @@ class TransactionEndedError extends Error {
 }
 
 /**
- * Runs work outside the guard's transaction. It avoids storage.run when possible, because that turns on promise hooks, which slow
- * the application down.
+ * Runs work outside the guard's transaction. It calls storage.run only inside a transaction, because the first call turns on Node's
+ * promise hooks, which slow the application down.
  * @type {<T>(work: () => T) => T}
  */
 const outsideTransaction = (work) => storage.getStore() ? storage.run(undefined, work) : work()
@@ -78,8 +81,8 @@ function leaveTransaction (work) {
 }
 
 /**
- * Runs a data layer's callback-style transaction, and marks the async context. The mark distinguishes a transaction nested inside
- * the callback from one that runs in parallel.
+ * Runs a call such as knex.transaction(callback), and adds a unique symbol to the async context. A transaction that is begun inside
+ * the callback inherits the symbol, and one that runs in parallel does not. That lets the guard tell the two apart.
  * @type {<T>(work: () => T) => T}
  */
 function markCall (work) {
@@ -110,11 +113,11 @@ class Transaction {
   used = false
   /** Whether the handler has set the search path, as applications with a schema for each tenant do. */
   setsSearchPath = false
-  /** The number of connections that the data layer has borrowed, on which it may be about to send a statement. */
+  /** How many clients the handler has taken from its pool and not yet released. Each may still be about to send a statement. */
   borrowed = 0
   /** @type {Promise<unknown> | undefined} Settles when the borrowed connections are ready. */
   connecting
-  /** Calls of outsideTransaction that have not finished. */
+  /** How many of the handler's outsideTransaction() calls have not finished. */
   outside = 0
   /** @type {(message: string) => void} */
   warn = () => {}
@@ -169,8 +172,8 @@ class Transaction {
   }
 
   /**
-   * Delays a call that the handler makes after its response, until the attempt has ended. It throws if the handler may run again,
-   * because the call would then be repeated.
+   * Handles a database call that the handler makes after it has responded. Waits until the attempt has ended, so that the call can run
+   * outside the transaction. Throws if a retry may run the handler again, because the call would then be repeated.
    */
   async admitLateCall () {
     if (!await this.#final) throw new TransactionEndedError()
@@ -197,8 +200,8 @@ class Transaction {
   }
 
   /**
-   * Begins a nested transaction. Parallel ones run one after another, because they share a connection, where locks would not
-   * isolate them.
+   * Begins a nested transaction. If the handler begins several in parallel, they run one after another. They share one connection, so
+   * database locks would not isolate them from each other.
    * @param {Nested | null} parent @param {string} modes
    * @returns {[Nested, Promise<unknown>]}
    */
@@ -221,9 +224,9 @@ class Transaction {
   }
 
   /**
-   * Returns a sibling of the given nested transaction: an open one that runs in parallel with it, and does not enclose it. For
-   * transactions with callbacks, the marks (see markCall) show this. Without callbacks, a sibling is recognized only while its
-   * BEGIN has not returned.
+   * Returns an open transaction that runs in parallel with the given one, rather than enclosing it. For transactions with callbacks,
+   * the symbols from markCall show which is the case. Without callbacks, the only sign of a parallel transaction is that its BEGIN has
+   * not returned yet.
    * @param {Nested} nested
    */
   #findSibling ({ parent, calls }) {
@@ -232,8 +235,8 @@ class Transaction {
   }
 
   /**
-   * Makes the siblings wait until the transaction `current` ends. If `current` sits idle, a timer starts them anyway, because it
-   * may be waiting for one of them.
+   * Makes the siblings wait until the transaction `current` ends. If no statement is running when the timer fires, they start anyway,
+   * because `current` may itself be waiting for one of them.
    * @param {Nested} current @param {Nested['siblings']} siblings
    */
   #queueSiblings (current, siblings) {
@@ -316,8 +319,8 @@ class Transaction {
   }
 
   /**
-   * Whether the handler may be blocked by itself: it has unfinished work on another connection, and its idle transaction holds a
-   * lock that another connection waits for.
+   * Whether the handler seems to be deadlocked with itself. That is assumed if it has unfinished work on another connection, and its
+   * own transaction is idle and holds a lock that some connection is waiting for.
    */
   async isWaitingForItself () {
     if (!this.outside || this.#running.size > 0 || !this.used || !this.session.isDirect) return false

@@ -73,12 +73,15 @@ export interface RouteOptions {
   /** Identifies the authenticated caller, such as `[tenant, user]`. A request with a missing part is rejected. */
   scope: Scope | ScopeFunction
   /**
-   * Commits the handler's writes together with the response. After a failure the handler runs again.
+   * Commits the handler's writes together with the response. After a 5xx response, they roll back, and a retry runs the handler again.
    * If you pass a client, every call on it joins the transaction. If you pass `true`, only calls on `claim.tx` do. You can also pass a
    * function that returns the client for each request.
    */
   transaction?: boolean | DataLayer | RequestFunction<DataLayer>
-  /** With false, only calls on `claim.tx` join the transaction. Use it if requests share a queue or a batch. Default true. */
+  /**
+   * Whether calls on the application's client join the transaction automatically. With false, only calls on `claim.tx` do. Set it to
+   * false if one request may run another's queries, for example through a shared queue or batch. Default true.
+   */
   ambient?: boolean
   /**
    * How to decide whether two bodies are the same request: by their bytes (the default), as JSON, or by the result of a function.
@@ -96,13 +99,13 @@ export interface RouteOptions {
   /** Set this if the handler checks `req.claim.recovered`. The handler may then run again for a key in doubt. */
   recovers?: boolean
   /**
-   * Matters only inside a test's transaction, where the claim normally rolls back with the test. With this option or `recovers`, the claim
-   * is committed there too. Everywhere else, every claim commits before the handler runs.
+   * Matters only if a test wraps the request in its own transaction. The claim then normally rolls back with the test. With this
+   * option or `recovers`, the claim is really committed, as it always is outside such tests.
    */
   durableClaim?: boolean
   /**
-   * How many seconds a key stays claimed after its process has died. With `transaction`, a retry may take over from a handler that runs
-   * longer. Default 60.
+   * How many seconds a key stays claimed after its process has died. With `transaction`, the lease is not extended, so a retry may
+   * also take over from a live handler that runs longer than this. Default 60.
    */
   lease?: number
   /** Seconds that a response is replayed. Default 86400. */
@@ -116,7 +119,7 @@ export interface RouteOptions {
 }
 
 export interface RunOptions extends Pick<RouteOptions, 'ambient' | 'recovers' | 'durableClaim' | 'lease' | 'wait'> {
-  /** Commits the function's writes together with its result. After an exception the function runs again. */
+  /** Commits the function's writes together with its result. If the function throws, they roll back, and a retry runs it again. */
   transaction?: boolean | DataLayer
   /** Seconds that a result is replayed. Default 30 days. */
   ttl?: number
@@ -166,7 +169,10 @@ export class Guard {
   once (options: Omit<OnceOptions, 'schema'>, work: (tx: Client) => unknown): Promise<boolean>
   /** Installs or upgrades the guard's SQL. */
   install (): Promise<void>
-  /** Throws if the installed SQL is missing or older than this package needs. NestJS logs that at startup. */
+  /**
+   * Throws if the installed SQL is missing or older than this package needs. In NestJS, this check runs at startup, and its error is
+   * logged.
+   */
   check (): Promise<void>
   /** Closes the guard's own connections, and may be called again. NestJS does this when the application closes. */
   close (): Promise<void>

@@ -26,12 +26,14 @@ async function checkVersion (database, source) {
 }
 
 /**
- * Returns the cause of a failed call, if that is missing or old SQL, and otherwise the error itself.
+ * If a call failed because the guard's SQL is missing or too old, returns a SetupError that says so. Otherwise returns the error
+ * unchanged.
  * @type {(error: any, database: Database, source?: Source) => Promise<unknown>}
  */
 async function explainFailure (error, database, source = database.source) {
   if (!isSqlMissing(error)) return error
-  // The schema is missing. Do not query the version, which would fail in a test's transaction that this error has aborted.
+  // The schema is missing. Do not query the version: inside a test's transaction, this error has aborted the transaction, so that
+  // query would fail too.
   if (error.code === MISSING[0]) return describeSetup('no_sql', { needed: contract.guard_version, schema: database.schema })
   return checkVersion(database, source).then(() => error, (cause) => cause instanceof SetupError ? cause : error)
 }

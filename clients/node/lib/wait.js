@@ -21,7 +21,8 @@ class Waiters {
   }
 
   /**
-   * Repeats a claim while another attempt holds the key, and returns its last refusal.
+   * Repeats a claim while another attempt holds the key. Returns null if the claim succeeds, and otherwise the replay or error from
+   * the last try.
    * @param {() => Promise<Row | null>} claim @param {number} wait In seconds. @param {AbortSignal} [signal] Ends the wait early.
    */
   async repeat (claim, wait, signal) {

@@ -1,5 +1,5 @@
 'use strict'
-// Claims on the application's connections and on the guard's.
+// Tests claims that are made on the application's connections, and claims on the guard's own pool.
 
 const assert = require('node:assert/strict')
 const { describe, test } = require('node:test')
@@ -14,8 +14,8 @@ const scope = 'shop'
 const route = (t, transaction, handler) => serve(t, guard.express({ scope, transaction }), async (req, res) => res.sendStatus(await handler(req.claim) ?? 201))
 
 /**
- * Checks that a route without a transaction works after its role's password has changed. open receives a settings object, which this
- * function later changes in place.
+ * Checks that a route without a transaction works after its role's password has changed. `open` must create the application's client
+ * from the given settings object, whose password this function later changes in place.
  */
 async function checkRotation (t, open) {
   const { host, port, database } = new Client({ connectionString })

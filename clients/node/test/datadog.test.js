@@ -1,5 +1,5 @@
 'use strict'
-// Datadog's tracer, whose agent is a server of the test.
+// Tests the guard under Datadog's tracer. A local HTTP server plays the Datadog agent and collects the spans.
 
 const { once } = require('node:events')
 const { createServer } = require('node:http')
@@ -17,7 +17,7 @@ test("routes work under Datadog's tracer, and no span holds a response", { timeo
     DD_CRASHTRACKING_ENABLED: 'false',
     DD_RUNTIME_METRICS_ENABLED: 'false'
   })
-  // Otherwise it would trace the test's agent server.
+  // Turn off tracing of HTTP servers, or the tracer would trace the fake agent too.
   require('dd-trace').init({ flushInterval: 100, dbmPropagationMode: 'full', startupLogs: false }).use('http', { server: false })
   await require('./traced').checkTracer(t, () => received)
 })

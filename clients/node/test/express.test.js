@@ -1,5 +1,5 @@
 'use strict'
-// Express with the middleware that applications put around the guard.
+// Tests Express routes together with the middleware that applications put around the guard.
 
 const assert = require('node:assert/strict')
 const { test } = require('node:test')

@@ -1,5 +1,5 @@
 'use strict'
-// Which bodies count as the same request.
+// Tests which bodies count as the same request.
 
 const assert = require('node:assert/strict')
 const { test } = require('node:test')
@@ -11,7 +11,7 @@ const scope = 'shop'
 const create = (req, res) => res.sendStatus(201)
 const [REPLAY, REUSED] = ['201 replay', '422 key_reused']
 
-/** Returns a function that gives the same integers below a limit in every run. */
+/** Returns a seeded random generator: each call gives an integer below its argument, and every test run gets the same sequence. */
 function createRandom (seed) {
   return (limit) => (seed = seed * 48271 % 2147483647) % limit
 }
@@ -23,7 +23,7 @@ function createValue (random, depth = 0) {
   return [text, number, () => [null, true, false][random(3)], list, () => Object.fromEntries(list().map((item) => [text(), item]))][random(depth < 4 ? 5 : 3)]()
 }
 
-/** Writes a value with other spaces, escapes and number formats, and its names in another order. */
+/** Writes a value as JSON with random white space, escapes, number formats and property order. */
 function spell (random, value) {
   const pad = (text) => ' \n\t'.slice(random(4)) + text
   const escape = (point) => point.split('').map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`).join('')

@@ -1,5 +1,6 @@
 'use strict'
-// Tests that hand the application an open transaction as its client, and roll it back afterwards.
+// Checks support for a common test setup: the test gives the application an open transaction as its client, and rolls it back
+// afterwards.
 
 const assert = require('node:assert/strict')
 const { test } = require('node:test')

@@ -1,5 +1,5 @@
 'use strict'
-// One interface to every data layer.
+// Gives every supported data layer the same interface, so that one test can run on all of them.
 
 const { PrismaPg } = require('@prisma/adapter-pg')
 const { sql } = require('drizzle-orm')
@@ -19,7 +19,7 @@ const prisma = {
   transact: (db, work, serializable) => db.$transaction(work, serializable && { isolationLevel: 'Serializable' })
 }
 
-/** Opens a DataSource that is ready a moment later, as in an Express app that defines its routes first. */
+/** Returns a DataSource whose initialization is still running, as in an Express app that defines its routes before it connects. */
 function openTypeOrm (options, { DataSource, EntitySchema } = require('typeorm')) {
   const columns = { id: { type: 'integer', primary: true, generated: true }, orderId: { name: 'order_id', type: 'text' } }
   const db = new DataSource({ type: 'postgres', entities: [new EntitySchema({ name: 'Purchase', tableName: 'purchases', columns })], installExtensions: false, ...options })
@@ -75,7 +75,8 @@ const layers = {
   'extended prisma': { ...prisma, open: (max, settings) => openPrisma(max, settings).$extends({ query: { $allOperations: ({ args, query }) => query(args) } }) }
 }
 
-// Prisma with a subclassed adapter, whose pool the guard does not access because it does not recognize the adapter.
+// Prisma with a subclassed adapter. The guard does not recognize it, so it cannot use the adapter's pool and falls back to
+// prisma/engine.js.
 const subclassedPrisma = { ...prisma, open: (max, settings) => openPrisma(max, settings, class extends PrismaPg {}) }
 
 module.exports = { layers, openPrisma, openTypeOrm, subclassedPrisma }

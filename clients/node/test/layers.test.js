@@ -1,5 +1,5 @@
 'use strict'
-// The same handlers on every data layer.
+// Runs the same handlers on every data layer.
 
 const assert = require('node:assert/strict')
 const { after, describe, mock, test } = require('node:test')
@@ -17,7 +17,7 @@ function testLayer ({ open, close, insert, raw, transact }) {
   const db = open(10)
   after(() => close(db))
   const route = (t, handler, transaction = db) => serve(t, guard.express({ scope: 'shop', transaction }), async (req, res) => handler(req.claim, res))
-  /** Sends one request, and checks its response and its rows. */
+  /** Defines a test that sends one request, and checks the response and the number of committed rows. */
   const check = (name, summary, rows, handler) => test(name, async (t) => {
     const key = createKey()
     assert.equal(await (await route(t, handler))(key), summary)

@@ -1,5 +1,5 @@
 'use strict'
-// NestJS with the interceptors and filters that applications put around the guard.
+// Tests NestJS routes together with the interceptors and filters that applications put around the guard.
 
 const assert = require('node:assert/strict')
 const { test } = require('node:test')

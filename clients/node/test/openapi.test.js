@@ -1,5 +1,5 @@
 'use strict'
-// The document of @nestjs/swagger.
+// Tests what the guard adds to the OpenAPI document of @nestjs/swagger.
 
 const assert = require('node:assert/strict')
 const { test } = require('node:test')

@@ -1,5 +1,5 @@
 'use strict'
-// OpenTelemetry, with the options that copy each query and record its parameters.
+// Tests the guard under OpenTelemetry. The instrumentation is set to copy each query object and to record its parameters.
 
 const { test } = require('node:test')
 const { context, trace } = require('@opentelemetry/api')

@@ -1,5 +1,6 @@
 'use strict'
-// Code that was written for separate transactions, on every data layer.
+// Tests handlers that were written for independent transactions, and that the guard runs inside a single one. It covers every data
+// layer.
 
 const assert = require('node:assert/strict')
 const { describe, test } = require('node:test')

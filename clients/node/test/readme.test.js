@@ -1,5 +1,5 @@
 'use strict'
-// The README's three Express examples, with a provider whose first call takes the money and times out.
+// Runs the README's three Express examples against a fake provider, which takes the money and then times out.
 
 const assert = require('node:assert/strict')
 const { readFileSync } = require('node:fs')

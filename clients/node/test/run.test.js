@@ -1,5 +1,5 @@
 'use strict'
-// Guard.run and the option wait, beyond the shared scenarios.
+// Tests Guard.run and the `wait` option in cases that the conformance suite's shared scenarios do not cover.
 
 const assert = require('node:assert/strict')
 const { createHash } = require('node:crypto')
@@ -15,7 +15,7 @@ const guard = new Guard({ settingsFrom: admin, claimTimeout: 60 })
 const never = () => assert.fail('the function ran')
 const readKey = async (key) => (await admin.query('SELECT *, expires_at - completed_at AS ttl FROM guard.idempotency_keys WHERE key = $1', [key])).rows[0]
 
-/** Starts a job and returns a function that finishes it. That function's argument runs as the job's last step. */
+/** Starts a job and leaves it running. Returns finish(step), which makes the job run `step` and end with its result. */
 async function startJob (key, options, owner = guard) {
   const [started, finished] = [createGate(), createGate()]
   const running = owner.run('jobs', key, null, (claim) => started.open() ?? finished.then((step) => step(claim)), options)

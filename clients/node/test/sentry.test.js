@@ -1,5 +1,5 @@
 'use strict'
-// Sentry, with a transport that keeps everything in memory.
+// Tests the guard under Sentry, with a transport that keeps everything in memory.
 
 const { test } = require('node:test')
 const Sentry = require('@sentry/node')

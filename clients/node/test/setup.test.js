@@ -1,5 +1,5 @@
 'use strict'
-// Installing, starting and stopping, and setups that cannot work.
+// Tests installation, startup and shutdown, and the errors for setups that cannot work.
 
 const assert = require('node:assert/strict')
 const { execFile } = require('node:child_process')

@@ -1,5 +1,6 @@
 'use strict'
-// clients/conformance runs these tests with a DATABASE_URL whose database has the guard and the tables of its setup.sql.
+// Shared helpers. clients/conformance runs the tests with a DATABASE_URL whose database has the guard's SQL and the tables from the
+// conformance suite's setup.sql.
 
 const { spawn } = require('node:child_process')
 const { randomUUID } = require('node:crypto')

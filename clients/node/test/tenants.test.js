@@ -1,5 +1,5 @@
 'use strict'
-// Scopes with parts, and applications with one schema for each tenant.
+// Tests scopes with several parts, and applications with one schema for each tenant.
 
 const assert = require('node:assert/strict')
 const { before, test } = require('node:test')

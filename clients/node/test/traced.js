@@ -1,19 +1,20 @@
 'use strict'
-// Requests on every data layer under a tracer. A tracer patches modules as they load, so each has its own process, and loads this file last.
+// Sends requests on every data layer while a tracer is active. A tracer patches modules as they load, so each tracer's test runs in
+// its own process and loads this file last.
 
 const assert = require('node:assert/strict')
 const { layers } = require('./layers')
 const { countRows, createKey, guard, serve, waitUntil } = require('./support')
 
 const SECRET = 'secret_of_the_response'
-// The forms in which the secret could appear in a trace. Its base64 form depends on its offset, and the first and last characters
-// also depend on the surrounding text.
+// The forms in which the secret could appear in a trace. Base64 encodes it in three different ways, depending on its offset. The ends
+// of each encoding also depend on the surrounding text, so they are cut off.
 const ENCODED = [SECRET, Buffer.from(SECRET).toString('hex'), [...Buffer.from(SECRET)].join(),
   ...['', ' ', '  '].map((offset) => Buffer.from(offset + SECRET).toString('base64').slice(4, -4))]
 
 /**
- * Checks the responses, and that the guard's calls were traced without the responses' content. readExport returns all spans so
- * far as text.
+ * Checks that guarded routes work under the tracer, and that the spans include the guard's calls but no response body. readExport
+ * returns all spans so far as text.
  */
 async function checkTracer (t, readExport) {
   for (const name of ['none', 'pg', 'knex', 'drizzle', 'prisma', 'typeorm']) {

@@ -1,5 +1,5 @@
 'use strict'
-// Tests when the guard takes its connection and its snapshot, and what state its claim leaves behind.
+// Tests at what point the guard takes its connection and its snapshot, and that a claim leaves the connection in a clean state.
 
 const assert = require('node:assert/strict')
 const { describe, test } = require('node:test')

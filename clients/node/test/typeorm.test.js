@@ -1,5 +1,5 @@
 'use strict'
-// What only TypeORM has. layers.test.js and claims.test.js run the shared cases on it.
+// Tests features that only TypeORM has. layers.test.js and claims.test.js cover the cases that all data layers share.
 
 const assert = require('node:assert/strict')
 const { describe, test } = require('node:test')

@@ -10,7 +10,7 @@ class LockClaim {
   #settings
   #identity
   #session
-  /** @type {unknown[]} The first arguments of every call after enter. */
+  /** @type {unknown[]} The arguments that identify this claim. Later calls of the guard's SQL begin with them. */
   #holder = []
 
   /** @param {Settings} settings @param {Identity} identity @param {Session} session */

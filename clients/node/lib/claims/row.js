@@ -41,7 +41,8 @@ class RowClaim {
   async take () {
     const row = await this.#open().catch((error) => {
       if (error.code !== DENIED || this.caller !== this.#session) throw error
-      // Use the guard's pool: this connection may get the privileges only when the handler sets a role.
+      // The application's connection lacks permission to call the guard's SQL, perhaps because the handler gets its privileges later
+      // with SET ROLE. Claim on the guard's own pool instead.
       this.caller = this.#settings.database
       return this.#open()
     })
@@ -71,14 +72,15 @@ class RowClaim {
       if (isKeyLocked(error) || !isTransient(error)) unanswered--
       throw error
     } finally {
-      // Cancel a claim whose result was lost. Try twice, because the first try may arrive before the claim has committed.
+      // A claim that got no reply may still have committed. Cancel it, so that a retry need not wait for the lease. Try twice, because
+      // the first cancellation may arrive before the claim has committed.
       for (const delay of unanswered > 0 ? [500, 5000] : []) setTimeout(() => this.#cancel(token), delay)
     }
   }
 
   /**
-   * Cancels a claim. The call may block for as long as that claim waits for a standby. On the guard's own pool, it therefore gets a
-   * long timeout. On the application's pool it does not, so that it cannot occupy a connection for long.
+   * Cancels a claim. If that claim is still waiting for a standby, the cancellation blocks too. On the guard's own pool it therefore
+   * gets a long timeout. On the application's pool it keeps the short one, so that it does not tie up a connection.
    * @param {Buffer} token
    */
   async #cancel (token) {

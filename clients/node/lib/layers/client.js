@@ -23,7 +23,7 @@ class JoinedClient {
   #stack = []
   #hasBegun = false
 
-  /** @param {Transaction} transaction @param {boolean} forOrm The client backs the claim.tx of an ORM. */
+  /** @param {Transaction} transaction @param {boolean} forOrm True if an ORM's claim.tx sends its SQL through this client. */
   constructor (transaction, forOrm) {
     this.#transaction = transaction
     this.#session = /** @type {PgSession} */ (transaction.session)
@@ -60,8 +60,8 @@ class JoinedClient {
   }
 
   /**
-   * Translates a statement that begins or ends a transaction. A form that is not recognized reaches the database, where the seal
-   * (see seal.js) makes a commit fail.
+   * Intercepts BEGIN, COMMIT, ROLLBACK and an ORM's savepoints, and maps them to nested transactions. Returns undefined for any other
+   * statement. If a COMMIT is not recognized here, it reaches PostgreSQL and fails there (see seal.js).
    * @param {string} text
    * @returns {Promise<object> | undefined}
    */
@@ -147,8 +147,8 @@ function lendClient (transaction, forOrm = false) {
 async function borrowClient (transaction) {
   const client = lendClient(transaction)
   const connecting = /** @type {PgSession} */ (transaction.session).connect()
-  // If connecting fails, the handler cannot have written anything. Marking the transaction as used releases its key instead of
-  // leaving it in doubt.
+  // If connecting fails, the handler has written nothing, so a retry is safe. Set `used`, because after an error the guard releases
+  // the key only if the transaction was used, and otherwise leaves it in doubt.
   transaction.connecting = connecting.catch(() => { transaction.used = true })
   await connecting
   return client

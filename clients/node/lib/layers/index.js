@@ -1,5 +1,6 @@
 'use strict'
-// Recognizes the data layers by their shape, so that none of them is a dependency.
+// Recognizes the application's data layer (pg, Knex, Drizzle, Prisma or TypeORM) by its properties, so that the package need not
+// import any ORM.
 /** @import { Request } from 'express' */
 /** @import { ReadSettings } from '../pool' */
 /** @import { Layer } from '../transaction' */
@@ -67,7 +68,7 @@ function joinClient (client) {
 }
 
 /**
- * Returns the layer that the option transaction names, if any.
+ * Returns the data layer for a value of the `transaction` option: the given client's layer, the guard's own for `true`, or none.
  * @type {(option: unknown, ownLayer?: Layer) => Layer | undefined}
  */
 const joinOption = (option, ownLayer) => Object(option) === option ? joinClient(option) : option ? ownLayer : undefined

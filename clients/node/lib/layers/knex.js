@@ -1,5 +1,5 @@
 'use strict'
-// Joins a Knex instance that uses pg.
+// Makes the queries of a Knex instance that uses pg run in the guard's transaction.
 /** @import { Source } from '../connection' */
 /** @import { Layer } from '../transaction' */
 
@@ -15,7 +15,8 @@ const lent = new WeakSet()
 const pools = new WeakSet()
 
 /**
- * Identifies a Knex instance by its current pool, because its clones share that pool, and initialize() replaces it.
+ * Returns the object that identifies a Knex instance: its pool, which the instance's clones share. The pool is looked up each time,
+ * because initialize() replaces it.
  * @type {(dialect: any) => object}
  */
 const identify = (dialect) => dialect.pool ?? dialect
@@ -35,7 +36,8 @@ function lend (owner, acquire) {
 }
 
 /**
- * Also intercepts the pool itself, because a Knex clone made before the route was defined does not use the intercepted dialect.
+ * Intercepts Knex's pool, in addition to its dialect. A Knex clone that was made before the route was defined bypasses the intercepted
+ * dialect, but uses the same pool.
  * @param {any} pool
  */
 function interceptPool (pool) {

@@ -1,10 +1,10 @@
 'use strict'
-// Runs the statements of once and hold in a transaction that the application has opened.
+// Runs the SQL of once() and claim.hold() in a transaction that the application has opened.
 
 const { describeValue } = require('./index')
 
-// Checks that a transaction is open: PostgreSQL rejects a savepoint outside one. Without a transaction, a key would commit
-// without its work.
+// Checks that a transaction is open: PostgreSQL rejects a savepoint outside one. Without a transaction, the key would be committed
+// immediately, even if the work then failed.
 const PROBE = 'SAVEPOINT payonce; RELEASE payonce'
 
 /** @type {(tx: any) => (text: string, values: unknown[]) => Promise<any>} */
@@ -13,8 +13,8 @@ function findRunner (tx) {
   if (typeof tx?.raw === 'function') return (text, values) => tx.raw(text.replace(/\$\d+/g, '?'), values)
   // On a Drizzle transaction, `query` is an object and not a function.
   const client = typeof tx?.query === 'function' ? tx : tx?.session?.client
-  // Reject Sequelize (it has getQueryInterface): its query takes options in place of the values, and ignores the caller's
-  // transaction.
+  // Reject Sequelize, which is recognized by getQueryInterface. Its query() takes options instead of values, and would not run in the
+  // caller's transaction.
   if (typeof client?.query === 'function' && !client.getQueryInterface) return (text, values) => client.query(text, values)
   throw new TypeError(`expected a transaction of pg, Knex, Prisma, Drizzle or TypeORM, but got ${describeValue(tx)}`)
 }

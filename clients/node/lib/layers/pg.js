@@ -1,5 +1,5 @@
 'use strict'
-// Joins a pg.Pool, and Drizzle on top of one.
+// Makes the queries of a pg.Pool, or of Drizzle on such a pool, run in the guard's transaction.
 /** @import { Pool, PoolClient } from 'pg' */
 /** @import { Source } from '../connection' */
 /** @import { Layer } from '../transaction' */
@@ -16,8 +16,8 @@ const sources = new WeakMap()
 const isPool = (value) => typeof value?.totalCount === 'number' && typeof value.connect === 'function'
 
 /**
- * Makes pool.connect return the running handler's transaction instead of a new connection. That also covers pool.query, which
- * calls it.
+ * Inside a guarded handler, makes pool.connect return a client for the handler's transaction instead of a new connection. That also
+ * covers pool.query, which calls pool.connect.
  * @param {Pool} pool
  */
 function interceptPool (pool) {

@@ -58,8 +58,8 @@ function interceptKnex (dialect) {
 }
 
 /**
- * A Prisma session for databases other than PostgreSQL. They accept one statement at a time, and the guard cannot block a handler's
- * COMMIT there (see seal.js).
+ * A Prisma session for databases other than PostgreSQL. Those databases accept only one statement per call. They also have no
+ * equivalent of the statement that blocks a handler's COMMIT (see seal.js), so seal() does nothing.
  */
 class PortablePrismaSession extends PrismaSession {
   /** @param {string | null} savepoint */

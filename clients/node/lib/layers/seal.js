@@ -1,6 +1,7 @@
 'use strict'
-// Decides when to seal a transaction. The seal is a statement that makes a COMMIT sent by the handler fail. It also takes the
-// transaction's snapshot, so it is sent only before the first statement that needs it, which most handlers never send.
+// Decides when to seal a transaction. The seal is a statement that makes a COMMIT sent by the handler fail. Sealing also takes the
+// transaction's snapshot, so the guard delays it until the handler sends a statement that may end the transaction or set a savepoint.
+// Most handlers never do.
 
 // Matches a command that ends a transaction, at the start of the text or after a semicolon or a comment. A false match only costs
 // extra round trips.

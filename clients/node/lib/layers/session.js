@@ -22,15 +22,15 @@ const RELEASE = nameStatement('RELEASE payonce_handler')
 const UNDO = nameStatement('ROLLBACK TO payonce_handler')
 const SEAL = nameStatement(contract.statements.seal)
 const UNSEAL = nameStatement(contract.statements.unseal)
-// Fails in an aborted transaction. COMMIT alone would silently roll such a transaction back.
+// Sent before COMMIT, so that an aborted transaction causes an error. COMMIT alone would silently roll it back.
 const CHECK = nameStatement('SELECT WHERE false')
 const FIND_SEAL = 'MOVE 0 IN payonce_transaction'
 const LOWER_LEVEL = /^\s*set\s+transaction\b[^;]*\b(?:(repeatable)|(?:un)?committed)\b/i
 // How long a running handler waits for a free connection, in milliseconds. It is long, because the handler may already have
 // called a provider, so a delay is better than a failure.
 const HANDLER_PATIENCE = 60000
-// If the handler has sent no statement after this many milliseconds, its connection is released, because it may be in a slow call
-// to a provider.
+// The transaction begins with the claim. If the handler sends no statement within this many milliseconds, the guard rolls it back and
+// frees the connection, because the handler may be in a slow call to a provider.
 const EARLY_BEGIN = 5
 
 const isUnderTest = () => process.env.NODE_ENV === 'test' || Boolean(process.env.NODE_TEST_CONTEXT)
@@ -49,7 +49,10 @@ class PgSession {
   #beginning
   /** @type {Connection | undefined} */
   #connection
-  /** The request's async context. Connections are acquired in it, because a pool may set them up for the request's tenant. */
+  /**
+   * The request's async context. Connections are acquired inside this context, because the application's pool may read the request's
+   * tenant from it.
+   */
   #context = new AsyncResource('payonce')
   #claimDeadline = 0
   #patience
@@ -89,8 +92,8 @@ class PgSession {
   }
 
   /**
-   * Runs work outside any transaction of the session, retrying on another connection if necessary, and keeps the connection
-   * afterwards.
+   * Runs work on a connection before the session's transaction has begun, or after it has ended. After a transient error, it retries
+   * on another connection. The session keeps the connection afterwards.
    * @template T
    * @param {(connection: Connection, deadline: number) => Promise<T>} work
    */
@@ -147,12 +150,12 @@ class PgSession {
     this.#patience = Math.max(HANDLER_PATIENCE, this.#patience)
     if (this.#eager) await this.#begin(true)
     else if (!this.#early) this.#release()
-    // On a busy event loop, the timer can fire before a statement that is ready to be sent, so setImmediate gives that statement
-    // one more turn.
+    // On a busy event loop, the timer can fire just before the handler sends its first statement. setImmediate gives the handler one
+    // more turn of the loop.
     else this.#timer = setTimeout(setImmediate, EARLY_BEGIN, () => this.#early && this.#enqueue(() => this.#await(this.#undoEarlyBegin())).catch(() => {}))
   }
 
-  /** Cancels the timer of the early BEGIN, and returns whether the handler had not used the transaction yet. */
+  /** Cancels the timer that would roll back an unused transaction. Returns true if the transaction was still unused. */
   #takeEarlyBegin () {
     const early = this.#early
     clearTimeout(this.#timer)
@@ -177,15 +180,15 @@ class PgSession {
     this.#sealed = seal
   }
 
-  /** Takes the connection that the handler has asked its pool for. */
+  /** Called when the handler asks its pool for a connection. Makes sure that the session has one. */
   async connect () {
     this.#borrowed = true
     if (!this.#connection) await this.#enqueue(async () => this.#connection ?? this.#await(this.#use(async () => {})))
   }
 
   /**
-   * Waits for a connection. If connecting fails, one of the handler's statements is lost. Its later statements must not commit
-   * without that one, so they are rejected.
+   * Waits for a connection. If connecting fails, the statement that needed it has not run. The handler's later statements are then
+   * rejected, so that its work cannot commit with that statement missing.
    * @param {Promise<unknown>} connecting
    */
   #await (connecting) {
@@ -239,8 +242,8 @@ class PgSession {
   }
 
   /**
-   * Whether the statement would lower the isolation level. The lower level would also apply to the rest of the request, so the
-   * caller seals the transaction first, and PostgreSQL then refuses the change.
+   * Whether the statement would lower the isolation level. That must not happen, because the lower level would apply to the rest of
+   * the request. The caller then seals the transaction first, which takes its snapshot, so that PostgreSQL refuses the change.
    * @param {string} text
    */
   async #lowersLevel (text) {
@@ -254,8 +257,8 @@ class PgSession {
   }
 
   /**
-   * Rolls back to a savepoint. Without a savepoint, the whole transaction restarts with the next statement, because a retry needs
-   * a new snapshot.
+   * Rolls back to a savepoint. If savepoint is null, it rolls back the whole transaction, and the next statement begins a new one. A
+   * handler that retries after a serialization failure thus gets a new snapshot.
    * @param {string | null} savepoint
    */
   rollBackTo (savepoint) {
@@ -270,8 +273,8 @@ class PgSession {
   }
 
   /**
-   * Handles an application that ends the guard's transaction itself: its writes are rolled back, and later statements are
-   * rejected.
+   * Called when the application sends COMMIT or ROLLBACK for the guard's transaction itself. Rolls its writes back, and rejects its
+   * later statements.
    */
   forfeit () {
     return this.#enqueue(async () => {

@@ -1,5 +1,6 @@
 'use strict'
-// Joins a TypeORM DataSource. Its repositories, entity managers and query runners all take their connections from one pg.Pool.
+// Makes the queries of a TypeORM DataSource run in the guard's transaction. Its repositories, entity managers and query runners all
+// take their connections from one pg.Pool.
 /** @import { Pool, PoolClient } from 'pg' */
 /** @import { Source } from '../connection' */
 /** @import { Layer } from '../transaction' */
@@ -20,8 +21,8 @@ const runners = new WeakMap()
 const isDataSource = (value) => value?.['@instanceof'] === Symbol.for('DataSource')
 
 /**
- * Looks the pool up on each use, because it exists only after the DataSource is initialized, which may be after the routes are
- * defined.
+ * Returns the pool of the primary database. Do not cache it: the pool exists only after the DataSource is initialized, which may
+ * happen after the routes are defined.
  * @type {(dataSource: any) => Pool}
  */
 function findMaster ({ driver }) {
@@ -45,8 +46,8 @@ function interceptReplicas (driver) {
 const belongsToTest = (dataSource, runner) => runner.isTransactionActive || runner === dataSource.manager.queryRunner
 
 /**
- * Gets connections through a TypeORM query runner, because that is where a test keeps its transaction, and where an application
- * sets its tenant's search path.
+ * Gets connections through a TypeORM query runner instead of directly from the pool. A test keeps its open transaction in a query
+ * runner, and an application with tenants sets the search path through one.
  * @type {(dataSource: any) => Source}
  */
 const describeDataSource = (dataSource) => ({
@@ -92,8 +93,8 @@ function joinTypeOrm (dataSource) {
     open: (timeout) => PgSession.open(source, timeout, begin),
     async join (session) {
       const transaction = new Transaction(session, findMaster(dataSource))
-      // The statements of a test's query runner bypass the pool, so the guard does not see them. If such a runner has the
-      // transaction, assume that the handler uses it.
+      // The statements of a test's query runner bypass the pool, so the guard does not see them. If the connection came from a runner
+      // with an open transaction, assume that the handler uses it.
       transaction.used = runners.get(/** @type {any} */ (session).client).isTransactionActive
       transaction.tx = createManager(dataSource, transaction)
       return transaction

@@ -1,1 +1,4 @@
-"""FastAPI and Starlette. A request passes through guard, exchange and endpoint, and then to an attempt of the core."""
+"""Support for FastAPI and Starlette.
+
+A request passes through guard.py, exchange.py and endpoint.py, and then reaches an Attempt from _core.
+"""

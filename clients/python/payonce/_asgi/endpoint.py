@@ -37,7 +37,10 @@ class _Join:
 
 
 def join(get_session: Callable[[Request], Any]) -> Any:
-    """For transaction=: joins the SQLAlchemy session that a function of the request returns, such as one that middleware opened."""
+    """Returns a value for transaction= that makes the guard use an existing SQLAlchemy session.
+
+    get_session takes the request and returns the session, for example one that middleware has opened.
+    """
     return _Join(get_session)
 
 
@@ -60,7 +63,7 @@ def _is_routed(args: Sequence[Any], context: object) -> bool:
 
 
 class Endpoint:
-    """Wraps one guarded handler. The argument guard is the key under which each request's Exchange is found."""
+    """Wraps one guarded handler. The argument guard is used only to look up the request's Exchange in the ASGI scope."""
 
     def __init__(self, guard: object, handler: Handler, scope: list[Any], transaction: Any, options: Options) -> None:
         check_handler(handler)
@@ -71,12 +74,12 @@ class Endpoint:
         self._scope, self._transaction, self._options = scope, transaction, options
         self._signature = read_signature(handler)
         self._claims = [name for name, parameter in self._signature.parameters.items() if parameter.annotation is Claim]
-        self._injected: dict[str, str] = {}  # the parameter that has the value of each dependency
+        self._injected: dict[str, str] = {}  # maps each option that is a dependency to the parameter with its value
         self._has_checked_tasks = False
         self.is_threaded = self._is_joined and not self._is_async
-        """True for a `def` handler that joins a session.
+        """True for a `def` handler whose transaction is the application's SQLAlchemy session.
 
-        FastAPI must apply its response model in a worker thread, because loading an attribute may wait for a connection.
+        FastAPI must then serialize the result in a worker thread, because reading an ORM attribute may block on a database connection.
         """
         self.function = self._build_function()
         if find_spec("fastapi"):
@@ -179,7 +182,7 @@ class Endpoint:
         return join_session(session, is_dependency)
 
     def _call_directly(self, args: Sequence[Any], kwargs: dict[str, Any], context: dict[str, Any]) -> Any:
-        """Returns what the handler returns, which is a coroutine if it is asynchronous."""
+        """Runs the handler for a test that calls it directly. For an async handler, it returns a coroutine."""
         handler, transaction = self._handler, self._transaction
         if not switch.is_on:
             raise RuntimeError(f"{handler.__name__} is guarded, but was called directly instead of through its app; {switch.HINT}")

@@ -1,4 +1,4 @@
-"""Records the response to an unhandled exception, which Starlette makes outside all middleware."""
+"""Records the response to an unhandled exception. Starlette builds that response outside all middleware, including the guard's."""
 
 from starlette.applications import Starlette
 from starlette.middleware import Middleware
@@ -14,7 +14,7 @@ class ErrorWatch:
     def __init__(self, send: Send) -> None:
         self.is_watching = True
         self.exchanges: list[Exchange] = []
-        """The exchanges whose exception is on its way to the error handler."""
+        """The exchanges whose handler has raised, and which are waiting for Starlette's error response."""
         self._send = send
 
     async def send(self, message: Message) -> None:
@@ -42,13 +42,13 @@ class _WatchedStack:
 
 
 def watch_errors(app: Starlette) -> None:
-    """Puts the watch around the app's whole middleware stack."""
+    """Wraps the app's whole middleware stack, so that each request gets an ErrorWatch."""
     build_plain_stack = app.build_middleware_stack
 
     def build_stack() -> ASGIApp:
         stack = build_plain_stack()
-        # If instrumentation has wrapped this function, it expects Starlette's own stack. add_watch_later then adds the watch on the first
-        # ASGI call.
+        # If a tracing library has wrapped build_middleware_stack, it expects to get Starlette's own stack, so return that unchanged.
+        # add_watch_later then wraps the stack on the first ASGI call.
         return _WatchedStack(stack) if app.build_middleware_stack is build_stack else stack
 
     def add_watch_later(app: ASGIApp) -> ASGIApp:

@@ -34,7 +34,10 @@ class Exchange:
         self.attempt: Attempt | None = None
         self.tasks: PostponedTasks | None = None
         self.responds_early = False
-        """True if the response must be stored before dependencies with yield close, because the transaction uses their session."""
+        """True if the transaction uses the application's session.
+
+        The response must then be stored before FastAPI closes the dependencies with yield, which may own that session.
+        """
         self._scope, self._receive, self._send, self._limit, self._engine = scope, receive, send, limit, engine
         self._body = bytearray()
         self._has_body = self._disconnected = self._has_given_up = self._has_sent_response = False
@@ -93,9 +96,10 @@ class Exchange:
         return None
 
     def _count_places(self, attempt: Attempt, request: Request) -> int | None:
-        """Returns how many duplicates may wait if each holds a thread or a connection, and otherwise None.
+        """Returns the limit on waiting duplicates, or None if a waiting duplicate holds neither a thread nor a connection.
 
-        The guard sees only a session that it joins. It assumes that a dependency or middleware may hold a connection in another session.
+        The guard can inspect only the session that it uses for the route's transaction. If a dependency or middleware may have opened
+        another session, it assumes that this session holds a connection.
         """
         places = [attempt.count_places(), None if is_in_loop() else count_share(drive(run_in_loop(count_threads())))]
         dependant = getattr(request.scope.get("route"), "dependant", None)
@@ -123,7 +127,7 @@ class Exchange:
     def _give_answer(self, answer: http.Response) -> Response:
         """Converts a replay or a refusal into the response for the endpoint to return.
 
-        It also keeps the original, which the client gets even if the application's decorators change the returned response.
+        It also saves the original. The client gets that, even if the application's decorators change the returned response.
         """
         self._answer = answer
         return _to_starlette(answer)
@@ -181,7 +185,7 @@ class Exchange:
         return bytes(self._body)
 
     async def receive_body(self, limit: int) -> None:
-        """Waits for the body, or for more than limit bytes of it. The app can still read it."""
+        """Receives the body, and stops early once it exceeds limit. The app can still read the body afterwards."""
         while not (self._has_body or self._disconnected) and len(self._body) <= limit:
             self._unread.append(await run_in_loop(self._record()))
 
@@ -212,7 +216,7 @@ class Exchange:
         is_watched = False
         try:
             if gate:
-                await self.receive_body(self._limit)  # before taking the semaphore, which slow clients could otherwise exhaust
+                await self.receive_body(self._limit)  # read the body first, so that a slow client does not hold the semaphore
             async with gate or nullcontext():
                 await app(self._scope, self._deliver, send)
             if self._has_response() and not self._answer:
@@ -258,7 +262,7 @@ class Exchange:
             await self._respond(send)
 
     async def give_up(self) -> None:
-        """Ends an attempt that made no complete response."""
+        """Ends the attempt as failed if it is still open, which means that the app has produced no complete response."""
         self._has_given_up = True
         if self.attempt:
             self.attempt.leave_handler(raised=True)
@@ -305,7 +309,7 @@ class Exchange:
 
 
 async def call_with_request(function: Any, request: Request) -> Any:
-    """Resolves a constant, or a synchronous or asynchronous function of the request."""
+    """Calls function with the request, and awaits the result if needed. A value that is not callable is returned as it is."""
 
     async def call() -> Any:
         value = function(request)

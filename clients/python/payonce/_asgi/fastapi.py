@@ -15,13 +15,16 @@ from .routes import list_own_routes
 def build_signature(
     signature: Signature, claims: list[str], dependencies: dict[str, Any], options: Options, is_transactional: bool,
 ) -> tuple[Signature, dict[str, str]]:
-    """Replaces the handler's Claim parameters with what the guard needs. Also returns the parameter's name for each dependency."""
+    """Returns the signature that FastAPI should see: without the Claim parameters, and with the guard's dependencies added.
+
+    The second result maps each key of dependencies to the name of the parameter that receives its value.
+    """
 
     async def collect(**values: Any) -> dict[str, Any]:
         return values
 
     async def collect_and_watch(**values: Any) -> AsyncIterator[dict[str, Any]]:
-        """Rolls back before other dependencies and error handlers see an exception, even if the response model raised it."""
+        """On an exception, rolls back before other dependencies and error handlers run. That includes errors from the response model."""
         try:
             yield values
         except Exception:
@@ -30,14 +33,15 @@ def build_signature(
             raise
 
     needs = [_declare("request", Request), _declare("tasks", BackgroundTasks)]
-    if not options.key:  # it is declared optional so that the guard reports its absence, with 400
+    if not options.key:  # declare the header as optional, so that a missing key gets the guard's 400 instead of FastAPI's 422
         needs.append(_declare("idempotency_key", str, Header(None, alias=HEADER, description=describe_key(options))))
     collector = collect_and_watch if is_transactional else collect
     vars(collector)["__signature__"] = Signature(needs)
     parameters = [parameter for name, parameter in signature.parameters.items() if name not in claims]
     names = {}
     for role, dependency in dependencies.items():
-        # FastAPI walks through a dependency's whole tree each time that it is declared, even if its value is cached.
+        # Reuse the handler's own parameter if it declares the same dependency. FastAPI walks a dependency's whole tree for each
+        # declaration, even if the value is cached.
         declared = next((parameter for parameter in parameters if _declares(parameter, dependency)), None)
         if not declared:
             parameters.append(declared := _declare("payonce_" + role, Any, dependency))

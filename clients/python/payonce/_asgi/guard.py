@@ -64,7 +64,7 @@ class Guard(jobs.Guard):
         _describe_in_openapi(app)
 
     async def _check_at_startup(self) -> None:
-        """Only logs a setup problem, because an application may start before its database is up or migrated."""
+        """Logs setup problems. They are not fatal, because an application may start before its database is up or migrated."""
         database = self._database
         if not (self._is_checked or switch.is_on or (database.supplied and not database.supplied.is_open())):
             self._is_checked = True
@@ -72,7 +72,7 @@ class Guard(jobs.Guard):
                 log.error("%s", problem)
 
     def _serve(self, app: ASGIApp, threaded: list[re.Pattern[str]], scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
-        """Handles one ASGI call. It is a plain function, because each nested coroutine costs time whenever the request resumes."""
+        """Handles one ASGI call. It is not async, because each extra coroutine layer costs time whenever the request resumes."""
         if scope["type"] == "lifespan":
             send = call_before(call_before(send, "lifespan.shutdown.", self.close), "lifespan.startup.complete", self._check_at_startup)
         if scope["type"] != "http" or scope["method"] in SAFE_METHODS:
@@ -90,11 +90,12 @@ class Guard(jobs.Guard):
     ) -> Callable[[Handler], Handler]:
         """Guards a handler. A parameter annotated with Claim receives the claim.
 
-        scope identifies the caller: Depends(...), a function of the request or a constant, or a tuple such as (tenant, user).
-        transaction commits the handler's writes together with the response. Depends(get_db) or payonce.join(...) joins the
-        application's SQLAlchemy session. True, or a function whose context manager commits on exit, opens claim.tx.
-        durable_claim always commits the claim as a row. recovers implies it. Otherwise the guard holds the key with a lock in two cases:
-        inside a test's transaction, and when a transaction above READ COMMITTED is already open.
+        scope identifies the caller. It is Depends(...), a function of the request, a constant, or a tuple of these, such as (tenant, user).
+        transaction commits the handler's writes together with the response. Pass Depends(get_db) or payonce.join(...) to use the
+        application's SQLAlchemy session. To get a new transaction as claim.tx, pass True or a function such as Session.begin, which
+        returns a context manager that commits on exit.
+        durable_claim makes the guard always commit the claim as a row, as recovers also does. Without either option, the guard uses a
+        lock instead in two cases: inside a test's transaction, and when a transaction above READ COMMITTED is already open.
         key replaces the Idempotency-Key header: Depends(...) or a function of the request that returns the key or None.
         optional lets a request without a key run unguarded.
         classify decides whether a response is a success or a failure, for APIs whose status does not show that.
@@ -113,7 +114,8 @@ class Guard(jobs.Guard):
         self._limit = max(self._limit, limit)
         if key or joins_session(transaction):
             self._limit_without_header = max(self._limit_without_header, limit)
-        # These add listeners, which is not safe while other threads use SQLAlchemy.
+        # Load the SQLAlchemy support here, at startup. Loading it registers event listeners, which is not safe while other threads use
+        # SQLAlchemy.
         if joins_session(transaction):
             load_session_transaction()
         elif callable(transaction) and "sqlalchemy" in sys.modules:

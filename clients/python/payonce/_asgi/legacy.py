@@ -17,7 +17,9 @@ from .routes import has_yield
 
 
 class IdempotencyGuard:
-    """Guards every unsafe request, before dependencies run. Prefer Guard, which runs after authentication.
+    """Guards every request except GET, HEAD, OPTIONS and TRACE.
+
+    It runs before FastAPI's dependencies, and so before any authentication that they do. Prefer Guard, which runs after them.
 
     Unlike Guard, it leaves a request unguarded if its scope is None, and stores a 408 response for replay.
     """

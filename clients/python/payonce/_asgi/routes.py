@@ -16,7 +16,7 @@ _thread_gate: RunVar[asyncio.Semaphore] = RunVar("payonce_thread_gate")
 
 def list_own_routes(router: Any) -> Iterator[Any]:
     """Yields the routes of a router and its included routers."""
-    # Since 0.137, FastAPI does not copy the routes of an included router.
+    # From version 0.137, FastAPI does not copy an included router's routes into its parent, so iter_route_contexts must list them.
     expand = getattr(import_module("fastapi.routing"), "iter_route_contexts", iter) if find_spec("fastapi") else iter
     yield from expand(getattr(router, "routes", None) or ())
 
@@ -29,7 +29,7 @@ def list_routes(router: Any) -> Iterator[Any]:
 
 
 def match_path_end(route: Any) -> re.Pattern[str]:
-    """Matches a route's path after any mount point or root path."""
+    """Returns a pattern for the route's path that allows any prefix, such as a mount point or a root path."""
     return re.compile(route.path_regex.pattern.removeprefix("^"))
 
 

@@ -46,7 +46,7 @@ class DirectCall:
         return result
 
     async def _step(self, work: Coroutine[Any, Any, T]) -> T:
-        """Synchronous work stays in the test's thread, as SQLite demands, even if the test is asynchronous."""
+        """Runs one step. With a synchronous session, the step stays in the test's thread even in an async test, as SQLite requires."""
         return drive(work) if self._blocks else await work
 
     async def _begin(self) -> Claim:

@@ -1,7 +1,8 @@
 """Runs a handler's background tasks after its response has been stored and sent.
 
-FastAPI would run them before its dependencies with yield close. Such a dependency may commit the handler's rows, so the response can be
-stored only afterwards. In FastAPI's order, a task that fails, or a crash during a task, would therefore lose the response.
+By default, FastAPI runs the tasks first, and then closes the dependencies with yield. Such a dependency may commit the handler's rows, so
+the guard can store the response only after it has closed. In FastAPI's order, a failing task or a crash during a task would lose the
+response.
 """
 
 import asyncio
@@ -15,7 +16,7 @@ from starlette.requests import Request
 
 
 class PostponedTasks:
-    """The tasks keep the handler's context variables, and find the request's uploads still open."""
+    """Background tasks that run after the request. They still see the handler's context variables and its open uploaded files."""
 
     def __init__(self, tasks: Sequence[BackgroundTask], uploads: Sequence[UploadFile]) -> None:
         self._tasks, self._uploads, self._context = list(tasks), uploads, contextvars.copy_context()
@@ -30,7 +31,7 @@ class PostponedTasks:
         await self._context.run(asyncio.create_task, run_each())
 
     def discard(self) -> None:
-        """Call this when the client gets another response than the handler's, because the handler's work may not have committed."""
+        """Drops the tasks. Used when the guard replaces the handler's response, because the handler's work may not have committed."""
         self._tasks = []
 
     def close_uploads(self) -> None:

@@ -1,1 +1,1 @@
-"""The code that all frameworks share. The module attempt handles one request, and the module key makes its calls to PostgreSQL."""
+"""The code that all frameworks share. attempt.py handles one request, and key.py makes that request's calls to PostgreSQL."""

@@ -1,4 +1,4 @@
-"""One attempt at a request, from its claim to its stored response. PostgreSQL makes the decisions."""
+"""One attempt at a request, from its claim to its stored response. The guard's SQL decides what happens to the key."""
 
 import inspect
 import json
@@ -24,7 +24,7 @@ from .wait import Waiters
 
 _ERROR = Response(500, {}, b"")
 enclosing: ContextVar["Attempt | None"] = ContextVar("payonce_enclosing", default=None)
-"""The attempt in whose transaction the running handler or job works."""
+"""The attempt whose transaction the running handler or job is using, if any."""
 
 
 @dataclass(frozen=True)
@@ -44,7 +44,7 @@ class Options:
     wait: float = 0
     waiters: Waiters = field(default_factory=Waiters)
     reported: set[str] = field(default_factory=set)
-    """The handlers whose unused transaction has been logged."""
+    """The names of the handlers for which the warning about an unused transaction has been logged."""
 
     def __post_init__(self) -> None:
         if not (0 < self.lease <= 86400 and self.lease <= self.ttl <= 3650 * 86400):
@@ -65,7 +65,10 @@ class Options:
 
 
 class Attempt:
-    """Call a begin method, run the handler, and call finish. Without a key, it only commits or rolls back the transaction."""
+    """One attempt at a request. Call one of the begin methods, run the handler, and then call finish.
+
+    For a request without a key, it only commits or rolls back the transaction.
+    """
 
     def __init__(self, options: Options, transaction: Transaction | None, handler_name: str = "") -> None:
         self.claim = Claim(recovered=False)
@@ -78,7 +81,7 @@ class Attempt:
         self._options, self._handler_name, self._accept_encoding = options, handler_name, ""
 
     async def run(self, step: Work[T]) -> T:
-        """Runs one of the steps below. If the data layer is blocking, the whole step runs in one worker thread."""
+        """Runs a coroutine such as begin(). If the data layer is blocking, the whole step runs in one worker thread."""
         if self.transaction and is_in_loop() and self.transaction.is_blocking():
             return await run_in_thread(drive, step)
         return await step
@@ -87,7 +90,10 @@ class Attempt:
         return self.transaction.count_places() if self.transaction else None
 
     async def begin(self, parts: Sequence[str], name: str, request: Request) -> Response | None:
-        """Claims the key, or returns what to send instead of running the handler. parts form the scope. It may be called again."""
+        """Claims the key, or returns what to send instead of running the handler.
+
+        parts are the parts of the scope, and name is the key. A duplicate that waits calls this method repeatedly.
+        """
         claim, transaction, self._accept_encoding = self.claim, self.transaction, request.accept_encoding
         key = Key(self._options, scope := join_scope(parts), name, request, bool(transaction))
         try:
@@ -109,7 +115,10 @@ class Attempt:
         return await self._start_transaction()
 
     async def begin_stand_in(self, key: object) -> Response | None:
-        """Begins under the stand-in, like a request without a key. claim.key is still set wherever the real guard would have a key."""
+        """Begins an attempt while a test has replaced the guard with the stand-in.
+
+        Nothing is claimed, as for a request without a key. But claim.key is still set whenever the real guard would have a key.
+        """
         refusal = await self.begin_unguarded()
         self.claim.key = str(key or ("" if self._options.optional else uuid.uuid4()))
         return refusal
@@ -199,8 +208,8 @@ class Attempt:
     def _looks_successful(self, response: Response, result: str) -> bool:
         """Reports whether the response to an exception looks like a success.
 
-        Raising a redirect is a normal way to end a handler. It is a misleading success only if the route has a transaction, because the
-        exception rolls that transaction back.
+        Raising a redirect is a normal way to end a handler, so a 3xx status usually does not count. It counts if the route has a
+        transaction: the exception has rolled that back, so the redirect would report work that was not committed.
         """
         return result == "success" or (result == "by_status" and response.status < (400 if self.transaction else 300))
 
@@ -226,8 +235,9 @@ class Attempt:
             return None
         if ending is Ending.NEEDLESS:
             return await self._record(key, response, result, "none")
-        # If the commit succeeded after all, either call below returns "completed". If it did not, the key is released only when
-        # the handler's work was in the transaction, and is otherwise left in doubt.
+        # The commit was not confirmed, so record the response separately. If the commit did succeed, either call below finds the key
+        # completed. If it failed, the first call releases the key, because all the work was rolled back. The second call is for a handler
+        # that may have written outside the transaction, and leaves the key in doubt.
         if transaction.was_used() and not transaction.was_bypassed:
             return await self._record(key, response, result, "ended")
         return await self._record(key, _ERROR, "unknown", "none", ("completed",))

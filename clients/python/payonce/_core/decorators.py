@@ -17,7 +17,7 @@ def name_handler(handler: Handler) -> str:
 def read_signature(handler: Handler) -> inspect.Signature:
     """Returns the handler's signature with its string annotations evaluated.
 
-    An annotation whose names exist only for a type checker becomes Any, which FastAPI accepts too.
+    An annotation that names something imported only under TYPE_CHECKING cannot be evaluated. It becomes Any, which FastAPI accepts.
     """
     signature, inner = inspect.signature(handler), inspect.unwrap(handler)
     names = getattr(inspect.unwrap(getattr(inner, "func", inner)), "__globals__", None) or getattr(inner.__call__, "__globals__", {})

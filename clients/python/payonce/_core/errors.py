@@ -30,7 +30,7 @@ def require_postgresql(vendor: str) -> None:
 
 
 def is_named(error: BaseException, *names: str) -> bool:
-    """Matches classes by name, because each driver is optional."""
+    """Reports whether the error's class or a base class has one of these names. Names are used because a driver may not be installed."""
     return any(kind.__name__ in names for kind in type(error).__mro__)
 
 
@@ -60,9 +60,9 @@ def is_transient(error: BaseException) -> bool:
 
 
 def is_key_locked(error: Any) -> bool:
-    """Reports whether this is a lock timeout on the key's row, not on the table.
+    """Reports whether the error is a timeout while waiting for the lock on the key's row.
 
-    Only the error for a row has a tuple ID in its context.
+    A timeout on a table lock has the same SQLSTATE, but only a row lock has a tuple ID such as (0,1) in the error's context.
     """
     if get_sqlstate(error) != "55P03":
         return False

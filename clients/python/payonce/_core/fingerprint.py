@@ -23,9 +23,10 @@ _BOUNDARY = re.compile(r'multipart/.*;\s*boundary=(?:"([^"]+)"|([^;\s]+))', re.I
 
 
 def hash_body(body: bytes, content_type: str, form: bytes | None) -> tuple[bytes, bytes]:
-    """Returns the hash to store, and a second hash that matches keys stored under an earlier fingerprint.
+    """Returns the hash to store, and a second hash that the guard also accepts.
 
-    If form is given, it is hashed instead of the body.
+    form is the result of the route's fingerprint option. If it is given, it is hashed instead of the body. The second hash ignores it, so
+    that a key stored before that option was added still matches its retry.
     """
     found = _BOUNDARY.match(content_type)  # remove the multipart boundary, which changes on a retry
     raw = hashlib.sha256(body.replace(b"--" + (found[1] or found[2]).encode("latin-1"), b"--") if found else body).digest()
@@ -37,7 +38,7 @@ def hash_body(body: bytes, content_type: str, form: bytes | None) -> tuple[bytes
 def canonicalize_json(body: bytes) -> bytes | None:
     """Returns the canonical form of RFC 8785, or None if parsers may read the body differently.
 
-    Two different amounts must never get the same form.
+    For example, parsers round long numbers, so two requests with different amounts could otherwise get the same canonical form.
     """
     try:
         value = json.loads(
@@ -80,7 +81,7 @@ _write_exact_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, sort_k
 
 
 def _write_number(number: float) -> str:
-    """Writes the shortest digits as ECMAScript does, which uses an exponent in fewer cases than Python."""
+    """Formats a number as JavaScript does, which RFC 8785 requires. JavaScript uses an exponent in fewer cases than Python."""
     text = repr(number)
     if "e" not in text:
         return text.removesuffix(".0") if number else "0"
@@ -102,7 +103,7 @@ def serialize_fingerprint(value: object) -> bytes | None:
 
 
 def hash_arguments(arguments: object) -> bytes:
-    """Hashes a job's arguments as the fingerprint "json" hashes a body. It rejects values that JSON cannot hold exactly."""
+    """Hashes a job's arguments as canonical JSON, like fingerprint="json". It rejects values that JSON cannot hold exactly."""
     try:
         text = _write_exact_json(_to_json(arguments, _normalize)).encode()
     except (TypeError, ValueError, RecursionError) as error:

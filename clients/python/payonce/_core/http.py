@@ -14,7 +14,8 @@ from .contract import CONTRACT
 from .errors import log
 
 SAFE_METHODS = ("GET", "HEAD", "OPTIONS", "TRACE")
-# What a key or fingerprint function raises when the body lacks the expected shape. Other exceptions are the framework's to handle.
+# A key or fingerprint function raises these exceptions when the body does not have the expected shape. Other exceptions are passed on to
+# the framework.
 _BODY_ERRORS = (ValueError, LookupError, TypeError, AttributeError)
 # Matches the comma between two cookies, but not the comma in an Expires date, which is not followed by a cookie's name.
 _COOKIE_SEPARATOR = re.compile(r", (?=[^\s;,=]+=)")
@@ -39,7 +40,7 @@ class Response:
         return json.loads(_decompress(self.body) if is_compressed else self.body)
 
     def list_headers(self) -> list[tuple[str, str]]:
-        """Returns the headers as they are sent, with one for each cookie."""
+        """Returns the headers to send, with a separate Set-Cookie header for each cookie."""
         return [
             (name, line) for name, value in self.headers.items()
             for line in (_COOKIE_SEPARATOR.split(value) if name.lower() == "set-cookie" else [value])
@@ -61,7 +62,7 @@ class Request:
 
     target: str
     hashes: tuple[bytes, bytes | None]
-    """The hash of the body, and a second hash that matches keys stored under an earlier fingerprint."""
+    """The hash of the body, and a second hash for keys that were stored before the route got its fingerprint option."""
     accept_encoding: str
 
 
@@ -82,7 +83,7 @@ def build_problem(name: str, cause: Exception | None = None) -> Problem:
 
 
 def build_response(row: Row, accept_encoding: str) -> Response:
-    """Maps an outcome to its replay or problem."""
+    """Converts a result row of the guard's SQL into a replay or an error response."""
     outcome, status, headers, body = row[:4]
     if outcome == "other_schema":
         log.error(CONTRACT["messages"]["other_schema"])

@@ -24,7 +24,7 @@ Fetch = Callable[[Call], Awaitable[Row]]
 _CANCEL_TIMEOUT = 60.0
 _MAX_EXTENSIONS = 30  # a limit, so that a hung handler cannot keep its key forever
 _NO_PRIVILEGE = "42501"
-_cancellations = threading.Semaphore(100)  # limits threads during an outage; skipped claims end with their lease
+_cancellations = threading.Semaphore(100)  # limits threads in an outage; a claim that is not cancelled ends with its lease
 
 
 class Key:
@@ -38,7 +38,10 @@ class Key:
     def __init__(self, options: "Options", scope: str, name: str, request: Request, is_transactional: bool) -> None:
         self.given_database: Database = options.database
         self.database = options.database
-        """Runs the calls that do not use the application's connection. A transaction may replace it with one for its own database."""
+        """The guard's own pool, for calls that do not use the application's connection.
+
+        If the route's transaction is in another database, the transaction may replace this with a pool for that database.
+        """
         self.deadline = Deadline(options.database.claim_timeout)
         self.may_lock = not (options.recovers or options.durable_claim)
         self.recovered, self.downstream_key = False, ""
@@ -53,7 +56,10 @@ class Key:
         self._is_closing = self._is_extending = False
 
     async def claim(self, try_once: Callable[[], Awaitable[Row]]) -> Row:
-        """Repeats try_once until the deadline. A claim whose result was lost is cancelled, so that a retry need not wait."""
+        """Repeats try_once until the deadline.
+
+        A claim that got no reply may still have committed. It is cancelled, so that a retry need not wait for the lease.
+        """
         answered = 0
         try:
             try:
@@ -61,8 +67,8 @@ class Key:
             except Exception as error:
                 if get_sqlstate(error) != _NO_PRIVILEGE or not self._is_transactional:
                     raise
-                # The application's connection may get the privileges only when the handler sets a role, so claim on the guard's
-                # own connections.
+                # The application's connection lacks permission to call the guard's SQL, perhaps because the handler gets its privileges
+                # later with SET ROLE. Claim on the guard's own connections instead.
                 self.database, self.deadline, self._role = self.given_database, Deadline(self.deadline.seconds), None
                 row = await self.deadline.repeat(self.claim_apart)
             answered = 1 if row[0] == "conflict" else self.deadline.sent
@@ -88,8 +94,8 @@ class Key:
 
     def _accept_row(self, row: Row) -> Row:
         self._fence, self._took_over, self.downstream_key, self.recovered = row[4:8]
-        # Extend the lease only without a transaction: above READ COMMITTED, an extension would make the handler's transaction
-        # fail.
+        # A request with a transaction does not extend its lease. An extension updates the key's row, and above READ COMMITTED, that
+        # update would make the handler's commit fail.
         if row[0] == "claimed" and not self._is_transactional:
             self._extend_later(_MAX_EXTENSIONS)
         return row
@@ -130,7 +136,7 @@ class Key:
         return row
 
     async def lock_inside(self, fetch: Fetch) -> Row:
-        """Keeps the key in a test's outer transaction, so that it rolls back with the test."""
+        """Claims the key inside a test's transaction, so that the claim rolls back with the test."""
         self._inside = fetch
         return self._accept_lock(await fetch(self._build_enter()))
 
@@ -144,8 +150,8 @@ class Key:
         self._holder, role = (pool, link), self._role or link.role
 
         async def enter() -> Row:
-            # Under REPEATABLE READ, enter_request waits for an attempt that is committing, even if that attempt has lost its
-            # lock.
+            # Use REPEATABLE READ. At that level, the SQL function enter_request waits for an earlier attempt that is still committing,
+            # even if that attempt no longer holds its lock on the key.
             script = "BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL idle_in_transaction_session_timeout = "
             script += str(int(self._options.lease * 2000) + 10_000)
             await link.execute(script + (f"; SET LOCAL ROLE {quote_name(role)}" if role else ""))
@@ -196,7 +202,7 @@ class Key:
             log.warning("the statement %r failed for an idempotency key: %s", name, error)
 
     def build_record(self, has_effects: bool) -> Call:
-        """Returns the call to run before the handler's own commit, so that the commit cannot succeed after a takeover of the key."""
+        """Returns the SQL call to run before a commit that the handler makes itself. It detects a takeover, and blocks any new one."""
         if not self._ticket:
             return self._statements["record_commit" if has_effects else "hold_request"], (*self._name, self._fence)
         settings = (self._previous_hash, self._options.lease, self._options.ttl)

@@ -1,7 +1,7 @@
 'use strict'
-// Prisma with @prisma/adapter-pg. The guard begins its transaction on the adapter's pool and lends the connection to Prisma. The
-// guard's statements thus bypass Prisma's query compiler and share round trips with BEGIN and COMMIT, and the guard sees the
-// server's warnings.
+// Supports Prisma with @prisma/adapter-pg. The guard begins its transaction directly on the adapter's pool, and lends the connection
+// to Prisma. This has three advantages: the guard's statements skip Prisma's query compiler, they share round trips with BEGIN and
+// COMMIT, and the guard sees PostgreSQL's warnings.
 /** @import { Pool } from 'pg' */
 /** @import { Source } from '../../connection' */
 /** @import { Layer } from '../../transaction' */
@@ -24,7 +24,7 @@ const opening = new WeakSet()
 let searching = Promise.resolve()
 
 /**
- * Tells whether the client runs its queries in JavaScript, on an adapter for pg that nothing has wrapped or extended.
+ * Whether the client uses Prisma's JavaScript query engine with a plain @prisma/adapter-pg, not a wrapper or a subclass of it.
  * @param {any} base
  */
 function usesPg (base) {
@@ -34,8 +34,8 @@ function usesPg (base) {
 }
 
 /**
- * Finds the pg pool of Prisma's adapter, which Prisma keeps private. It starts a transaction, notes which adapter gets the call,
- * and aborts before connecting.
+ * Finds the pg pool of Prisma's adapter, which Prisma keeps private. To find it, this function starts a dummy transaction, intercepts
+ * the adapter's startTransaction to read its pool, and aborts before a connection is taken.
  * @type {(base: any) => Promise<Pool>}
  */
 async function findPool (base) {
@@ -126,8 +126,8 @@ function joinAdapter (prisma) {
       const transaction = new Transaction(session, base)
       opening.add(transaction)
       const held = await transaction.enter(() => holdTransaction(prisma, lifetime))
-      // The guard has already ended the real transaction. Finishing Prisma's only updates Prisma's state, so the response does
-      // not wait for it.
+      // By the time onEnd runs, the guard has ended the real transaction. held.finish only updates Prisma's own state, so the response
+      // does not wait for it.
       session.onEnd = (/** @type {boolean} */ kept) => setImmediate(() => held.finish(kept).catch(() => {}))
       if (opening.delete(transaction)) throw new TypeError(UNSUPPORTED) // Prisma did not ask the intercepted pool for its connection
       return attach(transaction, held)

@@ -1,6 +1,6 @@
 'use strict'
-// Moves a Prisma client's calls into an interactive transaction. Prisma batches the calls of different requests before they reach
-// its pool, so they are redirected earlier, in _request, which every call goes through.
+// Moves a Prisma client's calls into an interactive transaction. Intercepting the pool would be too late, because Prisma first batches
+// the calls of different requests together. The calls are therefore redirected in _request, which each of them goes through.
 /** @import { Nested, Transaction } from '../../transaction' */
 /** @typedef {{ prisma: object, tx: unknown, descriptor: object, finish: (commit: boolean) => Promise<void> }} Held An open interactive transaction. */
 
@@ -22,7 +22,8 @@ const transactions = new WeakMap()
 /** @type {WeakMap<Transaction, Held>} */
 const holds = new WeakMap()
 /**
- * @type {WeakSet<object>} Nested transactions whose callback got claim.tx. Calls on the Prisma client itself are not part of them.
+ * @type {WeakSet<object>} The $transaction calls whose callback got claim.tx as its argument. As in plain Prisma, only calls on that
+ *   argument belong to such a transaction. Calls on the main client do not.
  */
 const exclusive = new WeakSet()
 
@@ -67,8 +68,8 @@ function intercept (base) {
       return outsideTransaction(() => transact.call(this, work, options))
     }
     const [nested, begun] = markCall(() => transaction.beginNested(findOwner(context.nested, this === transaction.tx), describeIsolation(options)))
-    // Pass claim.tx to the callback only if this is the route's own client, because claim.tx lacks the extensions of any other
-    // client.
+    // The callback gets claim.tx only if $transaction was called on the route's own client. Any other client is passed on as it is,
+    // because claim.tx lacks that client's extensions.
     const tx = this === holds.get(transaction)?.prisma ? transaction.tx : this
     if (typeof work === 'function' && tx === transaction.tx) exclusive.add(nested)
     await begun

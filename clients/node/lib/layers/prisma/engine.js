@@ -1,6 +1,5 @@
 'use strict'
-// Joins Prisma when the guard cannot reach the driver's connections. The guard's statements then go through Prisma, and claims use
-// the guard's own pool.
+// Supports Prisma when the guard cannot reach the driver's connections, as with an unknown adapter.
 /** @import { Step } from '../../batch' */
 /** @import { Layer, Session } from '../../transaction' */
 /** @import { Held } from './client' */
@@ -40,7 +39,8 @@ class PrismaSession {
   async start () {}
 
   /**
-   * Runs the call in a short transaction, because Prisma can limit the wait for its pool only for a transaction.
+   * Runs one of the guard's calls. It uses a short transaction, because only for a transaction can Prisma limit the wait for a free
+   * connection.
    * @param {Step} call
    */
   async call (call, timeout = 0) {
@@ -66,8 +66,8 @@ class PrismaSession {
   }
 
   /**
-   * Seals the transaction if this SQL needs it. That includes SET TRANSACTION, because the seal keeps it from lowering the
-   * isolation level.
+   * Seals the transaction (see seal.js) if the SQL may end it. It also seals before SET TRANSACTION: the seal takes the snapshot,
+   * after which PostgreSQL refuses to lower the isolation level.
    * @param {any} text
    */
   seal (text) {
@@ -76,8 +76,8 @@ class PrismaSession {
   }
 
   /**
-   * Commits or rolls back. It never returns the call's row, so the caller confirms the commit with a second call. That is needed
-   * because Prisma hides the warning that no standby confirmed the commit.
+   * Commits or rolls back, and always returns null instead of the call's row. Prisma hides the warning that no standby has confirmed a
+   * commit, so the caller must confirm the commit with a second call.
    * @param {boolean} keep @param {Step} [call]
    */
   async end (keep, call) {

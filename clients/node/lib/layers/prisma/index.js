@@ -1,5 +1,5 @@
 'use strict'
-// Joins a Prisma client.
+// Makes the queries of a Prisma client run in the guard's transaction.
 /** @import { Layer } from '../../transaction' */
 
 const { joinAdapter, usesPg } = require('./adapter')
