@@ -100,7 +100,7 @@ export interface RouteOptions {
   recovers?: boolean
   /**
    * Matters only if a test wraps the request in its own transaction. The claim then normally rolls back with the test. With this
-   * option or `recovers`, the claim is really committed, as it always is outside such tests.
+   * option or `recovers`, the claim is committed before the handler runs, as it always is outside such tests.
    */
   durableClaim?: boolean
   /**

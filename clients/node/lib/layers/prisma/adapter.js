@@ -24,7 +24,7 @@ const opening = new WeakSet()
 let searching = Promise.resolve()
 
 /**
- * Whether the client uses Prisma's JavaScript query engine with a plain @prisma/adapter-pg, not a wrapper or a subclass of it.
+ * Whether the client uses Prisma's JavaScript query engine with a plain `@prisma/adapter-pg`, not a wrapper or a subclass of it.
  * @param {any} base
  */
 function usesPg (base) {

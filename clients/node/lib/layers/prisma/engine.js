@@ -1,5 +1,6 @@
 'use strict'
-// Supports Prisma when the guard cannot reach the driver's connections, as with an unknown adapter.
+// Supports Prisma when the guard cannot reach the driver's connections, as with an unknown adapter. The guard's statements then go
+// through Prisma, and claims use the guard's own pool.
 /** @import { Step } from '../../batch' */
 /** @import { Layer, Session } from '../../transaction' */
 /** @import { Held } from './client' */
@@ -66,8 +67,8 @@ class PrismaSession {
   }
 
   /**
-   * Seals the transaction (see seal.js) if the SQL may end it. It also seals before SET TRANSACTION: the seal takes the snapshot,
-   * after which PostgreSQL refuses to lower the isolation level.
+   * Seals the transaction (see seal.js) if the SQL may end it or set a savepoint. It also seals before SET TRANSACTION: the seal takes
+   * the snapshot, after which PostgreSQL refuses to lower the isolation level.
    * @param {any} text
    */
   seal (text) {
