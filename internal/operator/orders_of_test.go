@@ -9,8 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// notified applies a payment's webhook whose event key does not contain the
-// payment's reference, as at Stripe.
+// notified applies two Stripe webhooks: one for a known order and one for an unknown order. Their keys are Stripe's
+// event IDs, so the order cannot be read from the key.
 const notified = `
 SELECT payments.start_charge('shop', 'Key-1', 'POST /v1/charges', sha256('x'), 'Órder\1', 'ch_01a2939da68b7905b38e47c4c18737a7',
 			'stripe', 1234, 'CNY', 'Órder\1', 'stem', true);
@@ -19,7 +19,7 @@ SELECT payments.apply_webhook('webhook:stripe:evt_1', 'paid',
 SELECT payments.apply_webhook('webhook:stripe:evt_2', 'finished',
 			jsonb_build_object('provider', 'stripe', 'number', 'ch_2', 'order_id', 'nobodys', 'trade_no', 'pi_2', 'amount', 1234, 'currency', 'CNY'))`
 
-// manyNotified makes as many pages of the journal and of cases as a large shop has.
+// manyNotified fills the journal and the table of cases to the size that a large shop has.
 const manyNotified = `
 INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
 SELECT '', 'order-' || i, 'ch_' || i, 'notified', jsonb_build_object('provider', 'stripe', 'event', 'paid', 'key', 'webhook:stripe:evt_many' || i), now()

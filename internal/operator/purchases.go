@@ -9,12 +9,13 @@ import (
 // StateDisputed selects the orders or payments that have a dispute, whatever its outcome.
 const StateDisputed = "disputed"
 
-// Purchase says what a row of a list was for.
+// Purchase describes what was bought. It is shown next to an order, charge or refund in a list.
 type Purchase struct {
 	Subject string `json:"subject,omitempty"`
-	// Dispute is open, lost, won, or reported if only a statement has it. It is empty without a dispute.
+	// Dispute is "open", "lost" or "won", or "reported" if the dispute is known only from a statement. It is empty if
+	// there is no dispute.
 	Dispute string `json:"dispute,omitempty"`
-	// Metadata is that of the order, overlaid with that of the charge and then of the refund.
+	// Metadata merges the metadata of the order, the charge and the refund. For the same key, the later of these wins.
 	Metadata map[string]string `json:"metadata,omitempty"`
 	// ChargeRefunded is how much of the row's charge has been refunded.
 	ChargeRefunded int64 `json:"-"`
@@ -23,7 +24,8 @@ type Purchase struct {
 // buyerKeys are the metadata keys that name a buyer, in order of preference.
 var buyerKeys = []string{"buyer", "email", "customer", "name", "phone"}
 
-// Buyer names the buyer, if the shop's metadata does. payonce stores nothing else about a buyer.
+// Buyer returns the buyer's name or contact from the shop's metadata, or "". payonce stores nothing else about a
+// buyer.
 func (p Purchase) Buyer() string {
 	for _, wanted := range buyerKeys {
 		for _, key := range []string{wanted, "buyer_" + wanted, "customer_" + wanted} {
@@ -35,14 +37,15 @@ func (p Purchase) Buyer() string {
 	return ""
 }
 
-// PurchaseKey names a charge, or without a ChargeID its whole order.
+// PurchaseKey identifies a charge, or a whole order if ChargeID is empty.
 type PurchaseKey struct {
 	Merchant string `json:"merchant"`
 	OrderID  string `json:"order_id"`
 	ChargeID string `json:"charge_id"`
 }
 
-// readPurchases describes the orders of the keys, and each of their charges.
+// readPurchases reads the orders that the keys name. The result has a Purchase for each order, and one for each of its
+// charges.
 func (d *Desk) readPurchases(ctx context.Context, keys []PurchaseKey) (map[PurchaseKey]Purchase, error) {
 	found := map[PurchaseKey]Purchase{}
 	if len(keys) == 0 {
@@ -80,7 +83,8 @@ func (p Purchase) overlay(other Purchase) Purchase {
 	}
 }
 
-// addPurchases completes the rows of a page. locate returns a row's key and its own Purchase.
+// addPurchases fills in the Purchase of each row of a page. locate returns a row's key and a pointer to the row's
+// Purchase.
 func addPurchases[T any](ctx context.Context, d *Desk, rows []T, locate func(*T) (PurchaseKey, *Purchase)) error {
 	keys := make([]PurchaseKey, len(rows))
 	for i := range rows {
@@ -94,12 +98,13 @@ func addPurchases[T any](ctx context.Context, d *Desk, rows []T, locate func(*T)
 	return err
 }
 
-// OrderKey names the order of a search result.
+// OrderKey returns the key of the order that a search result belongs to.
 func (f Found) OrderKey() PurchaseKey {
 	return PurchaseKey{Merchant: orEmpty(f.Scope), OrderID: f.OrderID}
 }
 
-// ReadFoundPurchases describes the orders of search results, by their OrderKey.
+// ReadFoundPurchases returns what was bought in the orders of search results. Use Found.OrderKey to look a result up
+// in the map.
 func (d *Desk) ReadFoundPurchases(ctx context.Context, results []Found) (map[PurchaseKey]Purchase, error) {
 	keys := make([]PurchaseKey, len(results))
 	for i, found := range results {

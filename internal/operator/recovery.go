@@ -13,11 +13,11 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// LossVerdict says whether the event that opened a recovery window really lost commits. It is empty while that is
-// unknown.
+// LossVerdict says whether the crash, failover or restore that opened a recovery window really lost commits. It is
+// empty while that is unknown.
 type LossVerdict string
 
-// The verdicts of payments.judge_loss.
+// The comment on the SQL function payments.judge_loss explains these values.
 const (
 	Harmless     LossVerdict = "harmless"
 	MissedCommit LossVerdict = "missed_commit"
@@ -25,40 +25,43 @@ const (
 	TookOver     LossVerdict = "took_over"
 )
 
-// RecoveryWindow is a period after a loss of commits, in which providers are asked before money moves.
+// RecoveryWindow is the period after a possible loss of commits. During it, payonce queries the providers about an
+// order before it moves money for that order.
 type RecoveryWindow struct {
 	DetectedAt time.Time `json:"detected_at"`
-	// Since is when the loss began.
+	// Since is the time from which commits may be lost.
 	Since time.Time `json:"since"`
-	// EndsAfter is nil until a server has seen the window.
+	// EndsAfter is the earliest time at which the window ends by itself. It is nil until a server has seen the window.
 	EndsAfter *time.Time  `json:"ends_after"`
 	EndedAt   *time.Time  `json:"ended_at"`
 	Verdict   LossVerdict `json:"verdict"`
-	// Swept says that every order that may have a lost payment has been queued.
+	// Swept means that every order that may have a lost payment has been queued for a look-up at the providers.
 	Swept bool `json:"swept"`
-	// Listed has PROVIDER/ACCOUNT for each list of events that has been applied.
+	// Listed names the provider accounts whose event lists have been read and applied, each as PROVIDER/ACCOUNT.
 	Listed  []string `json:"listed"`
 	Checked int64    `json:"checked"`
 	Waiting int64    `json:"waiting"`
-	// Outstanding may remain after the window has ended. Only those accounts and orders then stay in recovery.
+	// Outstanding is the work that could not be done yet. It may remain after the window has ended. Recovery then
+	// continues only for the accounts and orders concerned.
 	Outstanding []Outstanding `json:"outstanding"`
 }
 
-// Outstanding is an event list that has not been read, or a number of orders whose look-up has failed.
+// Outstanding is unfinished recovery work at one provider: either its event list has not been read, or the look-ups of
+// some orders have failed.
 type Outstanding struct {
-	// Merchant is empty for the list of a shared account.
+	// Merchant is empty for the event list of a shared account.
 	Merchant string `json:"merchant"`
 	Provider string `json:"provider"`
-	// Orders is 0 for a list.
+	// Orders is the number of orders whose look-up has failed. It is 0 for an event list.
 	Orders int64 `json:"orders"`
-	// Error is the most recent error. It is empty for a list that has not failed.
+	// Error is the most recent error. It is empty for an event list that is unread but has not failed.
 	Error string `json:"error"`
 }
 
-// IsOpen is false for a nil window.
+// IsOpen reports whether the window is still open. It is false for a nil window.
 func (w *RecoveryWindow) IsOpen() bool { return w != nil && w.EndedAt == nil }
 
-// IsBusy reports whether orders still have to be looked up, or lists to be read.
+// IsBusy reports whether any orders still need a look-up, or any event lists are still unread.
 func (w *RecoveryWindow) IsBusy() bool {
 	return w != nil && len(w.Outstanding) > 0 || w.IsOpen() && (!w.Swept || w.Waiting > 0)
 }
@@ -69,7 +72,7 @@ func (w *RecoveryWindow) EndedDespiteLoss() bool {
 	return w != nil && w.EndedAt != nil && w.Verdict != "" && w.Verdict != Harmless && (w.EndsAfter == nil || w.EndedAt.Before(*w.EndsAfter))
 }
 
-// RecoveredMovement is a payment or refund that only its provider knew.
+// RecoveredMovement is a payment or refund that the provider reported and the database lacked.
 type RecoveredMovement struct {
 	Merchant string `json:"merchant"`
 	OrderID  string `json:"order_id"`
@@ -80,16 +83,17 @@ type RecoveredMovement struct {
 	Currency string `json:"currency"`
 }
 
-// RecoveryReport is what the latest window has found.
+// RecoveryReport describes the latest recovery window and what was recovered in it.
 type RecoveryReport struct {
 	Automatic bool `json:"automatic"`
-	// Window is nil if there never was one.
+	// Window is nil if the database has never had a recovery window.
 	Window    *RecoveryWindow     `json:"window"`
 	Recovered []RecoveredMovement `json:"recovered"`
 	OpenCases int64               `json:"open_cases"`
 }
 
-// IsRecovering reports whether a window is open. It only reads.
+// IsRecovering reports whether a recovery window is open. Unlike GetRecovery, it does not check for a new loss, so it
+// writes nothing.
 func (d *Desk) IsRecovering(ctx context.Context) (open bool, err error) {
 	if d.payments {
 		err = d.pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM payments.list_recoveries() WHERE ended_at IS NULL)`).Scan(&open)
@@ -97,7 +101,7 @@ func (d *Desk) IsRecovering(ctx context.Context) (open bool, err error) {
 	return open, wrapError("look for a recovery window", err)
 }
 
-// ListOutstanding returns what recovery could not do yet. It only reads.
+// ListOutstanding returns the recovery work that could not be done yet. It writes nothing.
 func (d *Desk) ListOutstanding(ctx context.Context) (outstanding []Outstanding, err error) {
 	if d.payments {
 		err = d.pool.QueryRow(ctx, `SELECT coalesce(pg_catalog.json_agg(o), '[]') FROM payments.list_outstanding() AS o`).Scan(&outstanding)
@@ -162,7 +166,9 @@ func (d *Desk) OpenRecovery(ctx context.Context, since time.Time) error {
 	return wrapError("open a recovery window", d.db.QueryRow(ctx, `SELECT true FROM payments.open_recovery(p_since => $1)`, since).Scan(&done))
 }
 
-// EndRecovery declares that nothing was lost, and ends the open window whatever its verdict. The verdict is empty if none was open.
+// EndRecovery records an operator's declaration that nothing was lost, and ends the open window. The window ends even
+// if the database has evidence of a loss, which the returned verdict then names. The verdict is empty if no window was
+// open.
 func (d *Desk) EndRecovery(ctx context.Context) (verdict LossVerdict, err error) {
 	err = d.db.QueryRow(ctx, `SELECT coalesce(payments.judge_loss(), '')`).Scan(&verdict)
 	return verdict, wrapError("end the recovery window", err)
@@ -185,7 +191,7 @@ func (d *Desk) ListMerchants(ctx context.Context) (names []string, err error) {
 }
 
 // QueueLookups queues orders for a look-up in the open recovery window. Each order gets its own transaction, so that
-// requests for these orders do not wait, and so that Citus can delegate the call.
+// its lock is held only briefly, and so that Citus can run the call on the merchant's worker.
 func (d *Desk) QueueLookups(ctx context.Context, merchant string, orderIDs []string) error {
 	for _, orderID := range orderIDs {
 		if err := d.db.QueryRow(ctx, `SELECT payments.needs_lookup(p_merchant => $1, p_order_id => $2)`, merchant, orderID).Scan(new(bool)); err != nil {
@@ -195,8 +201,8 @@ func (d *Desk) QueueLookups(ctx context.Context, merchant string, orderIDs []str
 	return nil
 }
 
-// ReportRecovery describes the latest window. Its refunds include those made in a provider's
-// dashboard meanwhile, which are indistinguishable from lost ones.
+// ReportRecovery describes the latest recovery window. The recovered refunds include any that were made in a
+// provider's dashboard during the window, because those look the same as refunds that the database lost.
 func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err error) {
 	if report.Window, err = d.GetRecovery(ctx); err != nil {
 		return report, err
@@ -207,9 +213,11 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	if err != nil || report.Window == nil {
 		return report, wrapError("report on the recovery", err)
 	}
-	// A recovered charge's time comes from its ID, and may be too early if the server's clock was behind. A recovered
-	// refund cannot be recognized by its origin, which changes when a client retries it. As in payments.has_adopted, it
-	// is recognized by having no refund_started journal entry.
+	// The query starts an hour before the loss. A recovered charge takes its creation time from its ID, and the server
+	// that made the ID may have had a slow clock.
+	//
+	// A recovered refund is recognized by having no refund_started journal entry, as in payments.has_adopted. Its
+	// origin would not do, because the origin changes when a client retries the refund.
 	rows, err := d.pool.Query(ctx, `
 		SELECT m.merchant, m.order_id, m.kind, m.provider, m.number, m.amount, m.currency
 		  FROM payments.movements AS m
@@ -228,8 +236,8 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	return report, wrapError("list what was recovered", err)
 }
 
-// FindUnrecorded returns the payment or refund that an event reports, if it may be ours and the database has not
-// recorded it as succeeded. Merchant is empty if nothing proves which merchant it belongs to.
+// FindUnrecorded returns the payment or refund that a provider's event reports. The bool is true if it may be ours but
+// the database has not recorded it as succeeded. Merchant is empty if nothing proves which merchant it belongs to.
 func (d *Desk) FindUnrecorded(ctx context.Context, account, provider, prefix string, n psp.Notification) (RecoveredMovement, bool, error) {
 	found := RecoveredMovement{Kind: "charge", Provider: provider, Number: n.Number, Amount: n.Money.Amount, Currency: n.Money.Currency}
 	if (n.Event == psp.EventRefundPartial || n.Event == psp.EventRefundFull) && n.RefundID != "" {
@@ -258,10 +266,11 @@ func (d *Desk) FindUnrecorded(ctx context.Context, account, provider, prefix str
 	return found, missing, wrapError("match an event", err)
 }
 
-// ErrDatabaseInUse means that other sessions are connected, as they are in production.
+// ErrDatabaseInUse means that DetachCopy found other sessions connected, so this may be the production database.
 var ErrDatabaseInUse = errors.New("other sessions are connected to this database")
 
-// DetachCopy makes a copied database an installation of its own. conn must be its only session.
+// DetachCopy turns a copy of a database, such as one for staging, into a separate installation that never acts on the
+// original's payments. conn must be the only session on that database.
 func DetachCopy(ctx context.Context, conn *pgx.Conn) (attempts, events int64, err error) {
 	for range 10 { // the session that restored the copy may still be ending
 		var alone bool

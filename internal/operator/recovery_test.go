@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// A refund event need not name the payment's amount, so the refund's own currency must be reported.
+// A refund event may lack the amount and currency of the payment, so FindUnrecorded must use those of the refund.
 func TestUnrecordedRefundHasItsAmountAndCurrency(t *testing.T) {
 	t.Parallel()
 	event := psp.Notification{

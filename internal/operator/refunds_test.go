@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// manyRefunds creates a charge and an expired charge for each order, with refunds in
-// between, of which a few have failed.
+// manyRefunds creates 6,000 orders with about eight charges each. Every tenth order has a refund, and six of those
+// refunds have failed.
 const manyRefunds = `
 INSERT INTO payments.orders (order_id, merchant, amount, currency, status, fast_path, created_at, updated_at)
 SELECT 'order-' || i, 'shop', 1000, 'CNY', 'pending', false, at, at

@@ -10,14 +10,15 @@ const MaxRepaymentReference = 64
 
 // Repayment is money that went back to a buyer outside the provider, such as by bank transfer.
 type Repayment struct {
-	// Reference identifies it within its order, so that a repeated call records it once.
+	// Reference identifies the repayment within its order, so that a repeated call records it only once.
 	Reference string
 	// Amount is in minor units of the order's currency.
 	Amount        int64
 	Actor, Reason string
 }
 
-// RepaymentResult has an outcome of payments.operator_record_repayment or payments.operator_reverse_repayment.
+// RepaymentResult is the result of RecordRepayment or ReverseRepayment. The SQL functions that they call document the
+// outcomes.
 type RepaymentResult struct {
 	Outcome  string `json:"outcome"`
 	RefundID string `json:"refund_id,omitempty"`
@@ -25,7 +26,7 @@ type RepaymentResult struct {
 	Pending int64 `json:"pending,omitempty"`
 }
 
-// IsRecorded reports whether this call or an earlier one has made the record.
+// IsRecorded reports whether the change is stored, either by this call or by an earlier one.
 func (r RepaymentResult) IsRecorded() bool { return r.Outcome == "recorded" || r.Outcome == "exists" }
 
 // RecordRepayment stores a repayment as a successful refund of the order. It moves no money.
@@ -40,7 +41,8 @@ func (d *Desk) RecordRepayment(ctx context.Context, order Order, r Repayment) (r
 	return result, wrapError("record the repayment", err)
 }
 
-// IsRefundReplaced reports whether other money has taken the place of a failed refund, so that it can no longer be retried.
+// IsRefundReplaced reports whether the buyer has received the money of a failed refund in another way, such as a
+// repayment by bank transfer. Retrying the refund would then repay the buyer twice.
 func (d *Desk) IsRefundReplaced(ctx context.Context, order Order, refundID string) (isReplaced bool, err error) {
 	err = d.db.QueryRow(ctx, `SELECT payments.is_refund_replaced(p_merchant => $1::text, p_order_id => $2::text, p_refund_id => $3::text)`,
 		order.Merchant, order.ID, refundID).Scan(&isReplaced)

@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Verdict is the outcome that an operator found at the provider.
+// Verdict is the result of a charge or refund, as an operator found it in the provider's dashboard.
 type Verdict string
 
 // The verdicts on a charge or refund.
@@ -22,7 +22,8 @@ const (
 	Refused Verdict = "refused"
 )
 
-// These errors reject a resolution. After the first two, the key is still in doubt.
+// Resolve and Release return these errors when they refuse. After ErrNeedsVerdict or ErrNeedsResponse, the key is
+// still in doubt.
 var (
 	ErrNeedsVerdict  = errors.New("the key started a charge or refund: say --moved or --refused, the response follows from it")
 	ErrNeedsResponse = errors.New("the key started no charge or refund: give the response with --status and --body-file")
@@ -30,11 +31,12 @@ var (
 	ErrSuperseded = errors.New("nothing was recorded: somebody else has just taken this key over, or a webhook says otherwise; look at the key again")
 )
 
-// errUnrecorded means that the database did not confirm the resolution. The result is unknown until the operator's own
-// lease has expired.
+// errUnrecorded means that the database did not confirm the resolution, so it may or may not be stored. The operator's
+// takeover holds a lease on the key, so the key's state is clear only once that lease has expired.
 var errUnrecorded = errors.New("the database did not respond, so nobody knows whether this was recorded; look at the key again in a minute")
 
-// Resolution is the result of a key's request: Verdict for a charge or refund, and Response for anything else.
+// Resolution is what an operator says happened to a key's request. Set Verdict if the request was a charge or refund,
+// and Response otherwise.
 type Resolution struct {
 	Verdict  Verdict
 	TradeNo  string
@@ -44,7 +46,7 @@ type Resolution struct {
 
 // Ended is the result of Release or Resolve.
 type Ended struct {
-	// Outcome is taken on success. If it is held, completed or gone, nothing changed.
+	// Outcome is guard.Taken on success. If it is Held, Completed or Gone, nothing changed.
 	Outcome guard.Outcome `json:"outcome"`
 	// OrderID and ID identify the key's charge or refund, and Status is its new status.
 	OrderID string          `json:"order_id,omitempty"`
@@ -95,8 +97,8 @@ func (d *Desk) Resolve(ctx context.Context, o guard.Operation, r Resolution) (En
 		return Ended{Outcome: taken.Outcome}, err
 	}
 	if r.TradeNo == taken.Movement.Number {
-		// The operator copied the merchant reference, which dashboards show next to the transaction ID. If it were stored, a
-		// later webhook with the real transaction ID would look like another payment.
+		// The operator entered our own reference by mistake: dashboards show it next to the provider's transaction ID.
+		// If it were stored, a later webhook with the real transaction ID would look like another payment.
 		r.TradeNo = ""
 	}
 	verdict := psp.Result{Verdict: psp.Succeeded, TradeNo: r.TradeNo}

@@ -24,8 +24,8 @@ const (
 var notAnID = regexp.MustCompile(
 	`^(\d{4}[-/.]\d{1,2}[-/.]\d{1,2}(T[\d:.+Z-]*)?|\d{1,2}[-/.]\d{1,2}[-/.]\d{4}|\d{1,2}:\d{2}(:\d{2}(\.\d+)?)?Z?|[A-Z]{0,3}\$?\d{1,9}\.\d{1,3}[A-Z]{0,3})$`)
 
-// searchTerms extracts possible IDs from pasted text, such as one ID with spaces or quotes, or a line with several. The
-// whole text comes first, followed by its parts, longest first.
+// searchTerms extracts possible IDs from pasted text, such as one ID with spaces or quotes, or a line with several
+// IDs. The whole text comes first, followed by its parts, longest first.
 func searchTerms(text string) []string {
 	whole := cleanPasted(text)
 	words := strings.FieldsFunc(whole, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("\"'`,;<>()[]{}\\", r) })
@@ -66,7 +66,8 @@ func findAddresses(text string) []string {
 	return emailAddress.FindAllString(cleanPasted(text), maxAddresses)
 }
 
-// cleanPasted removes what copying adds to a text: invisible characters, full-width forms, and spaces and quotes around it.
+// cleanPasted tidies pasted text. It removes invisible characters and surrounding spaces and quotes, and converts
+// full-width characters to ASCII.
 func cleanPasted(text string) string {
 	text = strings.Map(func(r rune) rune {
 		switch {

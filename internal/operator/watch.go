@@ -24,7 +24,8 @@ SELECT pg_catalog.clock_timestamp(), s.total, s.held, s.in_doubt, s.completed, s
 const workCountsSQL = `
 SELECT b.due_charges, b.due_refunds, b.undelivered, b.open_cases, b.oldest_effect, b.oldest_case FROM payments.backlog() AS b`
 
-// Count counts keys and open work. It reads the whole table of keys.
+// Count counts keys and open work. In a large table, the numbers of completed and expired keys may be estimates (see
+// guard.stats).
 func (d *Desk) Count(ctx context.Context) (Counts, error) {
 	var c Counts
 	err := d.pool.QueryRow(ctx, keyCountsSQL).Scan(&c.Now, &c.Total, &c.Held, &c.InDoubt, &c.Completed, &c.Expired,
@@ -40,7 +41,7 @@ func (d *Desk) Count(ctx context.Context) (Counts, error) {
 	return c, wrapError("count the open work", err)
 }
 
-// Doubt is a charge or refund with an unknown outcome and no lease holder.
+// Doubt is a charge or refund whose outcome is unknown, and that no server is working on.
 type Doubt struct {
 	// Kind is charge or refund.
 	Kind, ID, OrderID, Scope, Key, Provider string
@@ -101,8 +102,8 @@ const (
 	QueryNotFound QueryState = "gone"
 )
 
-// MakeDue schedules the status query of a charge or refund for now, and journals the actor. One of the two IDs must be
-// empty.
+// MakeDue makes the status query of a charge or refund due immediately, and journals who asked for it. Pass either
+// chargeID or refundID, and leave the other empty.
 func (d *Desk) MakeDue(ctx context.Context, order Order, chargeID, refundID, actor string) (QueryState, error) {
 	var asked string
 	err := d.db.QueryRow(ctx, `

@@ -7,18 +7,19 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// A running server checks in with the database every second, so awaitWitness gives up after three seconds. A server
-// that is silent for that long could not prove that a crash lost nothing, so a crash would open a recovery window
-// anyway.
+// awaitWitness gives up after three seconds, because a running server checks in with the database every second. Giving
+// up is safe: if no server is checking in, any crash opens a recovery window anyway.
 const (
 	witnessPolls    = 30
 	witnessInterval = 100 * time.Millisecond
 )
 
-// awaitWitness waits until a server has checked in with the database after the operator's commits. A crash that loses
-// those commits then loses the check-in too, which the server detects, so a recovery window opens. It is called after
-// changes that no provider can report. If such a change were lost unnoticed, a case would ask the operator to pay the
-// same money again.
+// awaitWitness waits until a loss of the operator's latest commits would be noticed. It is called after changes that
+// no provider knows of, such as recording a repayment. If a crash lost such a change unnoticed, a case would ask the
+// operator to pay the same money again.
+//
+// A server notices only the loss of its own commits. So awaitWitness waits for a server's next heartbeat (a check-in).
+// A crash that loses the operator's commits then also loses that heartbeat, and a recovery window opens.
 func (d *Desk) awaitWitness(ctx context.Context) error {
 	var since *time.Time
 	for range witnessPolls {

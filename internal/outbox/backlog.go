@@ -10,14 +10,15 @@ import (
 
 const (
 	backlogPage = 500
-	// backlogRest is the minimum pause between two passes over a merchant's backlog. It does not delay delivery
-	// after an outage, because an outage shorter than this causes no backoff longer than this.
+	// backlogRest is the minimum pause between two passes over a merchant's backlog. It delays little: if an outage
+	// begins and ends within one pause, the events that failed in it still have a short backoff.
 	backlogRest = 10 * time.Second
 
 	advanceSQL = `SELECT payments.advance_backlog(p_merchant => $1::text, p_after => $2::timestamptz, p_limit => $3::int)`
 )
 
-// backlogPasses allows one pass over a merchant's backlog at a time, with a pause between passes.
+// backlogPasses limits how often advanceBacklog goes through a merchant's failed events (a pass). It allows one pass
+// per merchant at a time, with a pause between passes.
 type backlogPasses struct {
 	mu sync.Mutex
 	// restsUntil has, for each merchant, the time when the next pass may start. The zero time means that a pass is
@@ -44,7 +45,8 @@ func (p *backlogPasses) end(merchant string, began time.Time) {
 	p.restsUntil[merchant] = now.Add(max(backlogRest, restFactor*now.Sub(began)))
 }
 
-// advanceBacklog makes a merchant's backed-off events due, if this delivery shows that its endpoint is up.
+// advanceBacklog does nothing unless the given delivery succeeded. A success shows that the merchant's endpoint is up,
+// so the merchant's failed events are made due without waiting for their backoff.
 func (s *Sender) advanceBacklog(ctx context.Context, result recordParams) error {
 	if !result.Delivered || !s.passes.begin(result.Merchant) {
 		return nil

@@ -19,10 +19,11 @@ const outageSQL = `UPDATE payments.outbox
    SET attempts = 10, last_result = 'HTTP 503', first_attempt_at = now() - interval '85 minutes',
        last_attempt_at = now() - interval '1 minute', due_at = now() + interval '59 minutes'`
 
-// passSQL lets five minutes pass for the events.
+// passSQL simulates that five minutes have passed, by moving the times of the undelivered events back.
 var passSQL = "UPDATE payments.outbox SET " + pgtest.Backdate("5 minutes", "due_at", "last_attempt_at") + " WHERE delivered_at IS NULL"
 
-// delaySQL adds an interval that depends on the row to each due_at. Citus accepts that only without a time zone.
+// delaySQL adds the interval expression %s to each due_at. It calculates without a time zone, because Citus refuses
+// timestamptz arithmetic on a column in an UPDATE.
 const delaySQL = "UPDATE payments.outbox SET due_at = (due_at AT TIME ZONE 'UTC' + %s) AT TIME ZONE 'UTC'"
 
 func (s *shops) count(sql string) (n int) {
@@ -48,7 +49,8 @@ func TestOneSuccessDeliversThatMerchantsBacklog(t *testing.T) {
 	require.Equal(t, []string{"shared order_confirmation:1002", "shared order_confirmation:1001"}, s.deliver())
 }
 
-// The backlog has three pages. An order's last event is on the first, and its first event on the last.
+// An order's events must arrive in sequence even if the backlog is read in the opposite order. The backlog has three
+// pages, and each order's last event is on the first page.
 func TestBacklogKeepsEachOrderInSequence(t *testing.T) {
 	t.Parallel()
 	s := newShops(t)
@@ -83,7 +85,8 @@ func TestBacklogKeepsEachOrderInSequence(t *testing.T) {
 	require.Zero(t, overtaken)
 }
 
-// Events of one claim have the same due_at, and a page must not end between them.
+// Events that were claimed together have the same due_at, which is the page cursor. So a page must include all of
+// them, even if that exceeds its limit.
 func TestBacklogIsAdvancedByPages(t *testing.T) {
 	t.Parallel()
 	s := newShops(t)
@@ -105,7 +108,8 @@ func TestBacklogIsAdvancedByPages(t *testing.T) {
 	require.Equal(t, []int{4, 4, 1}, pages)
 }
 
-// Another event succeeds every five minutes for five hours.
+// The endpoint always rejects one event, but accepts a new event every five minutes for five hours. The rejected event
+// gets nine early retries, and after that only its hourly ones.
 func TestRejectedEventIsNotRetriedAtEverySuccess(t *testing.T) {
 	t.Parallel()
 	s := newShops(t)

@@ -10,10 +10,10 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 )
 
-// caseOpened is the kind of the event that announces a case.
+// caseOpened is the kind of the event that tells a merchant of a new case.
 const caseOpened = "case_opened"
 
-// openedCase is the payload of that event, with facts for programs and advice for people.
+// openedCase is the payload of a caseOpened event, with facts for programs and advice for people.
 type openedCase struct {
 	ID         int64          `json:"case_id"`
 	Kind       string         `json:"kind"`
@@ -32,11 +32,12 @@ type openedCase struct {
 	Chinese casetext.Advice `json:"zh"`
 }
 
-// mayChange is a warning that is appended to advice that repays the buyer or frees stock, because a person may
-// read the webhook days later.
+// mayChange is appended to advice that cannot be undone, such as repaying the buyer or freeing stock. A person may
+// read the webhook days later, when the advice is out of date.
 var mayChange = i18n.Text{" Read this case in payonce again before you act: its advice changes with the order.", "操作前请在 payonce 中重新查看本事项：处理办法会随订单状态变化。"}
 
-// addAdvice adds what happened and what to do to the facts of a case.
+// addAdvice builds the payload of a caseOpened event. To the case's stored facts it adds, in both languages, what
+// happened and what to do.
 func addAdvice(facts json.RawMessage) (json.RawMessage, error) {
 	var c struct {
 		openedCase

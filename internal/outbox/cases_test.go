@@ -18,7 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// told is a case's webhook as the merchant's program reads it.
+// told is the body of a case's webhook, as the merchant's program decodes it.
 type told struct {
 	ID      string `json:"id"`
 	Kind    string `json:"kind"`
@@ -40,10 +40,9 @@ type told struct {
 	} `json:"payload"`
 }
 
-// A case is announced once, however often its event arrives, even if its order is
-// unknown. A receiver that rejects this new kind of event still gets all other kinds.
-// If the webhook is delivered after the case was resolved, it does not advise another
-// refund.
+// Opening the same case twice causes one webhook, and a case about an unknown order causes one too. A receiver that
+// rejects case_opened events still gets the other kinds. If the webhook is delivered after the case was resolved, it
+// says that nothing has to be done.
 func TestCasesAreDelivered(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -95,7 +94,8 @@ func TestCasesAreDelivered(t *testing.T) {
 	require.NoError(t, owner.QueryRow(t.Context(), "SELECT case_id FROM payments.cases WHERE kind = 'unknown_order'").Scan(&caseID))
 	_, err = owner.Exec(t.Context(), `SELECT payments.operator_resolve_case($1, 'ann', 'another shop''s')`, caseID)
 	require.NoError(t, err)
-	// A delivery that was claimed before the case closed still carries the old advice.
+	// Wait for the deliveries that are in flight. They began before the case was resolved, so they carry the old
+	// advice.
 	require.Eventually(t, func() bool { return count("last_result IS NULL") == 0 }, time.Minute, 5*time.Millisecond)
 	mu.Lock()
 	released = false

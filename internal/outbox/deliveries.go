@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// MaxListed is the largest limit of List.
+// MaxListed is the largest limit that List accepts.
 const MaxListed = 10000
 
 // The reasons why Resend refuses.
@@ -20,8 +20,8 @@ var (
 	ErrWithdrawn    = errors.New("the event was withdrawn, because a later one supersedes it")
 )
 
-// Filter selects events: all of one order, or without an order those that wait for delivery.
-// An empty merchant means all merchants.
+// Filter selects all events of one order or, if OrderID is empty, the events that wait for delivery. An empty Merchant
+// means all merchants.
 type Filter struct{ Merchant, OrderID string }
 
 // Delivery is an event with the state of its webhook.

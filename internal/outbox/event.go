@@ -17,7 +17,8 @@ type Event struct {
 	Payload   json.RawMessage `json:"payload"`
 	Merchant  string          `json:"merchant"`
 	CreatedAt time.Time       `json:"created_at"`
-	// Sequence increases within an order. It follows the clock, because a counter would repeat after a restore.
+	// Sequence increases from one event of an order to the next. It is a timestamp, because a counter would repeat its
+	// values after a database restore.
 	Sequence    int64             `json:"sequence"`
 	OrderStatus string            `json:"order_status,omitempty"`
 	Metadata    map[string]string `json:"metadata,omitempty"`
@@ -48,8 +49,9 @@ type eventRow struct {
 	LastResult    string            `json:"last_result"`
 }
 
-// id is derived from what the event is about, so it is the same after a restore. It is
-// printable ASCII without spaces. PathEscape escapes both separators, "/" and "#".
+// id returns the event's ID, which is printable ASCII without spaces. The ID is derived from what the event is about,
+// so an event that is created again after a restore has the same ID. PathEscape escapes "/" and "#", so they can serve
+// as separators.
 func (r eventRow) id() string {
 	subject := url.PathEscape(cmp.Or(r.RetryOf, r.Reference, r.OrderID))
 	if r.Listed {

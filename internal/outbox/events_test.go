@@ -19,7 +19,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// shops is a database, a sender, and the endpoints of all merchants.
+// shops is a test fixture with a database and a Sender. It is also the Sender's HTTP transport, and so plays the
+// endpoints of all merchants.
 type shops struct {
 	t          *testing.T
 	db         *pgtest.DB
@@ -64,7 +65,8 @@ func (s *shops) exec(sql string, args ...any) {
 	require.NoError(s.t, err)
 }
 
-// paySQL stores a paid order and its event. Every merchant but "shop" is listed.
+// paySQL stores a paid order $2 of merchant $1, and its event. Every merchant except "shop" counts as listed in the
+// merchants file.
 const paySQL = `
 WITH o AS (
     INSERT INTO payments.orders (merchant, order_id, listed, amount, currency, status, paid_charge_id, metadata, created_at, updated_at)
@@ -85,7 +87,7 @@ func (s *shops) emit(kind, reference string) {
 	s.exec("SELECT payments.emit_event('shop', '1001', $1, $2)", kind, reference)
 }
 
-// deliver returns the events that the endpoints accept now.
+// deliver sends all due events, and returns those that the endpoints accepted.
 func (s *shops) deliver() []string {
 	s.t.Helper()
 	s.accepted = nil
@@ -175,7 +177,8 @@ func TestFailingEventHoldsBackItsOrderForAMinute(t *testing.T) {
 	}
 }
 
-// The hanging requests outnumber the workers, and end only with the test.
+// The endpoint hangs on more events than there are workers, until the test ends. Other orders' events must still
+// arrive.
 func TestHangingEndpointDelaysNoOtherOrder(t *testing.T) {
 	t.Parallel()
 	s := newShops(t)
@@ -224,7 +227,8 @@ func TestCursorFromBeforeARestoreSkipsNothing(t *testing.T) {
 	s.exec(paySQL, "shop", "kept")
 	s.read("")
 	s.exec("CREATE TABLE public.backup AS TABLE payments.outbox")
-	// The clock of the server that was lost was an hour ahead.
+	// Simulate that the database's clock was an hour ahead before the restore, so that the old cursor lies in the
+	// future.
 	s.exec("UPDATE payments.outbox SET feed_position = feed_position + 3600e6")
 	s.exec(paySQL, "shop", "lost")
 	before := s.read("")

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// RunWithoutPolling is Run with only its first poll.
+// RunWithoutPolling is like Run, but polls only once. After that, only Wake makes it look for events.
 func (s *Sender) RunWithoutPolling(ctx context.Context) { s.run(ctx, 24*time.Hour) }
 
 // EndBacklogRest ends the pause between backlog passes, so that the next successful

@@ -39,8 +39,8 @@ type recordParams struct {
 
 var recordDelivery = postgres.Named[recordParams](`SELECT payments.record_delivery(...)`)
 
-// Endpoints has the receiver of each listed merchant, and under "" that of all others.
-// A merchant with the zero Receiver gets no webhooks.
+// Endpoints maps each merchant in the merchants file to its receiver. The entry "" serves all other merchants. A
+// merchant with the zero Receiver gets no webhooks.
 type Endpoints map[string]Receiver
 
 // Sender delivers webhooks. Several servers may run one at the same time.
@@ -56,7 +56,7 @@ type Sender struct {
 	log       *slog.Logger
 }
 
-// NewSender creates a Sender. A nil transport is the default one.
+// NewSender creates a Sender. If transport is nil, it uses httpclient.Transport.
 func NewSender(pool *pgxpool.Pool, endpoints Endpoints, transport http.RoundTripper, log *slog.Logger) *Sender {
 	s := &Sender{
 		db: postgres.SanitizingDB{DB: pool}, calls: make(chan struct{}, max(2, pool.Config().MaxConns/2)), woken: newSignal(), log: log,
@@ -76,7 +76,8 @@ func NewSender(pool *pgxpool.Pool, endpoints Endpoints, transport http.RoundTrip
 // SetEndpoints replaces the endpoints for all later attempts.
 func (s *Sender) SetEndpoints(endpoints Endpoints) { s.endpoints.Store(&endpoints) }
 
-// SetBatcher makes the Sender share a server's queue of database calls. Call it before Run.
+// SetBatcher makes the Sender record its deliveries through the server's Batcher, which combines database calls into
+// one transaction. Call it before Run.
 func (s *Sender) SetBatcher(batcher *postgres.Batcher) {
 	s.queue = batcher.Queue(postgres.Finishing, callTimeout)
 }

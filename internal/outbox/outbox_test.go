@@ -40,8 +40,8 @@ func to(t *testing.T, address, secrets string) outbox.Receiver {
 	return receiver
 }
 
-// signed reports whether a webhook can be verified with each secret alone, as by
-// a receiver that has only one of them.
+// signed reports whether a webhook verifies with the old secret and also with the new one. During a rotation, a
+// receiver may have only one of them.
 func signed(header http.Header, body []byte) bool {
 	for _, secret := range []string{oldSecret, newSecret} {
 		verifier, err := standardwebhooks.NewWebhook(secret)
@@ -138,9 +138,8 @@ func TestDeliversEachEffect(t *testing.T) {
 	require.Equal(t, effects+3, attempts)
 }
 
-// Two servers deliver many events to a receiver that takes half a second for
-// each. No event is claimed again while it waits to be sent, so each arrives
-// once.
+// Two servers deliver many events to a receiver that takes 600 ms for each. No event is claimed again while it waits
+// to be sent, so each arrives once.
 func TestSlowReceiverGetsEachEffectOnce(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -173,9 +172,8 @@ func TestSlowReceiverGetsEachEffectOnce(t *testing.T) {
 	require.EqualValues(t, 40, posts.Load())
 }
 
-// A receiver's redirect is not followed, because a compromised receiver could
-// point into our network. Its URL is never logged, because it may contain a
-// token.
+// A receiver's redirect is not followed, because a compromised receiver could point into our network. The receiver's
+// URL is never logged, because it may contain a token.
 func TestRedirectOfTheReceiverIsNotFollowed(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -248,7 +246,7 @@ func (l *lines) String() string {
 	return l.text.String()
 }
 
-// The fields and IDs that released versions sent stay as they were.
+// After an upgrade, each webhook still has the ID and all the fields that the earlier release sent.
 func TestWebhooksKeepTheirReleasedFields(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Empty(t)

@@ -22,8 +22,8 @@ type Receiver struct {
 	signers []*standardwebhooks.Webhook
 }
 
-// NewReceiver takes the URL and the signing secrets, separated by spaces: two during a rotation, and none for unsigned
-// webhooks. Its errors reveal neither.
+// NewReceiver creates a Receiver for a URL. secrets holds the signing secrets, separated by spaces: usually one, two
+// during a rotation, and none for unsigned webhooks. An error never contains the URL or a secret.
 func NewReceiver(address, secrets string) (Receiver, error) {
 	parsed, err := url.Parse(address)
 	if err != nil || (parsed.Scheme != "http" && parsed.Scheme != "https") || parsed.Host == "" {
@@ -44,7 +44,7 @@ func NewReceiver(address, secrets string) (Receiver, error) {
 // Unsigned reports whether the receiver gets webhooks without a signature.
 func (r Receiver) Unsigned() bool { return r.address != "" && len(r.signers) == 0 }
 
-// minSecret is the length of whsec_ plus 24 bytes in base64, the minimum that Standard Webhooks allows.
+// minSecret is the length of the shortest secret that Standard Webhooks allows: "whsec_" plus 24 bytes in base64.
 const minSecret = len("whsec_") + 32
 
 // post sends an event and returns the HTTP status. An error never contains the URL, which may hold a token.

@@ -7,16 +7,16 @@ import (
 )
 
 const (
-	// A merchant's endpoint gets up to minWorkers concurrent requests. The limit grows to maxWorkers while
-	// events are waiting and the endpoint keeps up. A request stops counting against the limit after
-	// slowAfter, so that orders on which the endpoint hangs do not delay the others.
+	// The limit of concurrent requests to a merchant's endpoint starts at minWorkers. It grows up to maxWorkers while
+	// events are waiting and the endpoint keeps up. A request stops counting against the limit after slowAfter, so
+	// that orders on which the endpoint hangs do not delay the others.
 	minWorkers = 20
 	maxWorkers = 256
 	slowAfter  = time.Second
 
 	pollEvery = time.Second
-	// minGap is the minimum time between two polls, and between two claims for a merchant, so that under load
-	// each finds several events.
+	// minGap is the minimum time between two polls, and between two claims of a merchant's events. Under load, each
+	// database call then returns several events rather than one.
 	minGap     = 25 * time.Millisecond
 	restFactor = 10
 	maxRest    = 30 * time.Second
@@ -82,10 +82,10 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// workers counts a merchant's requests and adapts their limit to its endpoint.
+// workers counts the requests in flight to one merchant's endpoint, and adapts their limit to the endpoint's speed.
 type workers struct {
 	busy, limit int
-	// backlog means that the last claim left no worker free.
+	// backlog means that the latest claim found an event for every free worker, so more events are probably waiting.
 	backlog bool
 }
 
@@ -124,7 +124,8 @@ func (s *Sender) drain(ctx context.Context, merchant string, due signal, running
 	}
 }
 
-// deliver sends an event, records the result and releases its worker once.
+// deliver sends an event and records the result. It sends exactly one value to released, to free its worker: when it
+// is done, or after slowAfter if the endpoint has not responded by then.
 func (s *Sender) deliver(ctx context.Context, receiver Receiver, row eventRow, released chan<- bool) {
 	slow := time.AfterFunc(slowAfter, func() { released <- false })
 	result := s.send(ctx, receiver, row)

@@ -10,11 +10,11 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Account is a listed merchant's set of provider accounts. The account named "" is the one from
-// the environment, which all other merchants share.
+// Account holds the provider accounts of one merchant in the merchants file (a listed merchant). The Account named ""
+// is configured by environment variables, and all other merchants share it.
 type Account struct {
 	Providers map[string]psp.Provider
-	// NumberPrefix begins each merchant reference on this account.
+	// NumberPrefix is put in front of each reference that is sent to these providers.
 	NumberPrefix string
 }
 
@@ -22,9 +22,10 @@ type Account struct {
 type accounts struct {
 	byName    map[string]Account
 	providers []string
-	// bankDebits and refundGaps pass the providers' policies to SQL, as p_bank_debits and p_gaps.
+	// bankDebits and refundGaps hold each provider's psp.Policy.BankDebits and RefundGap, encoded for the SQL
+	// parameters p_bank_debits and p_gaps.
 	bankDebits, refundGaps string
-	// lostRefundWaits passes each provider's psp.Policy.LostRefundWait to SQL, as p_lost_waits.
+	// lostRefundWaits holds each provider's psp.Policy.LostRefundWait, encoded for the SQL parameter p_lost_waits.
 	lostRefundWaits string
 	numberPrefixes  string
 }
@@ -61,7 +62,8 @@ func (s *Service) SetMerchants(merchants map[string]Account) {
 
 func (s *Service) account(name string) Account { return s.accounts.Load().byName[name] }
 
-// AccountOf names the account that a merchant's new charges use.
+// AccountOf returns the name of the account that a merchant's new charges use: the merchant's own name if it is
+// listed, and otherwise "" for the shared account.
 func (s *Service) AccountOf(merchant string) string {
 	if _, listed := s.accounts.Load().byName[merchant]; listed {
 		return merchant
@@ -69,14 +71,14 @@ func (s *Service) AccountOf(merchant string) string {
 	return ""
 }
 
-// Provider finds a provider of an account by its name in the API.
+// Provider returns an account's provider with the given name, such as "alipay".
 func (s *Service) Provider(account, name string) (psp.Provider, bool) {
 	provider, ok := s.account(account).Providers[name]
 	return provider, ok
 }
 
-// Adapter returns a provider without throttling and metrics, for its optional interfaces. It returns nil if the account
-// has no such provider.
+// Adapter returns a provider without its wrapper for throttling and metrics, so that the caller can test it for
+// optional interfaces such as psp.RefundLister. It returns nil if the account has no such provider.
 func (s *Service) Adapter(account, name string) psp.Provider {
 	provider, _ := s.account(account).Providers[name].(instrumented)
 	return provider.Provider
@@ -108,8 +110,8 @@ func (s *Service) policyOf(m Movement) psp.Policy {
 	return psp.Policy{ChargeWindow: maxTTL, RefundWindow: maxTTL} // Without the provider's policy, doubt must never time out.
 }
 
-// absent replaces a provider that is no longer configured. It sends no requests, and its status queries never have a
-// result.
+// absent stands in for a provider that is no longer configured. It sends nothing: a charge or refund fails as unsent,
+// and a status query returns an unknown result.
 type absent struct{ psp.Provider }
 
 var errAbsent = errors.New("the provider is no longer configured")
@@ -130,7 +132,7 @@ func (absent) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
 	return psp.Result{Err: errAbsent}
 }
 
-// NumberPrefixes maps each account to the start of its references.
+// NumberPrefixes maps each account's name to its NumberPrefix.
 func (s *Service) NumberPrefixes() map[string]string { return s.accounts.Load().listPrefixes() }
 
 // EncodedNumberPrefixes returns NumberPrefixes as JSON, for SQL.

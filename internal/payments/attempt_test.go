@@ -16,8 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// silent is a provider that never reports a charge's result. Its first request
-// returns only while the lease is being extended.
+// silent is a provider that never reports a charge's result. Its first Charge call blocks until a lease extension is
+// in flight.
 type silent struct {
 	stub
 	extending chan struct{}
@@ -30,8 +30,8 @@ func (s silent) Charge(context.Context, psp.ChargeRequest) psp.Result {
 
 func (silent) Query(context.Context, psp.Trade) psp.Result { return psp.Result{Verdict: psp.InDoubt} }
 
-// FF-35: a charge is left in doubt while its lease is being extended. The retry
-// must query the provider at once.
+// FF-35: a charge is left in doubt while a lease extension is in flight. That extension must not keep the key held:
+// the retry must be able to query the provider without waiting for the lease.
 func TestRetryOfAChargeInDoubtDoesNotWaitForTheLease(t *testing.T) {
 	t.Parallel()
 	slow := pgtest.Overtake("guard.extend", "payments.finish_attempt")

@@ -13,21 +13,24 @@ import (
 )
 
 const (
-	// callTime bounds one database call, so that there is time to retry on another connection if this one stops
-	// responding.
+	// callTime is the timeout of one database call. It is short, so that there is time to retry on another connection
+	// if the first stops responding.
 	callTime = 2 * time.Second
-	// settleTime bounds all tries to store an attempt's result. It outlasts a restart or a failover, and the lease covers it.
+	// settleTime is how long a server keeps trying to store an attempt's result. That is long enough for a restart or
+	// a failover of the database. Policy.Validate makes sure that the lease includes this time.
 	settleTime = 10 * time.Second
-	// busyWait bounds how long a request that has not started yet waits for a connection, and for its turn on the
-	// order.
+	// busyWait is how long a new request waits for a database connection, and how long it waits behind other requests
+	// for the same order.
 	busyWait = time.Second
-	// beginTime bounds all tries to start an attempt.
+	// beginTime is how long a server keeps retrying the database call that starts an attempt.
 	beginTime = 5 * time.Second
 )
 
-// begin makes the call that starts an attempt. It repeats the call only if the response was lost, because this
-// server may then hold the key. The call ignores a client's disconnect, which would lose the response too.
-// busy reports that the order is locked and nothing was started.
+// begin makes the database call that claims the key and starts an attempt. If the database's response is lost, this
+// server may hold the key without knowing it, so begin repeats the call. For the same reason, a client's disconnect
+// does not cancel the call.
+//
+// The result busy is true if the order is locked and nothing was started.
 func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx context.Context, db guard.DB, again bool) pgx.Row) (row resultRow, busy bool, err error) {
 	leave, entered := s.orders.enter(ctx, claim.Merchant+"\n"+claim.OrderID)
 	if !entered {
@@ -45,9 +48,11 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 		row = resultRow{}
 		return call(ctx, s.finishing(claim.OrderID, busyWait), true).Scan(row.targets()...)
 	})
-	// The first call, whose response was lost, may have claimed the key, which would then stay held until its lease
-	// ends. If the retries failed too, that claim is withdrawn later. The same applies if they got a conflict, which
-	// may be with our own claim: a retry recognizes its own claim only if that claim started a new attempt.
+	// The first call may have claimed the key although its response was lost. Such a claim would block the key until
+	// its lease ends, so it is withdrawn later in two situations:
+	//   - The retries failed too.
+	//   - A retry got a conflict. That may be a conflict with our own claim, because SQL recognizes our claim only if
+	//     it started a new attempt.
 	if postgres.IsRetryable(err) || err == nil && row.guard.Result().Outcome == guard.Conflict {
 		s.withdrawLater(claim)
 	}
@@ -61,8 +66,10 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 // commit waits for a standby. The attempt may therefore have started.
 var errNotEnded = errors.New("the database is still busy with an earlier call")
 
-// busyOr returns OrderBusy for a locked order, and otherwise the error. The lock may belong to a commit that waits
-// for an absent standby, which is an outage. To tell the two apart, busyOr makes a commit of its own, which times out in an outage.
+// busyOr returns the outcome OrderBusy if err is nil or a lock timeout, and otherwise returns err.
+//
+// A locked order can also be the sign of an outage: the lock's owner may be stuck in a commit that waits for an absent
+// standby. So busyOr first makes a test commit. In an outage that commit times out, and busyOr returns its error.
 func (s *Service) busyOr(ctx context.Context, err error, merchant, doing string) (Result, error) {
 	if err == nil || postgres.IsLockTimeout(err) {
 		ctx, cancel := context.WithTimeout(ctx, callTime)

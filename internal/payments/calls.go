@@ -9,8 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// checkTime bounds the status query or close that precedes a new attempt, so that a provider that hangs does not keep a
-// buyer from paying with a different provider.
+// checkTime is the timeout for querying or closing an order's earlier charge before a new attempt. It is short, so
+// that a provider that hangs does not keep the buyer from paying with a different provider.
 const checkTime = 5 * time.Second
 
 // queryStatus asks the provider for the status of an attempt.
@@ -54,8 +54,9 @@ func (s *Service) logResult(ctx context.Context, m Movement, operation string, r
 	return result
 }
 
-// checkFirst makes the status query or close that the outcome query_first or close_first
-// requires, and records its result. It returns the updated attempt.
+// checkFirst handles the outcomes query_first and close_first, with which SQL asks for an existing attempt to be
+// queried or closed before a new one starts. It makes that provider call, records the result, and returns the updated
+// attempt.
 func (s *Service) checkFirst(ctx context.Context, asked Result) (report, Movement, error) {
 	ctx = context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))
@@ -71,7 +72,7 @@ func (s *Service) checkFirst(ctx context.Context, asked Result) (report, Movemen
 }
 
 // recordEvidence applies a provider's report without completing an idempotency key, and returns the updated attempt.
-// Only the holder of the attempt passes its fencing token.
+// fence is the fencing token if the caller has claimed the attempt, and otherwise nil.
 func (s *Service) recordEvidence(ctx context.Context, m Movement, e *evidence, fence *int64) (Movement, error) {
 	encoded, err := e.encode()
 	if err != nil {

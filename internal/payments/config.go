@@ -17,8 +17,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Policy holds the settings that decide what happens to money. A server records it in the database,
-// so that commands act as the servers do. The JSON names are a stored format.
+// Policy holds the settings that decide what happens to money. A server stores its Policy in the database, so that CLI
+// commands use the same settings. It is stored as JSON, so the JSON names must not change.
 type Policy struct {
 	// Lease is how long a claim is held. It must exceed Deadline.
 	Lease time.Duration `json:"lease_ns"`
@@ -31,7 +31,8 @@ type Policy struct {
 	Deadline time.Duration `json:"provider_deadline_ns"`
 	// Checkout is how long a buyer has to pay before the order closes and its stock is released. Zero means no limit.
 	Checkout time.Duration `json:"checkout_time_ns"`
-	// NumberPrefix begins each merchant reference on the shared accounts. It separates systems that share an account.
+	// NumberPrefix is put in front of each reference on the shared provider accounts. It keeps the references distinct
+	// from those of other systems that use the same accounts.
 	NumberPrefix string `json:"number_prefix"`
 	// AutoRefund refunds a payment for an order that is already paid or closed. Otherwise that payment opens a case.
 	AutoRefund bool `json:"auto_refund"`
@@ -43,19 +44,20 @@ type Policy struct {
 type Config struct {
 	Policy
 
-	// BatchSize is the most database calls that share a transaction.
+	// BatchSize is the maximum number of database calls that are combined into one transaction.
 	BatchSize int
 	// ListedOnly refuses the charges of merchants that are not in the merchants file. Such merchants share provider
-	// accounts, and a distributed database cannot keep their references apart.
+	// accounts, and on Citus nothing could stop two of them from using the same reference.
 	ListedOnly bool
 	// Tracer traces background work. Nil turns that off.
 	Tracer trace.Tracer
 	// OnEvent, if set, is called after a commit that may have stored a merchant event. It must not block.
 	OnEvent func()
 
-	// LookUp queries the providers about an order whose commits may be lost. price is zero if it is unknown. A CLI
-	// command leaves LookUp nil. The command may lack some of the servers' provider accounts, and would record the
-	// order as checked without having queried them.
+	// LookUp queries the providers about an order whose commits may be lost. price is zero if it is unknown.
+	//
+	// A CLI command leaves LookUp nil, because it may lack some of the servers' provider accounts. Its look-up would
+	// record the order as checked without having queried those accounts.
 	LookUp func(ctx context.Context, merchant, orderID string, price money.Money) error
 	// Witness, if set, is told of each committed write, so that it can detect a later loss of commits.
 	Witness Witness
@@ -72,10 +74,10 @@ func DefaultConfig() Config {
 }
 
 const (
-	// minCheckout exceeds the five minutes in which WeChat Pay refuses to close a new order
-	// (pay.weixin.qq.com/wiki/doc/api/native.php?chapter=9_3).
+	// minCheckout is the shortest Policy.Checkout. It must exceed five minutes, because WeChat Pay refuses to close an
+	// order that is younger (pay.weixin.qq.com/wiki/doc/api/native.php?chapter=9_3).
 	minCheckout = 10 * time.Minute
-	// maxLease and maxTTL are the longest lease and TTL that the guard accepts.
+	// maxLease and maxTTL keep the lease and the TTL within what the guard accepts.
 	maxLease = 24 * time.Hour
 	maxTTL   = 3600 * 24 * time.Hour
 )
@@ -95,7 +97,7 @@ func (p Policy) Validate() error {
 	return nil
 }
 
-// Clamp moves the durations to the nearest ones that the guard accepts.
+// Clamp returns the policy with each duration moved into the range that the guard accepts.
 func (p Policy) Clamp() Policy {
 	p.Lease = min(p.Lease, maxLease)
 	p.Deadline = min(p.Deadline, p.Lease-settleTime)
@@ -109,13 +111,14 @@ var validPrefix = regexp.MustCompile(`^[A-Za-z0-9]{0,10}$`)
 // IsValidPrefix reports whether every provider accepts references that begin with prefix.
 func IsValidPrefix(prefix string) bool { return validPrefix.MatchString(prefix) }
 
-// StoredPolicy is what the database says about its policy.
+// StoredPolicy is the policy as read from the database.
 type StoredPolicy struct {
 	Policy
 
-	// Recorded is false until a server of schema 14 or later has started. Policy then has the defaults.
+	// Recorded is false if no server has stored its policy yet; servers before schema 14 never did. In that case
+	// Policy holds the defaults.
 	Recorded bool
-	// HasOrders is false if the installation certainly has no order.
+	// HasOrders is true if the database has, or may have, any order.
 	HasOrders bool
 }
 
@@ -133,7 +136,7 @@ func ReadPolicy(ctx context.Context, db guard.DB) (StoredPolicy, error) {
 	return stored, nil
 }
 
-// RecordPolicy makes policy the one that commands follow.
+// RecordPolicy stores a server's policy in the database, for CLI commands to use.
 func RecordPolicy(ctx context.Context, db guard.DB, policy Policy) error {
 	document, err := json.Marshal(policy)
 	if err == nil {
@@ -145,8 +148,9 @@ func RecordPolicy(ctx context.Context, db guard.DB, policy Policy) error {
 	return nil
 }
 
-// NewForCommand creates a Service for a CLI command. It follows the servers' policy, and leaves recovery to them. Each
-// adjustment changes the policy for this command alone, as a flag does.
+// NewForCommand creates a Service for a CLI command. The Service uses the policy that the servers stored, and leaves
+// recovery from lost commits to the servers. adjustments change that policy for this command only, for example to
+// apply its flags.
 func NewForCommand(ctx context.Context, pool *pgxpool.Pool, providers []psp.Provider, log *slog.Logger, adjustments ...func(*Policy)) (*Service, error) {
 	stored, err := ReadPolicy(ctx, pool)
 	if err != nil {

@@ -7,8 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The decision is made at noon. Unless an example says otherwise, the order is unpaid, its open charge ch_1 is a pending
-// WeChat Pay code that was queried a minute ago, and the request asks for the same code.
+// decideChargeSQL calls payments.decide_charge with the time fixed at noon. Each example overrides these defaults: the
+// order is unpaid, its open charge ch_1 is a pending WeChat Pay QR code that was queried a minute ago, and the request
+// asks for the same kind of code.
 const decideChargeSQL = `
 SELECT concat_ws(' ', d.outcome, (d.charge).movement_id)
   FROM payments.decide_charge(

@@ -9,8 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// The decision is made at noon. Unless an example says otherwise, the attempt is a card charge that was sent
-// at 11:59:50 by the holder of fencing token 1.
+// decideSQL calls payments.decide_attempt with the time fixed at noon, and with fencing token 1. Unless an example
+// overrides it, the attempt is a card charge that was sent at 11:59:50 under that same token.
 const decideSQL = `
 SELECT to_jsonb(d.attempt) || jsonb_build_object('ignored', d.ignored, 'journal', d.journal_event, 'reschedule', d.reschedule)
   FROM payments.decide_attempt(
@@ -21,7 +21,8 @@ SELECT to_jsonb(d.attempt) || jsonb_build_object('ignored', d.ignored, 'journal'
            p_evidence => jsonb_populate_record(NULL::payments.evidence, '{"source": "query"}' || $2::jsonb),
            p_fence => 1, p_now => '2026-01-01T12:00:00Z') AS d`
 
-// connectWithoutTables connects as a role that may call every function, and may not touch any table.
+// connectWithoutTables connects as a role that may call every function but may not touch any table. That proves that
+// the function under test decides from its arguments alone.
 func connectWithoutTables(t *testing.T) *pgx.Conn {
 	t.Helper()
 	conn := pgtest.New(t).Conn(t)

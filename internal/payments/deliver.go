@@ -11,8 +11,8 @@ import (
 // ErrNoOtherAccount means that a refund's provider cannot redirect it to another account.
 var ErrNoOtherAccount = errors.New("this provider cannot send a refund to another account")
 
-// Deliver redirects a refund that could not reach the buyer. fields are the provider's own, and the provider
-// reports the result later.
+// Deliver asks the provider to send a refund that could not reach the buyer to another account. fields names that
+// account, in the provider's own parameters. The provider reports the result later.
 func (s *Service) Deliver(ctx context.Context, merchant, refundID string, fields map[string]string) (psp.Result, error) {
 	refund, err := s.Movement(ctx, merchant, Refund, refundID)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 func TestEveryOrderOfEventsEndsTheSame(t *testing.T) {
 	t.Parallel()
 	_, pool := setup(t)
-	// A trigger sees each change of an order's status.
+	// This trigger fails any update that moves an order's status backward, or changes its amount or currency.
 	_, err := pool.Exec(t.Context(), `CREATE FUNCTION test.forward() RETURNS trigger LANGUAGE plpgsql AS $$
 	DECLARE v_rank jsonb := '{"pending": 1, "processing": 1, "closed": 2, "paid": 3, "partially_refunded": 4, "refunded": 5}';
 	BEGIN

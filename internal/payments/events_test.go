@@ -9,9 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// events are the events of one Alipay order, as calls on order $1. The provider's
-// response to our own request is one of them, and may come before or after any
-// webhook.
+// events maps each event of an Alipay payment to the SQL that applies it to order $1. "answer" is Alipay's response to
+// our own request, which may come before or after any webhook.
 var events = map[string]string{
 	"answer":  `SELECT test.answer($1)`,
 	"paid":    `SELECT test.notify('alipay', 'webhook:alipay:' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
@@ -22,8 +21,8 @@ var events = map[string]string{
 	"full":    `SELECT test.notify('alipay', 'webhook:alipay:' || $1 || ':r2', 'refund_full', $1, 't', 1000, 'CNY', $1 || '-r2', NULL, 1000, NULL)`,
 }
 
-// wechatEvents are the events of WeChat Pay. It reports each refund's amount instead
-// of a total, and also refunds that were undeliverable or closed.
+// wechatEvents is like events, for WeChat Pay. WeChat Pay reports each refund's amount instead of a total. It also
+// reports refunds that were undeliverable or closed.
 var wechatEvents = map[string]string{
 	"answer":    `SELECT test.answer($1)`,
 	"paid":      `SELECT test.notify('wechat', 'webhook:wechat:' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
@@ -33,8 +32,8 @@ var wechatEvents = map[string]string{
 	"rest":      `SELECT test.notify('wechat', 'webhook:wechat:' || $1 || ':r2', 'refund_partial', $1, 't', 1000, 'CNY', $1 || '-r2', 500, NULL, NULL)`,
 }
 
-// twoctwopEvents are the events of 2C2P. Each of the buyer's tries has its own
-// transaction ID, and refunds are found by status queries, not webhooks.
+// twoctwopEvents is like events, for 2C2P. Each of the buyer's tries has its own transaction ID. There are no refund
+// events, because 2C2P's refunds are found by status queries.
 var twoctwopEvents = map[string]string{
 	"answer":  `SELECT test.answer($1)`,
 	"paid":    `SELECT test.notify('2c2p', 'webhook:2c2p:' || $1 || ':2', 'paid', $1, '2', 1000, 'CNY', NULL, NULL, NULL, '0000')`,
@@ -44,9 +43,10 @@ var twoctwopEvents = map[string]string{
 	"closed":  `SELECT test.notify('2c2p', 'webhook:2c2p:' || $1 || ':1:0003', 'closed', $1, '1', 1000, 'CNY', NULL, NULL, NULL, '0003')`,
 }
 
-// stripeEvents are the events of Stripe. Each has an event ID, and a refund is reported when it is created and when it
-// ends, possibly twice. Events about an intent that is waiting, failed or cancelled have no effect. This table lists
-// them as the events that they could be mistaken for.
+// stripeEvents is like events, for Stripe. Each Stripe event has its own ID, so the same refund may be reported twice.
+//
+// The adapter reports a failed PaymentIntent as "waiting". The test applies the stronger event "failed", to show that
+// the order would end in the same state even then.
 var stripeEvents = map[string]string{
 	"answer":     `SELECT test.answer($1)`,
 	"paid":       `SELECT test.notify('stripe', 'webhook:stripe:evt_' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,
@@ -86,7 +86,7 @@ var lives = []struct {
 	}},
 }
 
-// begin starts a charge on order $1, which buys one piece of stock.
+// begin creates order $1, which buys one unit of the SKU $2.
 const begin = `WITH o AS (
 	INSERT INTO payments.orders (order_id, merchant, amount, currency, status, created_at, updated_at)
 	VALUES ($1, 'm', 1000, 'CNY', 'pending', now(), now()) RETURNING order_id
@@ -148,7 +148,7 @@ func TestFF27_TwoChannelsPayOneOrder(t *testing.T) {
 	require.Equal(t, "second_payment", kind)
 	require.Equal(t, "ch_o1", flagged)
 
-	// Its refund settles the case and leaves the order paid.
+	// Refunding the second payment resolves the case and leaves the order paid.
 	exec(events["full"], "o1")
 	var open int
 	require.NoError(t, pool.QueryRow(t.Context(), `SELECT (SELECT count(*) FROM payments.cases WHERE resolved_at IS NULL), o.status

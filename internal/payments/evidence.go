@@ -61,12 +61,12 @@ type evidence struct {
 	RequestID      text            `json:"request_id,omitempty"`
 }
 
-// text comes from a provider, and may hold bytes that PostgreSQL cannot store.
+// text is a string from a provider. Encoding it as JSON replaces the bytes that PostgreSQL cannot store.
 type text string
 
 func (t text) MarshalText() ([]byte, error) { return []byte(postgres.Text(string(t))), nil }
 
-// texts drops the empty strings.
+// texts converts strings to text, and drops the empty ones.
 func texts(values []string) (converted []text) {
 	for _, value := range values {
 		if value != "" {
@@ -94,7 +94,7 @@ func (e *evidence) encode() (string, error) {
 	return string(encoded), nil
 }
 
-// call is the kind of call that a result comes from.
+// call is the kind of provider call that returned a result.
 type call int
 
 const (
@@ -116,7 +116,8 @@ func (r report) decisive() bool {
 	return r.Verdict == psp.Succeeded || r.Verdict == psp.Pending || r.Verdict == psp.Terminal
 }
 
-// errorCode returns the code of an undecided query, or an empty string for "not found", which is no error.
+// errorCode returns the provider's code from a status query that was not decisive. It returns "" if the provider did
+// not find the attempt, because that is not an error.
 func (r report) errorCode() string {
 	if r.Verdict == psp.NotFound {
 		return ""
@@ -124,7 +125,7 @@ func (r report) errorCode() string {
 	return r.Code
 }
 
-// invalidField returns the field of the request that the provider can never accept.
+// invalidField returns the error about a request field that the provider can never accept, or nil if there is none.
 func (r report) invalidField() *psp.FieldError {
 	var invalid *psp.FieldError
 	if r.Verdict == psp.Transient && errors.As(r.Err, &invalid) {
@@ -133,7 +134,7 @@ func (r report) invalidField() *psp.FieldError {
 	return nil
 }
 
-// evidence translates a report about m.
+// evidence converts the report, which is about m, to the form that SQL takes.
 func (r report) evidence(m Movement) *evidence {
 	e := &evidence{Spent: r.Spent, RetryAfter: interval(r.RetryAfter), Undelivered: r.Undelivered}
 	e.Result, e.Conclusive = r.classify(m)
@@ -177,7 +178,7 @@ func (r report) evidence(m Movement) *evidence {
 	return e
 }
 
-// classify converts a verdict to its name in the SQL transition table.
+// classify converts the adapter's verdict to the fields result and conclusive of the SQL type payments.evidence.
 func (r report) classify(m Movement) (result string, conclusive bool) {
 	switch r.Verdict {
 	case psp.Succeeded:

@@ -40,8 +40,8 @@ func TestEvidenceStays(t *testing.T) {
 	require.EqualValues(t, 1, removed.RowsAffected(), "one that nobody charged may go")
 }
 
-// The operator's list of attempts in doubt omits the attempts that a webhook has resolved, although the reconciler
-// still visits each of them once.
+// An attempt that a webhook has resolved stays due until the reconciler has stored its key's response. The operator's
+// list of attempts in doubt must omit it even so.
 func TestWhatANotificationDecidedIsNotInDoubt(t *testing.T) {
 	t.Parallel()
 	owner := pgtest.New(t).Conn(t)

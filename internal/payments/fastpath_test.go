@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// For any evidence that finish_attempt gets with a response, its fast path stores the
-// same result as apply_evidence. It only omits the journal entry charge_pending.
+// finish_attempt has a fast path, which it may take when it gets evidence and a response in one call. That path must
+// store the same rows as the general one, apply_evidence, except that it omits the journal entry charge_pending.
 func TestFastPathEqualsTheTransitionTable(t *testing.T) {
 	t.Parallel()
 	_, pool := setup(t)

@@ -15,27 +15,31 @@ type Result struct {
 	// Response is set for outcomes Completed and Replay.
 	Response   guard.Response
 	RetryAfter time.Duration
-	// Movement is the charge or refund once there is one, and for OrderPaid and RefundExists.
+	// Movement is the request's charge or refund, if one was started. For the outcomes OrderPaid and RefundExists, it
+	// is the existing charge or refund.
 	Movement Movement
 	// Code is the provider's error code, for the outcomes Released, Rejected and LeftInDoubt.
 	Code string
 	// Invalid is a field of the request that the provider can never accept. It is set only with Released.
 	Invalid *psp.FieldError
-	// Recovered says that this request finished an earlier holder's attempt without sending it to the provider again.
+	// Recovered means that this request took over an earlier request's attempt, and finished it without sending it to
+	// the provider again.
 	Recovered bool
 
-	// inUse says that the reference belongs to another payment, so the charge needs the next one. spent says that the
-	// provider accepts no further request under the reference. Both are set only with Released.
+	// inUse means that another payment has the reference, so the charge must be tried under a new reference. spent
+	// means that the provider accepts no further request under the reference. Both are set only with Released.
 	inUse, spent bool
-	// fallback is psp.Result.Fallback. It applies only with inUse.
+	// fallback names other parameters for the charge under the new reference (see psp.Result.Fallback). It applies
+	// only with inUse.
 	fallback string
-	// err is the database's error if a refund failed at the provider and storing that failure was not confirmed. RefundOrder
-	// returns it, so that the client retries instead of waiting for a webhook that may never come.
+	// err is set if the provider failed a refund, and the database then did not confirm that the failure was stored.
+	// RefundOrder returns it, so that the client retries instead of waiting for a webhook that may never come.
 	err error
 }
 
-// finish ends the claim with a report, if there is one. If the database is unavailable for too long, the client learns
-// that the outcome is unknown, and the server keeps the report until the database is back.
+// finish stores the provider's report r, which may be nil, and ends the claim. If the database stays unavailable for
+// too long, the client is told that the outcome is unknown. The server then keeps the report in memory, and stores it
+// once the database is back.
 func (a *attempt) finish(ctx context.Context, r *report) Result {
 	later := *a
 	result, err := a.conclude(ctx, r, a.lease.End)
@@ -45,9 +49,9 @@ func (a *attempt) finish(ctx context.Context, r *report) Result {
 	a.log.ErrorContext(ctx, "could not store a payment's outcome; will keep trying", "error", err)
 	result = Result{Outcome: LeftInDoubt, Movement: a.movement, RetryAfter: time.Second}
 	if a.movement.Kind == Refund && r != nil && !a.inFlight && (r.Verdict == psp.Transient || r.Verdict == psp.Terminal) {
-		// The refund has failed, and the write may have succeeded although it was not confirmed. SQL then assumes that
-		// the client has seen the failure, so it opens no case and may send no webhook. After a 504 the client might
-		// wait for us to report the outcome, so return an error instead, which makes it retry.
+		// The refund has failed, and the database may have stored that without confirming it. If so, SQL assumes that
+		// the client has seen the failure, so it opens no case and may send no webhook. A client that got 504 might
+		// wait for that webhook forever. Return an error instead, which makes the client retry.
 		result.err = err
 	} else {
 		later.unattended = true
@@ -87,7 +91,7 @@ func (a *attempt) conclude(ctx context.Context, r *report, try caller) (Result, 
 	}
 }
 
-// explain adds the provider's reason to a result without a stored response.
+// explain copies the provider's error code and retry advice into a result that has no stored response.
 func explain(result Result, r *report) Result {
 	if r == nil || result.Outcome != Released && result.Outcome != LeftInDoubt {
 		return result
@@ -141,7 +145,8 @@ func (a *attempt) store(ctx context.Context, e *evidence, try caller) (Result, e
 	return result, nil
 }
 
-// endOf returns the metrics label of finished work: its status if a response is stored, and otherwise the outcome for its key.
+// endOf returns the metrics label for a finished attempt. That is the attempt's status if its key has a stored
+// response, or if it has no key. Otherwise the label says what happened to the key.
 func endOf(outcome guard.Outcome, status Status) string {
 	switch outcome {
 	case guard.Completed, guard.Replay, "":

@@ -20,13 +20,16 @@ func NewChargeID(installation, prefix, merchant, orderID, key string) string {
 		DeriveDigits(installation, key), DeriveDigits(installation, prefix, merchant, orderID))
 }
 
-// DeriveDigits is the SQL function payments.derive_digits.
+// DeriveDigits hashes its parts to 32 hex digits. It must give the same result as the SQL function
+// payments.derive_digits.
 func DeriveDigits(parts ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(parts, "\n")))
 	return hex.EncodeToString(sum[:16])
 }
 
-// DeriveReference is the SQL function payments.derive_reference.
+// DeriveReference returns stem plus six characters that depend only on ordinal and the charge ID's OwnerDigits. So
+// recovery can compute an order's references even if its rows are lost. The result must equal that of the SQL function
+// payments.derive_reference.
 func DeriveReference(stem, chargeID string, ordinal int) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%d", OwnerDigits(chargeID), ordinal))
 	for i := range sum {
@@ -35,7 +38,7 @@ func DeriveReference(stem, chargeID string, ordinal int) string {
 	return stem + string(sum[:6])
 }
 
-// OwnerDigits returns the part of a charge ID that names its installation, merchant and order.
+// OwnerDigits returns the last eight digits of a charge ID, which are a hash of its installation, merchant and order.
 func OwnerDigits(chargeID string) string { return chargeID[max(len(chargeID)-8, 0):] }
 
 // InstallationID returns the ID that tells this installation's payments from those of other systems. It queries the database only once.

@@ -15,12 +15,13 @@ const (
 	// a write is dropped, the reconciler resolves its attempt after the lease expires, by querying the providers.
 	leftoverLife = time.Hour
 	maxLeftovers = 10_000
-	// withdrawals is how many times a server tries to withdraw a claim whose response was lost. Once is not enough,
-	// because a stalled database may make the claim after the first try.
+	// withdrawals is how many times a server runs the withdrawal of a claim that it may have made unknowingly. Once is
+	// not enough: a stalled database may execute the original claim after the first withdrawal.
 	withdrawals = 3
 )
 
-// leftover is a write that the database did not confirm before its request had to respond.
+// leftover is a database write that was still unconfirmed when its request had to respond. The server retries it in
+// the background.
 type leftover struct {
 	write func(context.Context) error
 	// times is how many more times the write still has to succeed.
@@ -51,17 +52,17 @@ func (s *Service) writeLater(times int, write func(context.Context) error) {
 	s.leftovers.keep(leftover{write: write, times: times, until: clock.Now().Add(leftoverLife)})
 }
 
-// withdrawLater queues the withdrawal of a claim. It is used after a database call with an unknown result, which may
-// have made that claim. The request has sent nothing to the provider.
+// withdrawLater queues a write that undoes a claim, if the claim exists. Use it when the result of the claiming call
+// is unknown, and the request has sent nothing to the provider.
 func (s *Service) withdrawLater(claim claimant) {
 	s.writeLater(withdrawals, func(ctx context.Context) error {
 		return s.finishing(claim.OrderID, busyWait).QueryRow(ctx, withdrawClaim.SQL, withdrawClaim.Args(claim)...).Scan(new(bool))
 	})
 }
 
-// FinishLeftovers retries the writes that this server could not confirm while the database was unavailable, so that
-// an outage blocks a key or an order for no longer than it lasts. It stops at the first sign that the database is
-// still unavailable.
+// FinishLeftovers retries the writes that this server could not confirm during a database outage. That frees their
+// keys and orders as soon as the outage ends, without waiting for leases to expire. It stops at the first sign that
+// the database is still unavailable.
 func (s *Service) FinishLeftovers(ctx context.Context) (failed error) {
 	items := s.leftovers.take()
 	for n, item := range items {

@@ -9,7 +9,7 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// Dispute is the kind of a chargeback. It succeeds when the merchant loses it.
+// Dispute is the Kind of a chargeback. Its status is Succeeded if the buyer wins and the merchant loses the money.
 const Dispute Kind = "dispute"
 
 // MovementFilter selects a page of a merchant's charges, refunds or disputes.
@@ -17,7 +17,7 @@ type MovementFilter struct {
 	Merchant string `sql:"p_merchant,text"`
 	Kind     Kind   `sql:"p_kind,text"`
 	OrderID  string `sql:"p_order_id,text,null"`
-	// Number is a merchant reference, and TradeNo any of the provider's IDs.
+	// Number is our reference. TradeNo matches any of the provider's IDs for the movement.
 	Number  string `sql:"p_number,text,null"`
 	TradeNo string `sql:"p_trade_no,text,null"`
 	// Before and BeforeID are the CreatedAt and RowID of the previous page's last entry.
@@ -58,9 +58,10 @@ func (s *Service) ListMovements(ctx context.Context, f MovementFilter) ([]Listed
 	return found, nil
 }
 
-// PatientDatabase returns the database for background work, which may wait longer for a connection than a request does.
+// PatientDatabase returns the database handle for background work. It waits longer for a connection than the handle
+// from Database does.
 func (s *Service) PatientDatabase() guard.DB { return s.settling }
 
-// Database returns the database handle for an API request's other reads, with the service's connections and time
-// limits.
+// Database returns the database handle for queries that other packages make while they serve an API request. It uses
+// the service's connections and time limits.
 func (s *Service) Database() guard.DB { return s.db }

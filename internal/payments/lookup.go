@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// LookupTime is the longest that a request waits while the providers are queried about its order, after the database
-// has lost commits. Package recovery does the rest in the background.
+// LookupTime limits how long a request waits for a look-up: the queries to the providers about its order after the
+// database may have lost commits. Package recovery finishes a slower look-up in the background.
 const LookupTime = 2 * time.Second
 
 const (
@@ -25,12 +25,13 @@ const (
 type Witness interface {
 	// Note remembers a write. It is called after the commit, and before a provider or a client learns of the write.
 	Note(Receipt)
-	// CheckInIfOverdue verifies that the database still has those writes, if the server has been out of contact with
-	// the database.
+	// CheckInIfOverdue verifies that the database still has the noted writes. It does nothing if the server has
+	// verified that within the last few seconds.
 	CheckInIfOverdue(context.Context) error
 }
 
-// Receipt names one write. The JSON names are those of payments.has_commits.
+// Receipt identifies one committed write, so that its presence can be checked later. The SQL function
+// payments.has_commits reads it as JSON.
 type Receipt struct {
 	Merchant   string `json:"merchant,omitempty"`
 	MovementID string `json:"movement_id,omitempty"`
@@ -47,7 +48,8 @@ func (s *Service) noteIf(written bool, receipt Receipt) {
 	}
 }
 
-// checkInIfOverdue must precede every claim that can move money, because the database may have been replaced by an older copy.
+// checkInIfOverdue must be called before every claim that can move money. It detects that the database was replaced by
+// an older copy while this server was out of contact.
 func (s *Service) checkInIfOverdue(ctx context.Context) error {
 	if s.config.Witness == nil {
 		return nil
@@ -55,8 +57,8 @@ func (s *Service) checkInIfOverdue(ctx context.Context) error {
 	return s.config.Witness.CheckInIfOverdue(ctx)
 }
 
-// lookUpFirst runs a request. If SQL first requires a look-up of the order at the providers, it makes the look-up and
-// runs the request again.
+// lookUpFirst runs a request. In a recovery window, SQL may return the outcome Recovering, which means that the
+// providers must be queried about the order first. lookUpFirst then does that and runs the request once more.
 func (s *Service) lookUpFirst(ctx context.Context, merchant, orderID string, price money.Money, request func() (Result, error)) (Result, error) {
 	if err := s.checkInIfOverdue(ctx); err != nil {
 		return Result{}, err
@@ -74,8 +76,8 @@ func (s *Service) lookUpFirst(ctx context.Context, merchant, orderID string, pri
 	return result, err
 }
 
-// lookUpUnknown looks up an order that the database lacks, if a recovery window is open. It
-// reports whether the order is worth reading again.
+// lookUpUnknown asks the providers about an order that is not in the database, if a recovery window is open. It
+// returns true if that may have restored the order, so the caller should read it again.
 func (s *Service) lookUpUnknown(ctx context.Context, merchant, orderID string) bool {
 	var needed bool
 	err := s.db.QueryRow(ctx, needsLookupSQL, merchant, orderID).Scan(&needed)
@@ -88,16 +90,16 @@ func (s *Service) lookUpUnknown(ctx context.Context, merchant, orderID string) b
 	return needed
 }
 
-// QueryStatus asks the provider about a movement, which may have no row. It records nothing.
+// QueryStatus asks the provider about a charge or refund, which need not have a database row. It records nothing.
 func (s *Service) QueryStatus(ctx context.Context, m Movement) psp.Result {
 	return s.queryStatus(ctx, m).Result
 }
 
-// StopDebit closes a direct debit at its provider. The debit need not have a database row.
+// StopDebit tries to close a direct debit at its provider. The debit need not have a database row.
 //
-// If the error is nil, the debit has succeeded, is in progress, or can never move money. The caller must record a debit
-// that has succeeded or is in progress. If m had already failed, StopDebit records that its reference is used up, so
-// that no retry reuses it.
+// If the error is nil, the result shows one of three states: the debit has succeeded, is in progress, or can never
+// move money. In the first two, the caller must record the debit. In the third, if m is stored as failed, StopDebit
+// records that its reference is used up, so that no retry reuses it.
 func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.Result, error) {
 	closed := s.closeCharge(ctx, m, "closed").Result
 	switch {

@@ -11,17 +11,18 @@ import (
 
 const planRetryLookupSQL = `SELECT payments.plan_retry_lookup(p_merchant => $1::text, p_order_id => $2::text, p_refund_id => $3::text, p_prefix => $4::text)`
 
-// These are the values of start_refund's parameter p_listed: the provider's list of refunds was applied, or the
-// provider has no such list.
+// These are the values of start_refund's parameter p_listed. listApplied means that every refund in the provider's
+// list for the payment is recorded. noList means that the provider cannot list refunds.
 const (
 	listApplied = "applied"
 	noList      = "no_list"
 )
 
-// applyListedRefunds records the refunds that the provider lists for a payment, and returns the value for
-// start_refund's parameter p_listed. That value is empty if the list may be incomplete, for example while a refund
-// request that the database has lost may still reach the provider. inFlight is how much longer such a request can
-// arrive.
+// applyListedRefunds runs before a refund if the database may have lost earlier refunds of the same payment. It
+// records the refunds that the provider lists, and returns the value for start_refund's parameter p_listed.
+//
+// That value is empty if the list may be incomplete. One reason is that a refund request whose row was lost may still
+// be on its way to the provider. inFlight is how much longer such a request can arrive.
 func (s *Service) applyListedRefunds(ctx context.Context, request RefundRequest, charge Movement, inFlight time.Duration) (listed string, err error) {
 	ctx = context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))
@@ -48,7 +49,7 @@ func (s *Service) applyListedRefunds(ctx context.Context, request RefundRequest,
 	return s.applyRefunds(ctx, charge, refunds, listed)
 }
 
-// applyRefunds returns listed if all refunds were recorded, and otherwise an empty string.
+// applyRefunds records the given refunds. It returns its argument listed if all were recorded, and otherwise "".
 func (s *Service) applyRefunds(ctx context.Context, charge Movement, refunds []psp.Notification, listed string) (string, error) {
 	effect, err := s.ApplyNotification(ctx, charge.Account, charge.Provider, psp.Notification{Event: psp.EventOther, More: refunds})
 	if err != nil || !effect.Acknowledged() {
@@ -57,8 +58,9 @@ func (s *Service) applyRefunds(ctx context.Context, charge Movement, refunds []p
 	return listed, nil
 }
 
-// findLostRetries queries the provider for all later attempts of the requested refund. Querying only the next attempt
-// could find a failure, and the client would then get 402 for a refund that an even later, lost retry has paid.
+// findLostRetries looks for retries of the requested refund that the database has lost, at a provider that cannot list
+// refunds. It follows all later attempts. If it stopped at the next attempt and that had failed, the client could get
+// 402 for a refund that a still later attempt has paid.
 func (s *Service) findLostRetries(ctx context.Context, request RefundRequest, charge Movement) (refunds []psp.Notification, responded bool, err error) {
 	if request.RefundID == "" { // A retry names its refund.
 		return nil, true, nil
@@ -81,15 +83,15 @@ func (s *Service) findLostRetries(ctx context.Context, request RefundRequest, ch
 }
 
 // SearchAttempts queries the provider for each attempt of a refund in turn. Each element of attempts lists the
-// references that one attempt may have used. It returns the refunds that the provider reports, and whether the provider
-// responded. If refund has a reference, that attempt is queried first.
+// references that one attempt may have used. If refund.Number is set, that reference is queried first. It returns the
+// refunds that the provider reports, and whether the provider responded.
 func SearchAttempts(
 	ctx context.Context, refund Movement, attempts [][]string, query func(context.Context, Movement) (psp.Result, bool),
 ) (refunds []psp.Notification, responded bool) {
 	m, charge := refund, refund.Parent
 	m.TradeNo = ""
-	// Assume that the stored attempt has used up its reference, because the provider's status query may not report
-	// that.
+	// The search goes on to the next attempt only if this one has used up its reference. Assume that for the stored
+	// attempt, because the provider's status query may not report it.
 	spent := refund.Number != ""
 	if spent {
 		attempts = append([][]string{{refund.Number}}, attempts...)

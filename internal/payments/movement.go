@@ -37,7 +37,8 @@ func (s Status) DisputeOutcome() string {
 	return map[Status]string{Pending: "open", Succeeded: "lost", Failed: "won"}[s]
 }
 
-// origin says who started a movement. These are the values of payments.origin that change what a server does.
+// origin says who started a movement. The constants below are only those values that the Go code treats specially:
+// payonce's own refund of an extra payment, a row from before schema 9, and a repayment that an operator recorded.
 type origin string
 
 const (
@@ -54,7 +55,7 @@ type Movement struct {
 	// ChargeID is the charge that is refunded or disputed. It is empty for a charge.
 	ChargeID string
 	Provider string
-	// Number is our merchant reference at the provider.
+	// Number is our reference: the order or refund number that the provider sees.
 	Number         string
 	Method         string
 	Money          money.Money
@@ -82,7 +83,7 @@ type Movement struct {
 
 	// Merchant owns the movement. Account names the provider account that it was made with.
 	Merchant, Account string
-	// Parent is the charge of a refund, which the refund's provider needs.
+	// Parent is set for a refund. It is the refunded charge, whose details the provider needs.
 	Parent *Movement
 
 	// attemptID is the row's ID. It differs from ID for the later attempts of a refund.
@@ -92,7 +93,7 @@ type Movement struct {
 	origin    origin
 	direct    bool
 	inquiries int
-	// sentBefore says that an earlier holder sent a request whose result is unknown.
+	// sentBefore means that this attempt was sent to the provider under an earlier claim, with an unknown result.
 	sentBefore bool
 	sentAt     time.Time
 }
@@ -113,8 +114,9 @@ func (s *Service) Movement(ctx context.Context, merchant string, kind Kind, id s
 	return movement, nil
 }
 
-// NextAction returns what the buyer needs to pay a charge, and until when. A submitted payment has no link any more.
-// It keeps its client secret, with which the shop's page shows the voucher again. A charge that has ended has neither.
+// NextAction returns what the buyer needs to pay a charge, such as a link, and when that expires. It returns nothing
+// for a charge that has succeeded or failed. For a Submitted charge it returns only the client secret, with which the
+// shop's page can show the voucher again.
 func (m Movement) NextAction() (map[string]string, time.Time) {
 	if m.Status == Succeeded || m.Status == Failed {
 		return nil, m.PayableUntil
@@ -127,7 +129,7 @@ func (m Movement) NextAction() (map[string]string, time.Time) {
 	return next, time.Time{}
 }
 
-// Trade identifies a charge to its provider.
+// Trade returns the details by which a provider's adapter identifies the charge.
 func (m Movement) Trade() psp.Trade {
 	return psp.Trade{
 		Number: m.Number, Mark: psp.Mark{ChargeID: m.ID, OrderID: m.OrderID}, Money: m.Money, Method: m.Method,
@@ -147,8 +149,8 @@ func (m Movement) refund(reason string) psp.RefundRequest {
 	return request
 }
 
-// movesMoney reports whether our request alone can move the money. Legacy attempts did not record this, so it returns
-// true for them, which is the safe assumption.
+// movesMoney reports whether our request alone can move the money, without an action by the buyer. Rows from before
+// schema 9 (legacy) did not record this, so it returns true for them, which is the safe assumption.
 func (m Movement) movesMoney() bool { return m.direct || m.origin == legacy }
 
 // anticipate sets the state that a provider's result usually leads to, so that the response can be built before SQL decides.

@@ -16,7 +16,8 @@ type Effect string
 const (
 	Applied   Effect = "applied"
 	Duplicate Effect = "duplicate"
-	// Recorded means that the webhook was not applied. If money moved, a case is open.
+	// Recorded means that the webhook was stored but could not be applied, for example because its amount is wrong. If
+	// money moved, a case is open.
 	Recorded Effect = "recorded"
 	// Foreign means that the payment belongs to another system on our provider account.
 	Foreign Effect = "foreign"
@@ -29,8 +30,8 @@ func (e Effect) Acknowledged() bool {
 	return e == Applied || e == Duplicate || e == Recorded || e == Foreign
 }
 
-// ApplyNotification applies a verified webhook of a provider account, once. After an error it
-// is safe to deliver it again.
+// ApplyNotification applies a provider webhook whose signature has been verified. A duplicate has no effect, so it is
+// safe to call again after an error.
 func (s *Service) ApplyNotification(ctx context.Context, account, provider string, n psp.Notification) (Effect, error) {
 	for _, more := range n.More {
 		if effect, err := s.ApplyNotification(ctx, account, provider, more); err != nil || !effect.Acknowledged() {

@@ -14,14 +14,14 @@ var errNothingToEnd = errors.New("this key started no charge and no refund")
 
 // ByHand is a key that an operator has taken over, with its unresolved charge or refund.
 type ByHand struct {
-	// Outcome is taken, held, completed or gone; sql/guard/operator_take.sql
-	// says what each means. The other fields are set only for taken.
+	// Outcome is guard.Taken, Held, Completed or Gone; sql/guard/operator_take.sql says what each means. The other
+	// fields are valid only for Taken.
 	Outcome  guard.Outcome
 	Holder   guard.Holder
 	Movement Movement
 }
 
-// TakeByHand takes an open key over for an operator.
+// TakeByHand takes over an unfinished key for an operator, together with its charge or refund.
 func (s *Service) TakeByHand(ctx context.Context, o guard.Operation) (ByHand, error) {
 	var row resultRow
 	err := s.db.QueryRow(ctx, operatorTake.SQL, operatorTake.Args(operatorTakeParams{
@@ -36,9 +36,9 @@ func (s *Service) TakeByHand(ctx context.Context, o guard.Operation) (ByHand, er
 	}, nil
 }
 
-// EndByHand records what an operator found at the provider: Succeeded, Terminal (declined) or NotFound
-// (no money moved, which frees the key). If a webhook has already decided the attempt, the verdict is
-// ignored, and the key stores the response for the webhook's result.
+// EndByHand records what an operator found at the provider: Succeeded, Terminal (declined) or NotFound (no money
+// moved, which frees the key). If a webhook has already given the attempt a result, the operator's finding is ignored,
+// and the key stores the response for the webhook's result.
 func (s *Service) EndByHand(ctx context.Context, taken ByHand, verdict psp.Result, respond Respond) (Result, error) {
 	if taken.Movement.ID == "" {
 		return Result{}, errNothingToEnd

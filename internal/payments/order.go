@@ -17,7 +17,7 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
-// OrderRequest is a client's request to store an order, validated.
+// OrderRequest is a client's validated request to create an order.
 type OrderRequest struct {
 	Guard   guard.Request
 	OrderID string
@@ -57,7 +57,8 @@ var createOrder = postgres.Named[createOrderParams](`SELECT ` + guardColumns + `
 
 var escapeField = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
-// encodeItems writes composite values. Building them in a subquery would keep Citus from delegating the call.
+// encodeItems formats the items as literals of the SQL type payments.order_item. Building them in SQL would need a
+// subquery, and Citus would then not run the call on the merchant's worker.
 func encodeItems(items []OrderItem) []string {
 	encoded := make([]string, len(items))
 	for i, item := range items {
@@ -66,7 +67,7 @@ func encodeItems(items []OrderItem) []string {
 	return encoded
 }
 
-// CreateOrder stores an order with the response to it, in one round trip.
+// CreateOrder stores an order, and stores the given response under the request's key, in one round trip.
 func (s *Service) CreateOrder(ctx context.Context, request OrderRequest, response guard.Response) (Result, error) {
 	headers, err := guard.EncodeHeaders(response.Headers)
 	if err != nil {
@@ -129,7 +130,7 @@ func (s *Service) Order(ctx context.Context, merchant, orderID string) (Order, e
 	return order, nil
 }
 
-// OrderFilter says which orders to list; an empty field is no condition.
+// OrderFilter selects the orders to list. An empty field matches all.
 type OrderFilter struct {
 	From, Before time.Time
 	// BeforeID is the ID of the previous page's last order, which was created at Before.

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// maxPerOrder is how many requests may start work on one order at a time. They wait for each other
-// in the database, and each holds a connection that other orders need.
+// maxPerOrder is how many requests for one order may call the database at a time. Such requests queue for the order's
+// lock, and each holds a connection meanwhile. Without a limit, one order could use up the connections.
 const maxPerOrder = 3
 
 // orderLimiter limits the concurrent requests per order.

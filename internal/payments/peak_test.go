@@ -23,7 +23,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// counting gives every charge one verdict. Its status queries succeed, after beforeQuery.
+// counting is a provider that counts its calls. Every charge returns verdict. Every status query calls beforeQuery and
+// then reports a payment.
 type counting struct {
 	stub
 	verdict          psp.Verdict
@@ -56,7 +57,7 @@ func selectInt(t *testing.T, db guard.DB, sql string, args ...any) (n int) {
 	return n
 }
 
-// deadlockCounter sees each deadlock that PostgreSQL reports, also one that a retry hides.
+// deadlockCounter counts the deadlocks that PostgreSQL reports, including those that a retry hides from the caller.
 type deadlockCounter struct{ atomic.Int64 }
 
 func (d *deadlockCounter) openPool(t *testing.T, url string) *pgxpool.Pool {
@@ -76,7 +77,8 @@ func (d *deadlockCounter) openPool(t *testing.T, url string) *pgxpool.Pool {
 	return pool
 }
 
-// Each order goes to two servers at once. With several SKUs, batches lock them in any order.
+// Each order is charged at two servers at the same time. With several SKUs, the servers' batches of calls could lock
+// the SKUs in opposite order, which must not end in a deadlock.
 func TestHotSKUsSellOutWithoutADeadlock(t *testing.T) {
 	t.Parallel()
 	const orders, units = 120, 90

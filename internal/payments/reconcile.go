@@ -36,14 +36,15 @@ const (
 	skipTask   = "skip"
 )
 
-// dueAtOnce is how many due attempts Inquire lists. It needs more than one, because other workers may claim the first ones.
+// dueAtOnce is how many due attempts Inquire lists. It needs only one, but other workers may claim the first few
+// before it does.
 const dueAtOnce = 20
 
 // Due identifies an attempt or an order that background work has to process.
 type Due struct{ Merchant, OrderID, MovementID string }
 
-// Inquire claims the next due attempt at one of the providers, and does its task. If id is not empty, it considers only
-// the merchant's attempt with that ID. It returns false if no attempt is due.
+// Inquire claims the next due attempt at any of the given providers, and queries, closes or sends it, as SQL decides.
+// If id is not empty, it considers only the merchant's attempt with that ID. It returns false if no attempt is due.
 func (s *Service) Inquire(ctx context.Context, providers []string, merchant, id string, respond Respond) (Inquiry, bool, error) {
 	var failed error
 	for progress := true; progress; {
@@ -64,19 +65,20 @@ func (s *Service) Inquire(ctx context.Context, providers []string, merchant, id 
 	return Inquiry{}, false, failed
 }
 
-// ListDue lists the attempts at these providers that are next in line. It claims none.
+// ListDue lists the due attempts at the given providers, the most urgent first. It claims none.
 func (s *Service) ListDue(ctx context.Context, providers []string, limit int) ([]Due, error) {
 	return s.listDue(ctx, listDueSQL, providers, "", limit, "")
 }
 
-// CheckWorkers returns an error while the lists of due work leave out a Citus worker, whose attempts then stay unresolved.
+// CheckWorkers returns an error while background work is skipping a Citus worker that has failed. The attempts on that
+// worker stay unresolved meanwhile.
 func (s *Service) CheckWorkers() error { return s.layout.CheckWorkers() }
 
 // Task makes the provider call for a claimed attempt and records the result.
 type Task func(context.Context, Respond) (Inquiry, error)
 
-// ClaimDue claims a listed attempt. taken is false if another worker has it. The task is nil in that case, and also if
-// the attempt was only rescheduled.
+// ClaimDue claims an attempt that ListDue returned. taken is false if another worker has it. task is nil in that case,
+// and also if SQL only postponed the attempt.
 func (s *Service) ClaimDue(ctx context.Context, due Due) (task Task, taken bool, err error) {
 	if err := s.checkInIfOverdue(ctx); err != nil {
 		return nil, false, err
@@ -182,9 +184,11 @@ func (s *Service) Expire(ctx context.Context, workers int) (int, error) {
 	return int(closed.Load()), failed
 }
 
-// SettleCases resolves the cases whose cause is gone. On Citus, checking a case of the shared account reads from all
-// workers, so the call to a healthy worker fails when another worker is down. SettleCases tracks its failures in a
-// separate citus.Layout, so that the healthy worker's other background work continues.
+// SettleCases resolves the cases about an unknown payment whose charge has since been stored, for example by recovery.
+//
+// On Citus, checking a case of the shared account reads from all workers. So while one worker is down, the call fails
+// on the healthy workers too. SettleCases uses its own citus.Layout, so that those failures do not make other
+// background work skip the healthy workers.
 func (s *Service) SettleCases(ctx context.Context) error {
 	_, err := citus.Collect(ctx, s.caseLayout, func(ctx context.Context, node string) ([]int, error) {
 		return nil, s.db.QueryRow(ctx, settleCasesSQL, node).Scan(new(int))
@@ -195,7 +199,8 @@ func (s *Service) SettleCases(ctx context.Context) error {
 	return nil
 }
 
-// Unasked counts the unresolved attempts at each provider that this service does not have.
+// Unasked counts, by provider, the unresolved attempts that cannot be queried because their provider is not
+// configured.
 func (s *Service) Unasked(ctx context.Context) (map[string]int64, error) {
 	var unasked map[string]int64
 	if err := s.db.QueryRow(ctx, unaskedSQL, s.Providers()).Scan(&unasked); err != nil {

@@ -23,8 +23,10 @@ var startReversal = postgres.Named[startReversalParams](`SELECT r.sent_at, r.ear
 const withdrawReversalSQL = `SELECT payments.withdraw_reversal(p_merchant => $1::text, p_order_id => $2::text, p_movement_id => $3::text,
        p_sent_at => $4::timestamptz, p_earlier_sent_at => $5::timestamptz)`
 
-// reverseCharge sends a reversal if SQL has allowed and recorded it. Otherwise it returns status, the result of the query
-// that began at queriedAt. The header of sql/payments/charges/start_reversal.sql states the rules.
+// reverseCharge asks the provider to reverse a direct debit, which cancels it and returns any money that was paid. SQL
+// must allow and record the reversal first; sql/payments/charges/start_reversal.sql states the rules.
+//
+// status is the result of the status query that began at queriedAt. It is returned if no reversal is sent.
 func (s *Service) reverseCharge(ctx context.Context, m Movement, status psp.Result, queriedAt time.Time) psp.Result {
 	if status.Verdict == psp.Succeeded && status.Mark.ChargeID != "" && OwnerDigits(status.Mark.ChargeID) != OwnerDigits(m.ID) {
 		return status // Another system's payment has our reference.
@@ -57,8 +59,8 @@ func (s *Service) reverseCharge(ctx context.Context, m Movement, status psp.Resu
 		unapplied = result.ReversalRefused
 	}
 	if unapplied {
-		// Withdraw the record of the refused reversal. If the withdrawal fails, a later reversal may refund a payment
-		// that could have been kept, which is the safe direction.
+		// The reversal was refused or never sent, so remove its record. If that fails, a later reversal may refund a
+		// payment that could have been kept. That error is the safe one: the buyer loses no money.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTime)
 		defer cancel()
 		err := s.finishing(m.OrderID, busyWait).QueryRow(ctx, withdrawReversalSQL, m.Merchant, m.OrderID, m.attemptID, sentAt, earlierSentAt).Scan(new(bool))

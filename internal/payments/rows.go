@@ -61,7 +61,7 @@ func (c *movementColumns) movement() Movement {
 	return m
 }
 
-// Movement converts the row. It returns the zero Movement for a null, and for a row of nulls.
+// Movement converts the row to a Movement. It returns the zero Movement if r is nil or all its columns were null.
 func (r *MovementRow) Movement() Movement {
 	if r == nil || r.ID == "" {
 		return Movement{}
@@ -82,8 +82,8 @@ func (r *MovementRow) Movement() Movement {
 	}
 }
 
-// numberOf returns the merchant reference. Schema version 3 stored no reference. It used the order ID, and at Stripe it
-// appended the attempt's number.
+// numberOf returns a row's reference. Rows from schema version 3 have none stored. Their reference was the order ID,
+// followed at Stripe by a slash and the attempt's number.
 func numberOf(number *string, provider, orderID string, attempt *int32) string {
 	switch {
 	case number != nil:
@@ -114,7 +114,8 @@ func (r *resultRow) result() Result {
 	return result
 }
 
-// newCharge builds the first charge of a new order from the request, because start_charge does not send that row back.
+// newCharge builds the Movement for the first charge of a new order. start_charge does not return that row, so it is
+// built from the call's parameters.
 func (r *resultRow) newCharge(p startChargeParams, metadata map[string]string) Movement {
 	charge := Movement{
 		ID: p.ChargeID, Kind: Charge, OrderID: p.OrderID, Provider: p.Provider, Number: *r.number, Method: p.Method,
@@ -142,7 +143,7 @@ func resultOf(result guard.Result) Result {
 	return Result{Outcome: result.Outcome, Response: result.Response, RetryAfter: result.RetryAfter}
 }
 
-// encodeStrings returns JSON for a parameter of type jsonb; empty for an empty map.
+// encodeStrings returns JSON for a parameter of type jsonb, or "" if the map is empty.
 func encodeStrings(values map[string]string) string {
 	if len(values) == 0 {
 		return ""

@@ -21,7 +21,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// stub describes a provider that debits directly.
+// stub is the base of the fake providers. It is named alipay, and treats every charge as a direct debit.
 type stub struct{ psp.Provider }
 
 func (stub) Name() string { return "alipay" }
@@ -31,7 +31,7 @@ func (stub) Numbers(string) psp.Numbers {
 func (stub) Policy() psp.Policy                    { return psp.Policy{} }
 func (stub) DebitsDirectly(psp.ChargeRequest) bool { return true }
 
-// recorder gives one result to every request, and notes the references.
+// recorder is a provider that returns the same result for every charge and refund, and records their references.
 type recorder struct {
 	stub
 	result     psp.Result
@@ -85,7 +85,8 @@ func TestANewOrderWhoseNumberIsTaken(t *testing.T) {
 	require.Regexp(t, `^`+taken+`-[a-z2-7]{6}$`, provider.references[1])
 }
 
-// A database that has lost its rows derives the same references, and still knows its charge IDs.
+// Two databases with the same installation ID derive the same references and recognize each other's charge IDs. That
+// is what lets a restored database find the payments that it has lost.
 func TestReferencesFollowFromTheInstallation(t *testing.T) {
 	t.Parallel()
 	run := func(installation string) (*recorder, *pgxpool.Pool) {
@@ -113,7 +114,7 @@ func TestReferencesFollowFromTheInstallation(t *testing.T) {
 	}
 }
 
-// cutOffWitness belongs to a server whose check-ins end with err.
+// cutOffWitness is a Witness whose check-ins return err.
 type cutOffWitness struct{ err error }
 
 func (*cutOffWitness) Note(payments.Receipt)                    {}
@@ -195,7 +196,8 @@ func (*recorder) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
 	return psp.Result{Verdict: psp.NotFound, Code: "10000"}
 }
 
-// The provider has stored the error of a request whose row the database lost.
+// The provider replays a stored error, although the database knows of no earlier request under that reference. An
+// earlier request must have been lost and may have moved money, so the refund stays in doubt.
 func TestAReplayedErrorOfAnUnrecordedRequestIsInDoubt(t *testing.T) {
 	t.Parallel()
 	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultConfig())
@@ -207,7 +209,8 @@ func TestAReplayedErrorOfAnUnrecordedRequestIsInDoubt(t *testing.T) {
 	require.Empty(t, result.Code, "the query's code is not the request's")
 }
 
-// pages is a provider whose pages can start a bank debit, and that cannot report their state.
+// pages is a provider whose payment pages can start a bank debit. Every try to close a page is rate-limited, so the
+// page's state stays unknown.
 type pages struct{ recorder }
 
 func (*pages) Policy() psp.Policy                            { return psp.Policy{BankDebits: true} }

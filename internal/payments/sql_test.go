@@ -11,7 +11,8 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-// helpers call the payment functions for merchant m, with the arguments that no test varies.
+// helpers creates the schema test. Its functions call the payment functions for merchant m, and fill in the arguments
+// that no test varies.
 const helpers = `CREATE SCHEMA test;
 CREATE FUNCTION test.start(p_order text, p_key text, p_provider text, p_direct boolean, p_checked text DEFAULT NULL) RETURNS text LANGUAGE sql AS $$
 	SELECT outcome FROM payments.start_charge('m', p_key, 'POST /v1/charges', sha256('a'), p_order, 'ch_' || p_key, p_provider, 1000, 'CNY',

@@ -48,7 +48,7 @@ type changeStockParams struct {
 
 var changeStock = postgres.Named[changeStockParams](`SELECT ` + guardColumns + ` FROM payments.change_stock(...) AS r`)
 
-// ChangeStock applies a change. The response of a completed one is the new Stock as JSON.
+// ChangeStock applies a change. If the outcome is Completed, the response body is the new Stock as JSON.
 func (s *Service) ChangeStock(ctx context.Context, c StockChange) (Result, error) {
 	var columns guard.Columns
 	err := s.db.QueryRow(ctx, changeStock.SQL, changeStock.Args(changeStockParams{
@@ -61,7 +61,7 @@ func (s *Service) ChangeStock(ctx context.Context, c StockChange) (Result, error
 	return resultOf(columns.Result()), nil
 }
 
-// ListStock lists an owner's stock in byte order, starting at the SKU from.
+// ListStock lists an owner's stock, sorted bytewise by SKU. The parameter from is the first SKU to include.
 func (s *Service) ListStock(ctx context.Context, owner, from string, limit int) ([]Stock, error) {
 	var found []Stock
 	err := s.db.QueryRow(ctx, `SELECT payments.list_stock(p_owner => $1::text, p_from => $2::text, p_limit => $3::int)`, owner, from, limit).Scan(&found)
@@ -83,7 +83,7 @@ func (s *Service) GetStock(ctx context.Context, owner, sku string) (Stock, error
 	return found[0], nil
 }
 
-// Reservation is what one order holds of a SKU.
+// Reservation is the quantity of a SKU that one order has reserved.
 type Reservation struct {
 	OrderID  string `json:"order_id"`
 	Merchant string `json:"merchant"`
@@ -109,7 +109,8 @@ type ShortItem struct {
 	Available *int64 `json:"available"`
 }
 
-// FindShortItem returns an item of the order that caused OutOfStock, or nil if the stock suffices by now.
+// FindShortItem explains the outcome OutOfStock. It returns an item of the order that has too little stock, or nil if
+// there is enough stock again.
 func (s *Service) FindShortItem(ctx context.Context, merchant, orderID string) (*ShortItem, error) {
 	var item *ShortItem
 	if err := s.db.QueryRow(ctx, `SELECT payments.find_short_item(p_merchant => $1::text, p_order_id => $2::text)`, merchant, orderID).Scan(&item); err != nil {

@@ -45,8 +45,8 @@ func newLimiter(perSecond int) *rate.Limiter {
 	return rate.NewLimiter(rate.Limit(perSecond), perSecond)
 }
 
-// call makes a call, unless the provider has asked for a pause in this kind of operation. During such a pause, it
-// returns the rejection that the provider would send.
+// call runs a provider call, unless the provider has asked us to pause this kind of operation, as with Retry-After.
+// During such a pause it sends nothing, and returns the rejection that the provider would send.
 func (t *throttle) call(operation string, call func() psp.Result) psp.Result {
 	if operation == "close" {
 		operation = "query" // A close may include a status query, so the two share one pause.
@@ -86,8 +86,8 @@ func (s *Service) QueriesPerSecond(name string) int {
 	return defaultQueriesPerSecond
 }
 
-// AwaitTurn delays a background call, so that buyers' requests keep most of the rate limit.
-// It returns false if the call's turn does not come before ctx ends.
+// AwaitTurn waits until the rate limit for background calls allows another call. That limit leaves most of the
+// provider's capacity to buyers' requests. It returns false if ctx would end first.
 func (s *Service) AwaitTurn(ctx context.Context, account, name string) bool {
 	provider, ok := s.account(account).Providers[name].(instrumented)
 	if !ok {

@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// WarmUp runs a charge without a provider, so that the connection has compiled the SQL functions
-// before the first real one. The caller must roll the transaction back.
+// WarmUp runs the SQL of a charge without calling a provider, so that the connection has compiled those functions
+// before its first real charge. The caller must roll the transaction back.
 func WarmUp(ctx context.Context, tx pgx.Tx) error {
 	const merchant, path = "rehearsal", "POST /v1/charges"
 	id, hash := rand.Text(), sha256.Sum256(nil)

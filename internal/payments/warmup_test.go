@@ -14,9 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// A session plans a statement five times before it caches a plan. The warm-up
-// must have done those runs before a connection's first request, and must leave
-// nothing else behind.
+// PostgreSQL plans a prepared statement anew for its first five runs, and only then caches a plan. The warm-up must
+// get past those runs before a connection's first request, and must leave no rows behind.
 func TestConnectionHasRehearsedBeforeItsFirstCustomer(t *testing.T) {
 	t.Parallel()
 	for name, rehearsed := range map[string]struct {
@@ -52,8 +51,8 @@ func TestConnectionHasRehearsedBeforeItsFirstCustomer(t *testing.T) {
 	}
 }
 
-// If the database cannot run a charge for any reason, that is reported at
-// startup, and not first to a customer.
+// If the warm-up fails, opening the pool fails. So a broken database is noticed at startup, and not by the first
+// customer.
 func TestRehearsalThatTheDatabaseRefusesIsTold(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

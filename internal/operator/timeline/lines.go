@@ -14,8 +14,9 @@ type eventText struct {
 	mood Mood
 }
 
-// events has the text for each event of payments.order_story. Events without a text are technical and are omitted. A suffix
-// selects a variant: /asked for the result of a status query, and /told for that of a provider webhook.
+// events has the text for each event of payments.order_story. Events without a text are technical and are omitted. A
+// suffix selects a variant of the text. For example, /asked is for a result that came from a status query, and /told
+// for one that came from a provider webhook.
 var events = map[string]eventText{
 	"order_created":   {i18n.Text{"The order was placed: {amount}.", "创建订单，金额{amount}。"}, Calm},
 	"order_cancelled": {i18n.Text{"The shop cancelled the order.", "商家取消了订单。"}, Calm},
@@ -106,7 +107,8 @@ func Lines(v i18n.Locale, order operator.Order) []Line {
 			continue // operator_refund has already reported it, with the actor
 		}
 		line, ok := t.line(name, event)
-		// Two payments or refunds may have the same text, and must both be shown.
+		// Skip a line that repeats the previous one, unless the two are about different charges or refunds.
+		// Consecutive webhook deliveries always become one line.
 		repeated := len(lines) > 0 && lines[len(lines)-1].Text == line.Text && (event.Subject == lastSubject || event.Source == "outbox")
 		if ok && !repeated {
 			lines, lastSubject = append(lines, line), event.Subject
@@ -115,7 +117,7 @@ func Lines(v i18n.Locale, order operator.Order) []Line {
 	return lines
 }
 
-// variantOf adds the suffix that says how an outcome became known.
+// variantOf returns the event's name with the suffix of the text variant that fits, such as /told or /replaced.
 func (t describer) variantOf(name string, event operator.Event, i int, asked bool) string {
 	switch {
 	case event.Detail["failure_code"] == casetext.Replaced:
@@ -134,7 +136,7 @@ func (t describer) variantOf(name string, event operator.Event, i int, asked boo
 	return name
 }
 
-// line describes an event, unless it has no text.
+// line returns the timeline entry for an event, or false if the event has no text.
 func (t describer) line(name string, event operator.Event) (Line, bool) {
 	facts := t.factsOf(event)
 	if kind, isCase := strings.CutPrefix(name, "case_"); isCase && event.Source == "journal" {
@@ -186,7 +188,8 @@ func (t describer) factsOf(event operator.Event) i18n.Facts {
 	return facts
 }
 
-// nextMethod names the provider of the charge that followed one, if it is another provider.
+// nextMethod names the provider that the buyer switched to after the given charge. If the provider stayed the same, it
+// returns "another payment method".
 func (t describer) nextMethod(charge operator.Movement) string {
 	for _, next := range t.order.Charges {
 		if next.Attempt == charge.Attempt+1 && next.Provider != charge.Provider {

@@ -64,7 +64,7 @@ var (
 	paidAgain  = i18n.Text{" The buyer also paid {amount} with {provider}, which this order did not need.", "买家另外通过{provider}支付了{amount}，属于多付款项。"}
 )
 
-// These texts give the next step for an order, apart from its cases.
+// These texts tell the operator what to do next about an order. A case has its own advice.
 var (
 	doNothing = i18n.Text{"Nothing has to be done.", "无需处理。"}
 	doPay     = i18n.Text{
@@ -138,7 +138,7 @@ func Summarize(v i18n.Locale, order operator.Order) Line {
 	return summary
 }
 
-// Next returns the next step for an order, apart from its cases.
+// Next tells the operator what to do next about an order. It leaves out the advice of the order's cases.
 func Next(v i18n.Locale, order operator.Order) string {
 	todo := doNothing
 	if order.PaidChargeID == nil {
@@ -149,9 +149,9 @@ func Next(v i18n.Locale, order operator.Order) string {
 	return v.Format(todo, nil)
 }
 
-// isRefundImpossible reports whether the provider has refused the order's latest refund for good. It is false if that
-// refund has a case, open or resolved, because the case then gives the advice. No case exists if the client received
-// the failure in its response.
+// isRefundImpossible reports whether the provider has permanently refused the order's latest refund, so that the buyer
+// must be repaid in another way. It returns false if that refund has a case, open or resolved, because the case gives
+// the advice. A failed refund has no case if the client learned of the failure from its response.
 func isRefundImpossible(order operator.Order) bool {
 	if len(order.Refunds) == 0 {
 		return false
@@ -251,7 +251,7 @@ func (t describer) refunded(chargeID string) (back, underway int64) {
 	return back, underway
 }
 
-// disputed returns the text and the total amount of the open and lost disputes.
+// disputed returns the total amount of the order's open and lost disputes, and the summary text that describes them.
 func (t describer) disputed() (i18n.Text, int64) {
 	text, sum := isDisputed, int64(0)
 	for _, dispute := range t.order.Disputes {

@@ -1,4 +1,5 @@
-// Package housekeeping runs the periodic jobs of a server that move no money: summaries and erasure.
+// Package housekeeping runs two periodic jobs that move no money: updating the console's figures, and erasing the
+// personal data of old orders.
 package housekeeping
 
 import (
@@ -15,16 +16,18 @@ import (
 const (
 	summarizeEvery = 10 * time.Second
 	eraseEvery     = time.Minute
-	// batchTimeout bounds one batch, each of which commits.
+	// batchTimeout is the timeout of one batch. Each batch is a separate transaction.
 	batchTimeout = 30 * time.Second
-	// After a round, a job pauses for restFactor times as long as its last batch took, but at most for maxRest. Under
-	// heavy load the console's figures are therefore updated less often, which leaves the database to payments.
+	// Once a job has no work left, it pauses for restFactor times as long as its last batch took, up to maxRest. Under
+	// heavy load the console's figures are therefore updated less often, which leaves more of the database's time for
+	// payments.
 	restFactor = 20
 	maxRest    = 5 * time.Minute
 )
 
-// Run keeps the console's figures and search terms up to date until ctx ends. Unless eraseAfter is zero, it also
-// erases the personal data of older orders. Any number of servers may run it. The pool needs only the rights of payonce_app.
+// Run keeps the console's figures and search index up to date until ctx ends. Unless eraseAfter is zero, it also
+// erases the personal data of orders older than that. Any number of servers may run it. The pool needs only the rights
+// of payonce_app.
 func Run(ctx context.Context, pool *pgxpool.Pool, eraseAfter time.Duration, log *slog.Logger) {
 	var running sync.WaitGroup
 	defer running.Wait()

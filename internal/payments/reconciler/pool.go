@@ -9,17 +9,17 @@ import (
 	"github.com/payonce/payonce/internal/payments"
 )
 
-// pool holds the workers of one provider, so that a provider that hangs does not delay the others.
-// It has one worker for each call that the rate limit allows per second, so a claimed attempt
-// waits at most a second for the rate limit.
+// pool holds the workers of one provider, so that a provider that hangs does not delay the others. If the provider's
+// rate limit is n calls a second, the pool has n workers. A claimed attempt therefore waits at most a second for the
+// rate limit.
 type pool struct {
 	provider string
 	workers  chan struct{}
 	filling  atomic.Bool
 }
 
-// poll checks whether any provider with an idle pool has due attempts, and if so starts to fill
-// the idle pools.
+// poll looks for due attempts at the providers whose pools are not being filled already. If it finds any, it starts to
+// fill those pools.
 func (r *Reconciler) poll(ctx context.Context, pools map[string]*pool, running *sync.WaitGroup) {
 	providers := r.service.Providers() // a reload of the merchants may add one
 	for _, name := range providers {

@@ -22,11 +22,12 @@ const (
 	pollEvery = time.Second
 	// expireEvery is how often expired orders are closed.
 	expireEvery = 2 * time.Second
-	// settleEvery is how often cases whose cause is gone are resolved.
+	// settleEvery is how often Service.SettleCases runs.
 	settleEvery = 10 * time.Second
 )
 
-// Reconciler does the work that is due. Any number may run at once, in one server or in many.
+// Reconciler runs the background work on charges, refunds and expired orders. Any number of Reconcilers may run
+// concurrently, in one server or in many.
 type Reconciler struct {
 	service *payments.Service
 	lost    *recovery.Recovery
@@ -34,8 +35,8 @@ type Reconciler struct {
 	log     *slog.Logger
 }
 
-// New creates a Reconciler. respond builds the responses that the API would have stored. A CLI command passes nil for
-// lost, and so leaves recovery to the servers.
+// New creates a Reconciler. respond builds the responses that the API would have stored. The parameter lost runs the
+// recovery from lost commits. A CLI command passes nil for it, and so leaves recovery to the servers.
 func New(service *payments.Service, lost *recovery.Recovery, respond payments.Respond, log *slog.Logger) *Reconciler {
 	return &Reconciler{service: service, lost: lost, respond: respond, log: log}
 }
@@ -100,7 +101,8 @@ func (r *Reconciler) expire(ctx context.Context, workers int) {
 	}
 }
 
-// Once does all work that is due now. It stops at the first result that cannot be recorded, and returns those before it.
+// Once does all work that is due now, and returns what it found for each attempt. If a result cannot be recorded, it
+// skips the remaining attempts and returns the error with the results so far.
 func (r *Reconciler) Once(ctx context.Context) ([]payments.Inquiry, error) {
 	r.warnOfMissingProviders(ctx)
 	r.finishLeftovers(ctx)
@@ -123,7 +125,7 @@ func (r *Reconciler) warnOfMissingProviders(ctx context.Context) {
 	}
 }
 
-// drain does all that is due, one attempt after the other.
+// drain processes the due attempts one at a time, until none is left.
 func (r *Reconciler) drain(ctx context.Context) (found []payments.Inquiry, err error) {
 	for ctx.Err() == nil {
 		inquiry, due, err := r.Ask(ctx, "", "")
@@ -136,8 +138,8 @@ func (r *Reconciler) drain(ctx context.Context) (found []payments.Inquiry, err e
 	return found, ctx.Err()
 }
 
-// Ask queries one charge or refund for an operator. It returns false if that attempt is not due, or if
-// another holder is working on it.
+// Ask queries one charge or refund for an operator. It returns false if that attempt is not due, or if a request or
+// another reconciler is working on it. With an empty id, it takes the next due attempt.
 func (r *Reconciler) Ask(ctx context.Context, merchant, id string) (payments.Inquiry, bool, error) {
 	inquiry, due, err := r.service.Inquire(ctx, r.service.Providers(), merchant, id, r.respond)
 	if due && err == nil {

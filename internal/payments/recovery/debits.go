@@ -10,16 +10,17 @@ import (
 )
 
 // A direct debit that was sent before the database lost commits can take effect minutes later. Where the provider
-// allows it, recovery closes every such debit before its order accepts another debit. Debits without a database row are
-// found in the provider's list of debits. Debits that have a row, but whose resend was lost, are found by the look-up
-// of their order.
+// allows it, recovery closes every such debit before its order accepts another debit.
+//
+// If the debit's whole row was lost, stopLostDebits finds it in the provider's list of debits. If the row survived and
+// only the record of a resend was lost, stopLostResend handles it during the look-up of its order.
 
 const isChargeLostSQL = `SELECT payments.is_charge_lost(p_charge_id => $1::text, p_order_id => $2::text, p_account => $3::text,
        p_prefix => $4::text, p_detected_at => $5::timestamptz)`
 
 // stopLostDebits closes the account's direct debits that have no database row. If a debit is already paid or in
-// progress, it records the debit instead. A card that needs a pre-debit notice stays in progress for a day; once it is
-// recorded, it blocks only its own order.
+// progress, it records the debit instead. Waiting for such a debit would block the whole account, and some take a day,
+// because the cardholder must be notified first. A recorded debit blocks only its own order.
 func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list eventList, since time.Time) error {
 	debits, err := list.debits.ListDebits(ctx, since)
 	if err != nil {
@@ -66,18 +67,19 @@ func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list e
 	return nil
 }
 
-// mayHaveLostResend reports whether a lost request may have sent this unpaid charge again. A pending charge is never sent again.
+// mayHaveLostResend reports whether this unpaid direct debit may have been sent again by a request whose commits were
+// lost. That is impossible for a pending charge, because those are never resent.
 func (o *orderSearch) mayHaveLostResend(m payments.Movement) bool {
 	lostAt := o.plan.Window.DetectedAt
 	return !o.dryRun && lostAt != nil && !m.CreatedAt.After(*lostAt) && m.Trade().Direct && m.Status != payments.Pending
 }
 
-// stopLostResend handles a charge that a lost request may have sent again, and reports whether it is certain that no
-// lost request can still pay it.
+// stopLostResend handles a charge for which mayHaveLostResend is true. It returns true once it is certain that no such
+// resend can still take effect.
 //
-// A failed charge is closed at the provider. An unresolved charge is only queried, because closing one that the
-// provider has not tried would look like a decline. In that case the provider stays unchecked for this order until the
-// reconciler has marked the charge as failed.
+// A failed charge is closed at the provider. An unresolved charge is only queried, because closing it before the
+// provider has tried it would look like a decline. If the query finds nothing, the look-up is repeated later, until
+// the reconciler has marked the charge as failed and it can be closed.
 func (o *orderSearch) stopLostResend(ctx context.Context, m payments.Movement) bool {
 	if m.Status != payments.Failed {
 		verdict := o.query(ctx, m, false)

@@ -17,10 +17,11 @@ import (
 )
 
 const (
-	// listMargin extends the period that is read from an event list back to this long before the loss. It allows for
-	// clocks that differ, and for webhooks that arrived late and were then lost.
+	// listMargin is how long before the loss the reading of an event list starts. It allows for clocks that differ,
+	// and for earlier events whose webhooks arrived late and were then lost.
 	listMargin = 10 * time.Minute
-	// listLease is how soon another server takes over reading a list after its reader has died.
+	// listLease is how long a server's claim to read an event list lasts without renewal. If that server dies, another
+	// takes over after this time.
 	listLease = 30 * time.Second
 	// listRetries is how many times one call is repeated before the failure is recorded for operators.
 	listRetries = 4
@@ -44,11 +45,11 @@ type eventList struct {
 	account, provider string
 	// debits is nil if the provider cannot list its direct debits.
 	debits psp.DebitLister
-	// required means that the provider's references cannot be derived from an order ID, so only the list can find its
-	// lost payments.
+	// required means that only this list can reveal the account's lost payments. That is so if the provider's
+	// references cannot be derived from an order ID, so that there is nothing to query by.
 	required bool
-	// lag is how long after a loss the list may still lack events. Only a reading that begins at least this long after
-	// the loss is final.
+	// lag is how long after a loss the list may still lack events. The list must be read once more after that time,
+	// which is called the final reading.
 	lag time.Duration
 }
 
@@ -63,7 +64,7 @@ func (r *Recovery) findEventList(account, name string) (eventList, bool) {
 	}
 	list.required, list.lag = provider.Numbers("").Max == 0, lister.ListLag()
 	if list.debits, ok = provider.(psp.DebitLister); ok {
-		// A request that began before the loss can create its debit until its deadline.
+		// A request that began just before the loss can still create a debit until Policy.Deadline has passed.
 		list.lag = max(list.lag, r.service.Policy().Deadline)
 	}
 	if r.listLag != nil {
@@ -83,7 +84,7 @@ func (r *Recovery) listEventLists() (lists []eventList) {
 	return lists
 }
 
-// eventLists is what one server knows of the lists, by window and name.
+// eventLists tracks this server's readings of event lists. Each key consists of a recovery window and a list's name.
 type eventLists struct {
 	running singleflight.Group
 	// progress keeps the position in each list, so that a failed reading can resume. An entry is deleted when its list
@@ -92,7 +93,7 @@ type eventLists struct {
 	finished sync.Map
 }
 
-// awaitList starts to read the list if that is due, and waits for at most payments.LookupTime. It reports whether the
+// awaitList calls startList, and waits for the result for at most payments.LookupTime. It reports whether the list's
 // final reading (see eventList.lag) has been applied.
 func (r *Recovery) awaitList(ctx context.Context, window lossWindow, list eventList) bool {
 	if window.DetectedAt == nil || slices.Contains(window.Listed, list.name()) {
@@ -112,8 +113,8 @@ func awaitReading(ctx context.Context, done <-chan singleflight.Result) bool {
 	}
 }
 
-// startList reads a list in the background, if it is due and no other server is reading it. The result says whether its
-// final reading has been applied.
+// startList reads an event list in the background, if it is due and no other server is reading it. The channel
+// receives true if the list's final reading (see eventList.lag) has been applied.
 func (r *Recovery) startList(window lossWindow, list eventList) <-chan singleflight.Result {
 	key := fmt.Sprint(window.DetectedAt.UnixMicro(), list.name())
 	return r.lists.running.DoChan(key, func() (any, error) {
@@ -205,10 +206,10 @@ func (r *Recovery) readList(ctx context.Context, list eventList, since time.Time
 	return r.applyEvents(ctx, list, events)
 }
 
-// applyEvents applies a list's events in order, except for payments that payonce refunded automatically. Such a payment
-// was an extra one that its order did not accept, so it is applied last, after the order's real payment has been looked
-// up and credited. The extra payment's refund is applied before the payment itself, so that the payment does not
-// confirm an order.
+// applyEvents applies a list's events in order, with one exception: a payment that payonce refunded automatically.
+// Such a payment was an extra one, and must not be mistaken for the payment of its order. So it is applied last, after
+// the order's real payment has been looked up and recorded. Its refund is applied just before it, so that it cannot
+// trigger an order confirmation.
 func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp.Notification) error {
 	installation, err := r.service.InstallationID(ctx)
 	if err != nil {
@@ -245,9 +246,9 @@ func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp
 	return nil
 }
 
-// applyListed applies one event of a list. If the account has no reference prefix and a payment has no passback
-// metadata, the payment most likely belongs to another program. It is then applied like a query result instead of a
-// webhook, so that it opens a case only if it was made in the period whose commits were lost.
+// applyListed applies one event of a list, normally as if it were a webhook. The exception is a payment without our
+// mark on an account without a reference prefix, which most likely belongs to another program. It is applied like a
+// query result, so it opens a case only if it was made in the period whose commits were lost.
 func (r *Recovery) applyListed(ctx context.Context, list eventList, n psp.Notification) error {
 	if n.Event != psp.EventPaid || n.Mark.ChargeID != "" || n.More != nil || r.service.NumberPrefixes()[list.account] != "" {
 		return r.applyFound(ctx, list.account, list.provider, n)
@@ -258,7 +259,7 @@ func (r *Recovery) applyListed(ctx context.Context, list eventList, n psp.Notifi
 	return err
 }
 
-// lookUpElsewhere looks up the order of a listed charge at the other providers.
+// lookUpElsewhere looks up the order that mark names, at every provider except the one that list belongs to.
 func (r *Recovery) lookUpElsewhere(ctx context.Context, list eventList, mark psp.Mark) error {
 	var merchant string
 	err := r.service.PatientDatabase().QueryRow(ctx, findChargeOwnerSQL, mark.ChargeID, r.service.NumberPrefixes()[list.account], mark.OrderID).Scan(&merchant)
@@ -268,8 +269,8 @@ func (r *Recovery) lookUpElsewhere(ctx context.Context, list eventList, mark psp
 	return err
 }
 
-// ListEvents reads a provider account's events since a time, without applying them. A provider
-// that has no such list yields none.
+// ListEvents reads a provider account's events from listMargin before since, and passes each to found without applying
+// it. It does nothing if the provider has no event list.
 func (r *Recovery) ListEvents(ctx context.Context, account, provider string, since time.Time, found func(psp.Notification) error) error {
 	list, ok := r.findEventList(account, provider)
 	if !ok {

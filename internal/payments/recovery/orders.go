@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// verdictWait is how long after a crash requests wait for the servers to prove that nothing was lost, before they
-	// query the providers.
+	// verdictWait is how long after a crash a request delays its look-up. In that time the servers may prove that no
+	// commits were lost, which makes the look-up unnecessary.
 	verdictWait = 3 * time.Second
-	// dueLookupTime bounds the look-up that precedes the reconciler's work on an order.
+	// dueLookupTime is the timeout of LookUpForDueWork.
 	dueLookupTime = 10 * time.Second
 
 	planLookupSQL = `SELECT payments.plan_lookup(p_merchant => $1::text, p_order_id => $2::text, p_hold => nullif($3::interval, '0'),
@@ -30,7 +30,7 @@ const (
 type Lookup struct {
 	// Payments are the payments that the providers reported and that the database had not recorded as paid.
 	Payments []FoundPayment
-	// Unchecked are the providers that did not respond. The background sweep queries them again.
+	// Unchecked lists the providers that have given no reliable answer yet. They are queried again in the background.
 	Unchecked []string
 }
 
@@ -38,8 +38,7 @@ type Lookup struct {
 type FoundPayment struct {
 	Provider, Number, TradeNo string
 	Money                     money.Money
-	// Verified means that its passback metadata or its reference proves that the payment is ours. An unverified payment
-	// gets a case.
+	// Verified means that the payment's mark or reference proves that it is ours. An unverified payment gets a case.
 	Verified bool
 
 	charge payments.Movement
@@ -78,7 +77,7 @@ type lookupPlan struct {
 }
 
 // LookUp queries the providers about an order, which need not exist in the database, and records the payments and
-// refunds that they report. With dryRun it records nothing, and reads no account-wide list.
+// refunds that they report. With dryRun it records nothing, and does not read the providers' event lists.
 func (r *Recovery) LookUp(ctx context.Context, merchant, orderID string, dryRun bool) (Lookup, error) {
 	return r.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, within: r.service.Policy().Deadline, again: true, dryRun: dryRun})
 }
@@ -89,8 +88,8 @@ func (r *Recovery) LookUpForRequest(ctx context.Context, merchant, orderID strin
 	return err
 }
 
-// LookUpForDueWork makes an order's first look-up in a recovery window, so that the reconciler does not have to wait
-// until the background sweep reaches that order.
+// LookUpForDueWork looks an order up before the reconciler works on it, if a recovery window is open and the order has
+// had no look-up yet. Otherwise the reconciler would have to wait until the background look-ups reach that order.
 func (r *Recovery) LookUpForDueWork(ctx context.Context, merchant, orderID string) error {
 	if !r.isActive() {
 		return nil
@@ -155,15 +154,15 @@ func (r *Recovery) lookUp(ctx context.Context, order orderLookup) (Lookup, error
 		return search.Lookup, nil
 	}
 
-	// If an order has two payments, the one that was not refunded must be credited, so it sorts first.
+	// The first payment that is recorded pays the order. So if there are several, put one that was not refunded first.
 	slices.SortFunc(search.Payments, func(a, b FoundPayment) int {
 		rank := map[bool]int{true: 1}
 		return cmp.Or(rank[a.report.Refunded]-rank[b.report.Refunded], a.report.PaidAt.Compare(b.report.PaidAt), cmp.Compare(a.Provider, b.Provider))
 	})
 	for _, found := range search.Payments {
-		// For a refunded payment, wait for the event list, which names the refunds. A status query reports only the
-		// refunded total, which would be announced under a new refund ID. A look-up that was started by a list does not
-		// wait, because two lists could then wait for each other.
+		// If the payment was refunded, wait for the provider's event list, which has each refund's own ID. A status
+		// query reports only the refunded total, so the merchant would be told of it under a new refund ID. Do not
+		// wait if the reading of a list started this look-up, because two lists could then wait for each other.
 		if list, ok := r.findEventList(found.charge.Account, found.Provider); ok && found.report.Refunded && order.except == "" {
 			r.awaitList(asking, search.plan.Window, list)
 		}

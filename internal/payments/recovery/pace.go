@@ -11,16 +11,17 @@ import (
 )
 
 const (
-	// requestShare is the rate of the look-ups that buyers wait for, as a multiple of the background rate. Each look-up
-	// queries three references, so this allows slightly more new orders per second than the background rate.
+	// requestShare sets the rate limit for the queries that clients' requests wait for, as a multiple of the limit for
+	// background queries. A look-up queries three references. So a background limit of 30 queries a second lets
+	// requests look up 40 orders a second.
 	requestShare = 4
-	// hangsFor is how long requests skip a provider after a call to it has timed out. The background sweep queries it
-	// instead.
+	// hangsFor is how long the look-ups of clients' requests skip a provider after a call to it has timed out. The
+	// skipped provider is queried in the background instead.
 	hangsFor = 30 * time.Second
 )
 
-// pacer keeps one provider account from delaying clients' requests. Their look-ups have a separate rate limit, so they
-// never queue behind the background sweep.
+// pacer keeps the look-ups at one provider account from delaying clients' requests. It gives those look-ups their own
+// rate limit, so that they never queue behind background ones. It also remembers whether the provider hangs.
 type pacer struct {
 	requests *rate.Limiter
 	hungAt   atomic.Pointer[time.Time]
@@ -42,7 +43,8 @@ func (p *pacer) isHanging() bool {
 	return hungAt != nil && time.Since(*hungAt) < hangsFor
 }
 
-// observe records whether the provider responded to a call that began at the given time, or seems to hang.
+// observe notes the result of a call that started at began. A response clears the hanging state. A call that timed out
+// after more than half of payments.LookupTime sets it.
 func (p *pacer) observe(ctx context.Context, began time.Time, responded bool) {
 	if responded {
 		p.hungAt.Store(nil)

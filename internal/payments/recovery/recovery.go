@@ -21,20 +21,20 @@ import (
 )
 
 const (
-	// minRecovery is the least length of a recovery window.
+	// minRecovery is the minimum length of a recovery window.
 	minRecovery = 24 * time.Hour
 	// minSweepTime is the minimum timeout of a background look-up, which may make several calls in a row.
 	minSweepTime = 30 * time.Second
 	// sweepWorkers is how many orders one server looks up at a time in the background. The number is small, so that the
 	// reconciler's provider calls never queue behind many look-ups.
 	sweepWorkers = 4
-	// tick is how often a server checks in. It looks for recovery work on every tick during a recovery window, and
-	// otherwise once every idleTicks ticks.
+	// tick is how often a server checks in (see Witness). During a recovery window it also looks for recovery work on
+	// every tick, and otherwise once every idleTicks ticks.
 	tick      = time.Second
 	idleTicks = 10
 
-	// The query selects several columns, because Citus does not delegate a call whose only output column is another
-	// function call.
+	// trackRecoverySQL selects several columns on purpose. If its only output column were a function call, Citus would
+	// not run it on the worker.
 	trackRecoverySQL = `SELECT r.detected_at, coalesce(r.since, 'epoch'), r.swept_to, r.listed, r.narrowed_at
   FROM payments.track_recovery(p_length => $1::interval, p_lists => $2::text[], p_optional => $3::text[], p_node => $4::text) AS r`
 	claimOrderLookupSQL = `SELECT l.merchant, l.order_id FROM payments.claim_order_lookup(p_node => $1::text) AS l`
@@ -51,8 +51,8 @@ type Recovery struct {
 	log     *slog.Logger
 	listLag *time.Duration // nil: each provider's own
 
-	// windowSeenAt is when a call last found an open recovery window. A window that has been narrowed to the accounts
-	// and orders that could not be checked does not count.
+	// windowSeenAt is when this server last saw an open recovery window. A window does not count once it is narrowed,
+	// which means that it applies only to the accounts and orders that could not be checked.
 	windowSeenAt atomic.Pointer[time.Time]
 }
 
@@ -61,14 +61,15 @@ func New(service *payments.Service, log *slog.Logger) *Recovery {
 	return &Recovery{id: rand.Text(), service: service, layout: citus.NewLayout(service.Database(), log), log: log}
 }
 
-// WithWitness makes r perform the check-ins of witness, which must be the Witness of r's service.
+// WithWitness makes r run the regular check-ins for witness. It must be the same Witness as in the Config of r's
+// service.
 func (r *Recovery) WithWitness(witness *Witness) *Recovery {
 	r.witness = witness
 	return r
 }
 
-// WithListLag replaces the lag of all event lists, for tests that run in real time. With a real
-// provider, a shorter lag can debit a card twice.
+// WithListLag overrides eventList.lag for all providers, so that tests need not wait. Never use it with a real
+// provider: a lag that is too short can debit a card twice.
 func (r *Recovery) WithListLag(lag time.Duration) *Recovery {
 	r.listLag = &lag
 	return r
@@ -98,7 +99,8 @@ func (r *Recovery) isActive() bool {
 	return seenAt != nil && time.Since(*seenAt) < 5*tick
 }
 
-// CheckIn writes the server's heartbeat. After a restart of the database, it reports whether the server's commits are still there.
+// CheckIn writes the server's heartbeat. After a restart of the database, it also checks whether this server's latest
+// commits survived, and records the result in the database.
 func (r *Recovery) CheckIn(ctx context.Context) error {
 	if r.witness == nil {
 		return nil
@@ -108,7 +110,8 @@ func (r *Recovery) CheckIn(ctx context.Context) error {
 	return err
 }
 
-// Run does the recovery work until ctx ends. No job waits for another, so a long sweep delays neither a check-in nor a list.
+// Run does the recovery work until ctx ends. Its jobs run independently, so a long queue of look-ups delays neither
+// the check-ins nor the reading of event lists.
 func (r *Recovery) Run(ctx context.Context) {
 	if r.witness != nil {
 		r.witness.regular.Store(true)
@@ -130,8 +133,8 @@ func (r *Recovery) Run(ctx context.Context) {
 }
 
 func (r *Recovery) startWork(ctx context.Context, jobs *jobs) error {
-	// Check in first. Tracking the window writes a heartbeat, whose time is later used as the start of a loss. It must
-	// therefore not run on a database with an undetected loss.
+	// Check in first, so that any loss is detected before r.track writes a heartbeat. The time of the last surviving
+	// heartbeat counts as the start of a loss, so a newer heartbeat would hide the lost period.
 	if r.witness != nil {
 		if err := r.witness.CheckInIfOverdue(ctx); err != nil {
 			return err
@@ -157,7 +160,8 @@ func (r *Recovery) startWork(ctx context.Context, jobs *jobs) error {
 	return err
 }
 
-// jobs runs one job of each name at a time, and logs only the first of its failures in a row.
+// jobs runs background jobs, at most one with the same name at a time. If a job fails repeatedly, only its first
+// failure is logged.
 type jobs struct {
 	all              sync.WaitGroup
 	running, failing sync.Map
@@ -178,8 +182,8 @@ func (j *jobs) start(ctx context.Context, name string, job func() error) {
 	})
 }
 
-// Recover does all recovery work that is due, and returns when it is done. Outside a recovery window that is the
-// heartbeat, and the look-ups that statements have asked for.
+// Recover does all recovery work that is due, and returns when it is done. Even outside a recovery window, it writes
+// the heartbeat and looks up the payments that were found only in a provider's statement.
 func (r *Recovery) Recover(ctx context.Context) error {
 	if err := r.CheckIn(ctx); err != nil {
 		return err
@@ -243,7 +247,8 @@ func (w lossWindow) countSweepWorkers() int {
 	return sweepWorkers
 }
 
-// newGroup runs calls concurrently, but one at a time under the simulated clock, where a run must be repeatable.
+// newGroup returns a group that runs calls concurrently. Under the simulated clock it runs one at a time, because a
+// simulation must be repeatable.
 func newGroup() *errgroup.Group {
 	group := new(errgroup.Group)
 	if clock.Simulated {
@@ -252,7 +257,8 @@ func newGroup() *errgroup.Group {
 	return group
 }
 
-// limitWait bounds the wait for providers. A repeatable run must not depend on real time.
+// limitWait is context.WithTimeout, except that it sets no timeout under the simulated clock. A simulation must not
+// depend on real time.
 func limitWait(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
 	if clock.Simulated {
 		return context.WithCancel(ctx)

@@ -15,7 +15,7 @@ const (
 	findReferenceOwnerSQL   = `SELECT payments.find_reference_owner(p_number => $1::text, p_prefix => $2::text, p_order_id => $3::text, p_attempts => $4::int)`
 )
 
-// referenceLookup is a payment or refund that only a statement line names.
+// referenceLookup is a payment or refund that appears in a provider's statement but is not recorded in the database.
 type referenceLookup struct {
 	Account, Provider, Number string
 	TradeNo                   string `json:"trade_no"`
@@ -48,8 +48,8 @@ func (r *Recovery) lookUpReferences(ctx context.Context) error {
 	}
 }
 
-// lookUpReference queries the provider about a statement line, and records only what the provider itself reports. It
-// returns false if the provider gave no result.
+// lookUpReference queries the provider about a statement line. It records what that query reports, not what the line
+// says. It returns false if the provider gave no result.
 func (r *Recovery) lookUpReference(ctx context.Context, line referenceLookup) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.service.Policy().Deadline)
 	defer cancel()
@@ -100,8 +100,8 @@ func (r *Recovery) lookUpReference(ctx context.Context, line referenceLookup) (b
 	return true, r.applyFound(ctx, line.Account, line.Provider, refund)
 }
 
-// deriveMark rebuilds the passback metadata that a provider omitted. The result is empty unless this installation
-// derived the line's reference.
+// deriveMark builds a mark for a payment that the provider reported without one. It returns the zero Mark unless the
+// line's reference is one that this installation derives, which proves that the payment is ours.
 func (r *Recovery) deriveMark(ctx context.Context, line referenceLookup) (psp.Mark, error) {
 	prefix := r.service.NumberPrefixes()[line.Account]
 	orderID := r.service.Adapter(line.Account, line.Provider).Numbers("").GuessOrderID(prefix, line.Number)

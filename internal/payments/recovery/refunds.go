@@ -22,7 +22,8 @@ type foundRefund struct {
 	account, provider string
 }
 
-// listRefunds notes the refunds of a payment that the database may lack, and reports whether the provider responded.
+// listRefunds asks the provider for a payment's refunds, because the database may have lost some, and adds them to
+// o.refunds. It reports whether the provider responded.
 func (o *orderSearch) listRefunds(ctx context.Context, charge payments.Movement) bool {
 	if list, _ := o.findEventList(charge.Account, charge.Provider); list.required {
 		return true // A required event list reports every refund.
@@ -45,8 +46,8 @@ func (o *orderSearch) listRefunds(ctx context.Context, charge payments.Movement)
 	return err == nil
 }
 
-// searchRetries follows a refund from one attempt to the next, and reports whether the provider responded. Without
-// it, a refund whose retry was paid would still show as failed, and its merchant would refund again.
+// searchRetries looks for lost retries of a refund, and reports whether the provider responded. If a successful retry
+// stayed lost, the refund would still show as failed, and the merchant would refund again.
 func (o *orderSearch) searchRetries(ctx context.Context, charge payments.Movement, refund retriableRefund) bool {
 	m := refund.Row.Movement()
 	m.Parent = &charge

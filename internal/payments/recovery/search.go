@@ -46,8 +46,9 @@ func (o *orderSearch) run(ctx context.Context, installation string) {
 		lost := lost
 		lost.Provider = name
 		group.Go(func() error {
-			// If this is the order's first look-up, a client's request skips a provider that is hanging. The request
-			// waits for that provider only if an earlier look-up has already left the order unchecked.
+			// In an order's first look-up, skip a hanging provider if a request or the reconciler is waiting for the
+			// result. Later look-ups do query that provider, because they exist only to check what the first one left
+			// unchecked.
 			skipped := name == o.except || o.isAwaited() && o.plan.Unchecked == nil && o.pacerOf(account, name).isHanging()
 			if skipped || !allHold(func() bool { return o.queryKnown(ctx, name) }, func() bool { return o.searchLost(ctx, installation, lost) }) ||
 				o.mayLag(lost, began) {
@@ -78,8 +79,9 @@ func allHold(checks ...func() bool) bool {
 	return !failed.Load()
 }
 
-// mayLag reports whether a search that found no payment may have missed one, because it began so soon after the loss
-// that the provider's queries may not show the payment yet. The provider then stays unchecked for this order.
+// mayLag reports whether the search began too early to trust its "no payment". Right after the loss, a provider's
+// status queries may not show a completed payment yet (psp.Policy.QueryLag). The provider must then be queried again
+// later.
 func (o *orderSearch) mayLag(lost payments.Movement, began time.Time) bool {
 	provider, configured := o.service.Provider(lost.Account, lost.Provider)
 	if !configured || o.dryRun || o.plan.Window.DetectedAt == nil {
@@ -93,7 +95,8 @@ func (o *orderSearch) mayLag(lost payments.Movement, began time.Time) bool {
 		!slices.ContainsFunc(o.plan.Charges, func(row *payments.MovementRow) bool { return row.Movement().Status == payments.Succeeded })
 }
 
-// queryKnown checks the charges that have a row, since their later results may be lost.
+// queryKnown queries the order's charges that are still in the database, because later changes to them may be lost. It
+// returns false if the provider must be queried again.
 func (o *orderSearch) queryKnown(ctx context.Context, provider string) bool {
 	for _, row := range o.plan.Charges {
 		m := row.Movement()
@@ -120,9 +123,9 @@ func (o *orderSearch) queryKnown(ctx context.Context, provider string) bool {
 	return true
 }
 
-// searchLost looks for charges that have no row, under each reference that the order may have used. It relies on the
-// provider's event list only if the references cannot be derived, because a list may be incomplete: Alipay's may lack
-// payments that were settled to a bank account.
+// searchLost looks for charges whose rows were lost, by querying each reference that the order may have used. If the
+// provider's references cannot be derived, it waits for the provider's event list instead. Queries are preferred
+// because a list may be incomplete: Alipay's may lack payments that were settled to a bank account.
 func (o *orderSearch) searchLost(ctx context.Context, installation string, lost payments.Movement) bool {
 	provider, configured := o.service.Provider(lost.Account, lost.Provider)
 	if !configured {
@@ -145,8 +148,8 @@ func (o *orderSearch) searchLost(ctx context.Context, installation string, lost 
 	}
 	prefix := o.service.NumberPrefixes()[lost.Account]
 	lost.ID = payments.NewChargeID(installation, prefix, o.merchant, o.orderID, "")
-	// Each round concurrently queries the next references, up to the point where the search would end if the provider
-	// knew none of them. A reference that the provider does know leads to another round.
+	// The search ends after maxUnknown consecutive references that the provider does not know. Each round queries that
+	// many new references concurrently. If the provider knows one of them, another round follows.
 	var recording sync.Mutex
 	for {
 		var round []func() bool
@@ -179,7 +182,8 @@ func (o *orderSearch) searchLost(ctx context.Context, installation string, lost 
 	}
 }
 
-// referenceForm is a series of references: first, if it is not empty, and those that are derived from stem.
+// referenceForm describes one series of references that an order's charges may have used. The series starts with
+// first, unless that is empty, and continues with references that are derived from stem.
 type referenceForm struct{ method, first, stem string }
 
 func listReferenceForms(provider psp.Provider, prefix string, lost payments.Movement) (forms []referenceForm) {
@@ -222,8 +226,9 @@ func (o *orderSearch) queryStatus(ctx context.Context, m payments.Movement) (psp
 	return found, responded
 }
 
-// query queries the provider for the reference of m, and remembers a payment that it finds. It returns InDoubt if the
-// provider gave no result.
+// query asks the provider about the reference of m, and adds any payment that it finds to o.Payments. It returns
+// InDoubt if the provider gave no result. derived means that the reference comes from payments.DeriveReference, so a
+// payment under it is ours.
 func (o *orderSearch) query(ctx context.Context, m payments.Movement, derived bool) psp.Verdict {
 	found, responded := o.queryStatus(ctx, m)
 	if !responded {

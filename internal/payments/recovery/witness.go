@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	// checkInTime bounds one check-in, so that an unresponsive connection does not use up the time that servers have to
-	// check in after a crash.
+	// checkInTime is the timeout of one check-in. After a crash, servers have only a short time to check in, and one
+	// unresponsive connection must not use all of it.
 	checkInTime = 3 * time.Second
 	// overdueAfter is how long a check-in stays valid. After that, the server must check in again before it claims a
 	// key. It is shorter than any restore takes, and longer than the pause between check-ins.
 	overdueAfter = 3 * time.Second
-	// keptReceipts is how many receipts a server keeps, which is far more than the writes that can be in flight at
-	// once. Older receipts are not needed: if the newer writes survived a crash, so did the older ones.
+	// keptReceipts is how many receipts a server keeps. Only the newest are needed: if the newer writes survived a
+	// crash, so did the older ones. The number is far above that of concurrent writes, whose commit order is unknown.
 	keptReceipts = 8192
 
 	checkInSQL = `SELECT c.state, c.beat_at
@@ -46,7 +46,8 @@ type Witness struct {
 	id string
 	db guard.DB
 
-	// regular is set once check-ins run in the background. inContactUntil is nil after a check-in has failed.
+	// regular is true once Recovery.Run checks in every tick. inContactUntil is when the latest check-in becomes
+	// overdue, or nil if it failed.
 	regular        atomic.Bool
 	inContactUntil atomic.Pointer[time.Time]
 	checking       singleflight.Group
@@ -71,9 +72,9 @@ func (w *Witness) Note(receipt payments.Receipt) {
 	w.noted++
 }
 
-// CheckInIfOverdue implements payments.Witness. It is needed when the database is restored from a copy that was taken
-// after a clean shutdown. Such a database cannot detect the loss itself, and behind a connection pooler this server
-// does not even see a new connection.
+// CheckInIfOverdue implements payments.Witness. It covers a restore from a copy that was taken after a clean shutdown.
+// Such a database cannot detect the loss itself. Behind a connection pooler, the server does not even have to
+// reconnect, so the only sign is a gap in its check-ins.
 func (w *Witness) CheckInIfOverdue(ctx context.Context) error {
 	if until := w.inContactUntil.Load(); !w.regular.Load() || until != nil && time.Now().Before(*until) {
 		return nil
@@ -82,7 +83,7 @@ func (w *Witness) CheckInIfOverdue(ctx context.Context) error {
 	return err
 }
 
-// checkIn returns the state of the recovery window. Concurrent callers share one call.
+// checkIn calls payments.check_in, and returns the state of the recovery window. Concurrent callers share one call.
 func (w *Witness) checkIn(ctx context.Context) (string, error) {
 	state, err, _ := w.checking.Do("", func() (any, error) {
 		ctx, cancel := limitWait(context.WithoutCancel(ctx), checkInTime)

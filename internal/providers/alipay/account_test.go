@@ -14,7 +14,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// inProcess gives every request to a handler, whatever its host.
+// inProcess is an http.RoundTripper that passes every request to a handler function, whatever the request's host.
 type inProcess func(http.ResponseWriter, *http.Request)
 
 func (serve inProcess) RoundTrip(r *http.Request) (*http.Response, error) {

@@ -38,8 +38,8 @@ type certificates struct {
 	asked time.Time
 }
 
-// downloadInterval limits the downloads that webhooks trigger, because anybody can send a webhook that names
-// an unknown certificate. Alipay retries its own webhooks.
+// downloadInterval is the minimum time between two downloads that webhooks trigger, because anybody can send a webhook
+// that names an unknown certificate. A real webhook that is refused meanwhile is not lost, because Alipay resends it.
 const downloadInterval = 10 * time.Second
 
 func loadCertificates(client *sdk.Client, config Config) (*certificates, error) {
@@ -83,8 +83,8 @@ func isRSA(certificate *x509.Certificate) bool {
 	return ok
 }
 
-// readCertificates skips certificates that Go cannot parse, such as the SM2 certificates among Alipay's
-// roots.
+// readCertificates parses PEM text. It skips certificates that Go cannot parse, such as the SM2 certificates among
+// Alipay's roots.
 func readCertificates(text string) []*x509.Certificate {
 	var found []*x509.Certificate
 	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
@@ -133,11 +133,12 @@ func (c *certificates) ensureLoaded(ctx context.Context, number string) error {
 	return nil
 }
 
-// check verifies a downloaded certificate, which must be the requested one. If it has the key that is already trusted,
-// it is accepted. Otherwise it must name Alipay, and a root certificate must have signed its issuer directly.
+// check verifies a downloaded certificate, whose SN must be number. It accepts a certificate that has the same key as
+// the configured one. Any other must have the same name as the configured one, and its issuer must be signed directly
+// by a root.
 //
-// The name and the length of the chain matter because the same roots also cover every merchant's certificate. A
-// merchant could use its own certificate to sign another one.
+// Both conditions are needed, because the same roots also cover every merchant's certificate. If longer chains were
+// allowed, a merchant could use its own certificate to sign one with Alipay's name.
 func (c *certificates) check(chain []*x509.Certificate, number string, now time.Time) error {
 	switch {
 	case len(chain) == 0 || !isRSA(chain[0]) || certificateSN(chain[0]) != number:
@@ -159,8 +160,8 @@ func (c *certificates) check(chain []*x509.Certificate, number string, now time.
 	return nil
 }
 
-// signer finds a certificate's issuer. crypto/x509 would require the issuer to be marked as a CA, which
-// Alipay's are not.
+// signer returns the certificate in among that issued signed, or nil. crypto/x509's own verification cannot be used:
+// it requires an issuer to be marked as a CA, and Alipay's issuers are not.
 func signer(among []*x509.Certificate, signed *x509.Certificate) *x509.Certificate {
 	for _, candidate := range among {
 		if bytes.Equal(candidate.RawSubject, signed.RawIssuer) && candidate != signed &&
@@ -195,8 +196,9 @@ func (e certificateError) Error() string { return string(e) }
 // downloading is the context key that marks a certificate download, whose response needs no certificate.
 type downloading struct{}
 
-// prepared is a transport that loads the certificate that a response names before the SDK verifies the
-// response. The SDK's own download must not run, because it trusts any certificate.
+// prepared is a transport that reads which certificate signed each response, and calls ensureLoaded for it before the
+// SDK verifies the response. Otherwise the SDK would download the certificate itself, and it trusts whatever it
+// downloads.
 type prepared struct {
 	certificates *certificates
 	next         http.RoundTripper

@@ -22,7 +22,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// withCertificates makes an adapter that signs with certificates, and its simulator.
+// withCertificates returns an adapter in certificate mode, a simulator for it, and the certificates that they use.
 func withCertificates(t *testing.T, change func(*alipay.Config)) (*alipay.Provider, *pspsim.Simulator, *pspsim.AlipayCertificates) {
 	t.Helper()
 	made := psptest.Keys(t)
@@ -137,8 +137,8 @@ func TestCertificateSettings(t *testing.T) {
 	}
 }
 
-// The SDK's folder has real sandbox certificates from Alipay. Their root file includes a
-// certificate that Go cannot parse.
+// This test uses the real Alipay sandbox certificates that ship with the SDK. Their root file includes a certificate
+// that Go cannot parse.
 func TestRealCertificates(t *testing.T) {
 	t.Parallel()
 	folder, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", "github.com/smartwalle/alipay/v3").Output()
