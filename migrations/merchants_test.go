@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/sql"
 )
 
-// The first try at the upgrade fails after it has backfilled the merchant columns, and a server of the old release
-// keeps creating orders. Those later rows must get their merchant too.
+// An upgrade backfills the merchant columns, and then fails. A server of the old release creates another order before
+// the upgrade is run again. That order's rows must get their merchant too, although the backfill is over.
 func TestUpgradeGivesEveryRowItsMerchant(t *testing.T) {
 	t.Parallel()
 	for _, release := range upgrade.Releases[:2] {

@@ -20,8 +20,8 @@ import (
 	"github.com/payonce/payonce/sql"
 )
 
-// calls holds SQL statements that a server of an old release sends, by name. If before is set, it runs ahead of the
-// migration and creates the state that call needs.
+// calls maps a name to an SQL statement that a server of an old release sends (the field call). The optional field
+// before is a setup statement, which runs ahead of the migration.
 type calls map[string]struct{ before, call string }
 
 var callsOfSchema3 = calls{
@@ -126,8 +126,8 @@ func namesDroppedFunction(err error) bool {
 	return guard.SQLState(err) == "XX000" && strings.Contains(err.Error(), "cache lookup failed for function")
 }
 
-// knows says what an old server's connection has done with a statement before the migration starts: nothing, prepared
-// it, or also run earlier statements.
+// knows says how much an old server's connection has been used when the migration starts. The connection is new
+// (nothing), has prepared its statements (prepared), or has also run the setup statement (used).
 type knows int
 
 const (

@@ -26,9 +26,10 @@ const (
 	touchSchema = "GRANT USAGE ON SCHEMA payments TO payonce_app"
 )
 
-// discardPlans makes PostgreSQL analyze the prepared statements of running servers again. The upgrade normally causes
-// that by itself, but a statement misses it if the upgrade blocked the statement in the middle of its analysis. If
-// such a statement calls a function that the upgrade replaced, it would keep failing until its connection closes.
+// discardPlans makes PostgreSQL analyze the prepared statements of running servers again. An upgrade normally triggers
+// this by itself. The exception is a statement that was waiting for the upgrade's locks in the middle of its analysis.
+// That statement may still refer to a function that the upgrade replaced. Without discardPlans, it would fail until
+// its connection closes.
 func discardPlans(ctx context.Context, conn *pgx.Conn) error {
 	var running []string
 	for began := time.Now(); time.Since(began) < longestCall; {

@@ -114,9 +114,9 @@ func (r *run) repeatCharge(ctx context.Context) Step {
 	return passed("the same key got the stored response")
 }
 
-// awaitPayment waits for the buyer to pay. If the buyer does not, it lets the order expire instead of
-// cancelling it: a cancellation would turn a late payment into a case, whereas the next run simply refunds a
-// paid order.
+// awaitPayment waits for the buyer to pay. If the wait times out, the order is left to expire and is not cancelled.
+// The buyer may still pay. On a cancelled order, that payment would open a case. On an open order, it simply pays the
+// order, and the next run refunds it.
 func (r *run) awaitPayment(ctx context.Context) Step {
 	if r.charge.Status == "pending" && r.plan.PaymentCode == nil {
 		code, link := r.charge.NextAction["code_url"], r.charge.NextAction["payment_url"]

@@ -44,8 +44,9 @@ func (r *run) checkDebitList(ctx context.Context) *Step {
 	return nil
 }
 
-// listEvents checks that the test order appears in the provider's list of events or refunds, which recovery from lost
-// commits relies on. It waits only as long as recovery expects the list to lag. It does not apply the events.
+// listEvents checks that the test order appears in the provider's list of events or refunds. Recovery from lost
+// commits reads that list, and allows it a certain delay. This step waits only that long. It reads the list and stores
+// nothing.
 func (r *run) listEvents(ctx context.Context) Step {
 	if r.debitListFailure != nil {
 		return *r.debitListFailure

@@ -219,10 +219,12 @@ func prepare(ctx context.Context, options Options) (*run, error) {
 	return r, nil
 }
 
-// takeStep runs a step, and adds the problems that the account check found with the feature that the step uses. If the
-// account lacks a permission for that feature, the step fails even if it could not run. A problem is shown even if the
-// step passes, because one payment does not test everything. For example, a webhook endpoint may receive payment
-// events but not dispute events.
+// takeStep runs a step. Each step may use one feature of the provider account, such as refunds. If the account check
+// found problems with that feature, takeStep adds them to the step's result. A missing permission fails the step, even
+// if the step could not run.
+//
+// The problems are shown even if the step passes, because one payment does not test everything. For example, a webhook
+// endpoint may receive payment events but not dispute events.
 func (r *run) takeStep(ctx context.Context, plan stepPlan) Step {
 	step := dependsOnEarlier
 	if plan.needs == nil || *plan.needs {

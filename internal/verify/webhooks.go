@@ -105,8 +105,8 @@ func (r *run) webhookPath() string {
 	return "/webhooks/" + r.Provider
 }
 
-// awaitMerchantWebhooks waits until the shop accepts the test order's webhooks. The shop does not know this order, and
-// may reject its events for that reason. The server would then retry them forever.
+// awaitMerchantWebhooks checks that the shop accepts the test order's webhooks. The shop did not create this order, so
+// it might reject them. The step fails in that case, because the server would retry those webhooks forever.
 func (r *run) awaitMerchantWebhooks(ctx context.Context) Step {
 	var waiting []delivery
 	var attempted bool

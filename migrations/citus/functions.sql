@@ -1,7 +1,7 @@
 -- Runs after each install of the functions, and tells Citus which of them to delegate. A delegated call runs entirely
--- on the worker that one of its arguments selects. That argument is p_node, or else the merchant if it is the first
--- parameter. Citus crashes if the argument is null, so operator functions whose merchant is optional are not
--- delegated.
+-- on one worker, which Citus chooses by one argument. If the function has the parameter p_node, Citus uses that.
+-- Otherwise it uses the first parameter, provided that this is the merchant. Citus crashes if the argument is null, so
+-- operator functions whose merchant is optional are not delegated.
 DO $do$
 DECLARE
     v_function record;

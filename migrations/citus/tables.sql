@@ -18,9 +18,9 @@ BEGIN
     DROP TRIGGER late_data_is_erased ON payments.movements;
     DROP TRIGGER only_for_reading ON payments.charges;
     DROP TRIGGER only_for_reading ON payments.refunds;
-    -- Citus requires every unique index to include the merchant. The two indexes dropped here have no merchant: they
-    -- keep IDs unique among the merchants that share a provider account. That is why a distributed database needs
-    -- every merchant to be in the merchants file.
+    -- These two indexes keep IDs unique across all merchants that share a provider account. They must be dropped,
+    -- because Citus requires every unique index to include the merchant column. That is why a distributed database
+    -- needs every merchant to be in the merchants file, with its own provider accounts.
     DROP INDEX payments.orders_shared_id, payments.movements_shared_id;
     FOREACH v_name IN ARRAY '{payments.movements_number, payments.movements_back}'::text[] LOOP
         EXECUTE format('DROP INDEX %s; %s', v_name, replace(pg_get_indexdef(v_name::regclass), 'account)', 'account, merchant)'));
@@ -38,8 +38,8 @@ BEGIN
     END LOOP;
     ALTER TABLE payments.order_items
         ADD CONSTRAINT order_exists FOREIGN KEY (order_id, merchant) REFERENCES payments.orders (order_id, merchant) NOT VALID;
-    -- These tables stay on the coordinator. A reference table cannot be written while a worker is down, and an API key
-    -- must remain usable and revocable at such a time.
+    -- These tables stay on the coordinator, so that an API key can be used and revoked while a worker is down. As
+    -- Citus reference tables, they could not be written during such an outage.
     PERFORM citus_add_local_table_to_metadata('payments.api_keys');
     PERFORM citus_add_local_table_to_metadata('public.payonce_schema_version');
 END;

@@ -25,8 +25,8 @@ BEGIN
             (SELECT string_agg(format('IF to_regclass(%L) IS NULL THEN %s; END IF;', i.indexrelid::regclass, pg_get_indexdef(i.indexrelid)), '')
                FROM pg_index AS i WHERE i.indrelid = v_table));
     END LOOP;
-    -- mark_loss writes the continuity row, and is called only on a new worker. On an existing worker, rewriting that
-    -- row could hide a loss of commits.
+    -- The INSERT below adds a row only on a new worker. Only then is mark_loss called, to create the worker's row in
+    -- guard.continuity. On an existing worker, overwriting that row could hide a loss of commits.
     v_script := format($script$
         BEGIN
             SET LOCAL citus.enable_ddl_propagation = off;

@@ -1,5 +1,5 @@
--- Raises an error for an invalid argument of a claim. To save the call, most callers first test their arguments in one
--- cheap expression, and call this function only if that test fails.
+-- Raises an error if an argument of a claim is invalid. A function call is slow, so most callers first test their
+-- arguments in one cheap expression. They call this function only if that test fails.
 CREATE OR REPLACE FUNCTION guard.check_claim(
     p_scope        text,
     p_key          text,

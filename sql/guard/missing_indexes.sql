@@ -1,4 +1,5 @@
--- Claims need none of these indexes. They keep purge, stats and operator_list fast in a large table.
+-- Returns the statements that build the key table's missing secondary indexes. Claims need none of these indexes. They
+-- keep purge, stats and operator_list fast in a large table.
 --
 -- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
 -- builds them only if the table is small. Otherwise `payonce migrate` or an operator builds them.

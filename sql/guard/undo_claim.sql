@@ -1,5 +1,7 @@
--- Undoes a claim whose caller never received the fencing token. cancel_request identifies the claim by its claim
--- token, and unclaim by its TTL. Locks: the key's row. Waits for a claim that is still being committed.
+-- Undoes a claim whose caller never received the fencing token, so the claim must be recognized by something else.
+-- cancel_request passes the claim's random token (p_token). The older function unclaim passes the claim's exact TTL.
+--
+-- Locks: the key's row. Waits for a claim that is still being committed.
 CREATE OR REPLACE FUNCTION guard.undo_claim(p_scope text, p_key text, p_token bytea, p_ttl interval)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Locks: the key's row until the transaction ends. A takeover therefore either happens before this call, or waits and
--- sees has_effects once the transaction commits.
+-- Locks: the key's row until the transaction ends. If another server tries to take the key over after this call, it
+-- waits for the handler's commit, and then sees has_effects.
 CREATE OR REPLACE FUNCTION guard.record_commit(p_scope text, p_key text, p_fence text, OUT ok boolean)
 LANGUAGE plpgsql
 VOLATILE

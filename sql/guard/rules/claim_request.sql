@@ -45,9 +45,12 @@ BEGIN
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key;
         IF v_row.app_schema <> p_schema OR (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
-            -- The key was taken over, but this request may not run. End the new lease and restore the previous fencing
-            -- token, so that an earlier attempt that has only stalled can still finish. If the key's TTL had expired,
-            -- keep the new token, because the takeover may have rewritten the row for a different request.
+            -- guard.claim has already taken the key over, but this request is not allowed to run. So undo the
+            -- takeover: end the new lease and restore the previous fencing token. An earlier attempt that was only
+            -- paused can then still finish.
+            --
+            -- If the key's TTL had expired, the token is not restored. The takeover may then have rewritten the row
+            -- for a different request, which the earlier attempt must not complete.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
@@ -57,9 +60,9 @@ BEGIN
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
-        -- If the key's TTL had expired, the takeover has reset created_at, so the row looks like a first claim. Store
-        -- no claim token in that case. With a token, cancel_request could delete the row, although the earlier attempt
-        -- is still in doubt.
+        -- Taking over a key whose TTL has expired resets created_at. cancel_request would mistake that row for a first
+        -- claim and delete it, although the earlier attempt is still in doubt. To prevent that, return without storing
+        -- the claim token, which cancel_request needs to recognize the row.
         IF v_row.created_at = v_row.locked_at THEN
             RETURN v_claim;
         END IF;

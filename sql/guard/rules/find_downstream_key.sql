@@ -1,6 +1,7 @@
--- Returns the downstream key, which is the idempotency key that the handler sends to its provider. A retry must send
--- the same one as the earlier attempt. If that attempt stored the key under p_previous_hash, the downstream key is
--- therefore derived from that hash.
+-- Returns the downstream key, which is the idempotency key that the handler sends to its provider. It is derived from
+-- the request's hash, and a retry must get the same one as the earlier attempt. The application may have changed how
+-- it hashes requests in between, and then passes the old hash as p_previous_hash. If the key's row has that old hash,
+-- the downstream key is derived from it.
 -- Locks: none.
 CREATE OR REPLACE FUNCTION guard.find_downstream_key(
     p_scope         text,

@@ -76,9 +76,9 @@ BEGIN
     -- Usually no other session holds the presence lock. Getting the lock exclusively proves that, and saves reading
     -- pg_locks. A single expression takes and releases the lock, so a cancelled query cannot leave it held.
     ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
-        -- Fail if another session has the presence lock and its lease has not expired. A session that has the presence
-        -- lock but no deadline lock is writing the key's row. That fails only the action 'take', whose caller would
-        -- not see the uncommitted row.
+        -- Return false if another session has the presence lock and its lease has not expired. If that session has no
+        -- deadline lock, it is writing the key's row. In that case return false only for the action 'take', because
+        -- its caller would not see the uncommitted row.
         v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
         v_locked := NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database

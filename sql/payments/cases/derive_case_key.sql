@@ -1,6 +1,6 @@
--- Returns the event key, by which open_case recognizes duplicates, for a case about an attempt's failure. An attempt
--- can fail, succeed after all, and fail again. Each new failure gets its own key, or open_case would drop it as a
--- duplicate of the resolved case.
+-- Returns the event key for a case about an attempt's failure. open_case drops a case whose event key it has seen
+-- before. An attempt can fail, succeed after all, and fail again. The second failure needs a new key, or it would be
+-- dropped as a duplicate of the first, resolved case.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.derive_case_key(p_attempt payments.movements, p_kind text)

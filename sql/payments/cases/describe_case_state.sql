@@ -43,9 +43,9 @@ BEGIN
          WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND coalesce(m.retry_of, m.movement_id) = v_refund_id
          ORDER BY m.attempt
          LIMIT 1;
-        -- Another refund may have replaced the failed one, but only if it was sent later, that is after v_since. A
-        -- refund from the provider's dashboard may be older than its row. If such a refund failed, every other refund
-        -- counts as later.
+        -- The buyer may have received the money through another refund. Such a replacement counts only if it was sent
+        -- after the failed refund, whose time is v_since. If the failed refund was made in the provider's dashboard
+        -- (external), its row may be newer than the refund itself. Every other refund then counts.
         v_since := CASE WHEN v_failed.origin <> 'external' THEN v_failed.created_at ELSE '-infinity' END;
         -- A retry reuses the row of an older refund and keeps its created_at, so also search the journal for refunds
         -- that were started after v_since.
@@ -77,9 +77,9 @@ BEGIN
       FROM payments.movements AS m,
            LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.kind = 'refund' AND m.status <> 'failed'
                            AND (m.created_at >= v_since OR coalesce(m.retry_of, m.movement_id) = ANY (v_resent)
-                                -- The failed refund may be an operator's record of a repayment that was later
-                                -- reversed. A refund that was still in progress when that record was made then counts
-                                -- as later too.
+                                -- The failed refund may be a repayment that an operator recorded and then reversed
+                                -- (manual). Another refund then also counts as a replacement if it had not yet
+                                -- succeeded when the operator recorded the repayment.
                                 OR v_failed.origin = 'manual' AND (m.status <> 'succeeded' OR m.updated_at >= v_since))
                            AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_refund_id) AS r (id, is_later)
      WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND m.of_id = v_charge.movement_id;

@@ -31,8 +31,8 @@ BEGIN
         v_sums := payments.sum_repayments(p_charge => v_charge);
         v_is_gone := v_sums.final >= v_charge.amount;
         IF v_case.kind = 'refund_failed' THEN
-            -- Skip the case unless its refund is stored as failed. A refund that is still stored as succeeded is
-            -- included in the sum above, although the buyer never got that money.
+            -- Leave the case as it is unless its refund's row has the status failed. If the row still says succeeded,
+            -- v_sums counts money that the buyer never got, and would resolve the case wrongly.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND NOT m.superseded AND m.status = 'failed'
                 AND coalesce(m.retry_of, m.movement_id) = v_case.detail ->> 'refund_id';
@@ -48,8 +48,9 @@ BEGIN
             PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id = p_charge_id;
             CONTINUE WHEN FOUND;
         ELSIF v_case.kind = 'refunded_at_provider' AND v_sums.refunded = 0 THEN
-            -- The provider reported the payment as refunded, but no refund counts any more. If the reported refund is
-            -- stored, it must have failed. That failure has its own case, so this case is resolved.
+            -- This case says that the provider refunded the payment, yet the refunded sum is zero. If the provider's
+            -- refund has a row, that refund must therefore have failed. The failure has its own case, so resolve this
+            -- one.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
                 AND (m.kind = 'refund' AND m.origin = 'external') IS TRUE;
@@ -65,9 +66,9 @@ BEGIN
         END IF;
 
         IF v_case.resolved_at IS NULL AND v_is_gone THEN
-            -- Only a case with repaid_by is reopened by this function if the money turns out not to have gone back.
-            -- Cases with the trait ends_for_good never reopen. For the remaining cases without repaid_by,
-            -- settle_refund opens a new case if their refund fails.
+            -- repaid_by marks a resolved case that this function reopens if the buyer turns out not to have been
+            -- repaid. A case with the trait ends_for_good gets no repaid_by, because it never reopens. The other cases
+            -- without repaid_by do not need it, because settle_refund opens a new case if their refund fails.
             v_repaid := jsonb_strip_nulls(jsonb_build_object('repaid_by', CASE
                 WHEN v_case.kind = ANY (payments.list_case_kinds(p_trait => 'ends_for_good')) THEN NULL
                 WHEN v_sums.lost > 0 THEN 'dispute' WHEN v_case.kind = 'refund_failed' THEN 'refunds' END));

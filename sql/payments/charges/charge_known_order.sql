@@ -44,9 +44,9 @@ BEGIN
     v_now := clock_timestamp();
     v_is_over := v_order.cancelled_at IS NOT NULL OR (v_order.expires_at <= v_now) IS TRUE;
 
-    -- If this key has already started an attempt, continue that attempt instead of starting another. The key can get
-    -- here in two ways: the attempt has no stored response yet, or it paid the order and its stored response has
-    -- expired.
+    -- If this key has already started an attempt, continue that attempt instead of starting another. Normally such a
+    -- retry gets a replay. It reaches this point only if the attempt has no stored response yet, or if the attempt
+    -- paid the order and its stored response has expired.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id AND m.kind = 'charge'

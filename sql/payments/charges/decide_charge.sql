@@ -10,10 +10,11 @@
 --        order_closed.
 --      - An order with another amount or currency gives charge_in_progress while money is on its way, and otherwise
 --        order_mismatch.
---   2. The request has the same parameters as the pending open charge, or a debit is in progress. The outcome is
---      query_first, unless a charge is already checked or this one was queried in the last three seconds. If no query
---      is needed, a request with the same parameters gets charge_open. The parameters do not count as the same if the
---      request asks to replace that charge, or if the charge's link is about to expire (leaves_time_to_pay).
+--   2. The request repeats the pending open charge, or a debit is in progress.
+--      - The outcome is query_first, unless p_checked is set or the charge was queried in the last three seconds.
+--      - Otherwise a repeated request gets charge_open.
+--      A request repeats a charge if it has the same parameters. It is no repeat if it asks to replace that charge, or
+--      if the charge's link is about to expire (leaves_time_to_pay).
 --   3. The outcome is charge_in_progress in each of these situations:
 --      - Another charge may be moving money (blocks_order).
 --      - The open charge's first request is still running. This delays a request for another provider by at most five

@@ -1,7 +1,7 @@
--- Reports whether an existing charge's code or link stays valid long enough to be returned for a new request. A buyer
--- needs about a minute to use it. Close to the order's expiry, half of the order's remaining time is enough, because a
--- new link would gain little. A debit needs no link, so it qualifies until it expires. This function reads and writes
--- no table.
+-- Reports whether an existing charge's QR code or link stays valid long enough to be returned for a new request. It
+-- normally needs one more minute. If the order itself expires within two minutes, a new link would gain little, so
+-- half of the order's remaining time is enough. A debit has no link, and only must not have expired. This function
+-- reads and writes no table.
 CREATE OR REPLACE FUNCTION payments.leaves_time_to_pay(
     p_charge  payments.movements,
     p_order   payments.orders,

@@ -76,8 +76,9 @@ BEGIN
     -- This query normally finds a row. If it finds none, commits may have been lost.
     PERFORM 1 FROM guard.continuity AS c WHERE c.only_row AND c.xmin = c.stamp AND c.loss_detected_at IS NULL
                                            AND c.started_at = pg_postmaster_start_time();
-    -- A transaction that has no ID has written nothing on this node, so Citus must have written the key on another
-    -- node. That is unsafe, and needs_lookup raises an error for it (see require_local).
+    -- The key was just written, so this transaction should have an ID. If it has none, Citus wrote the key on another
+    -- node, which means that this call is running on the wrong node. needs_lookup then raises an error (see
+    -- require_local).
     IF NOT FOUND OR pg_current_xact_id_if_assigned() IS NULL THEN
         IF payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => CASE WHEN p_direct THEN p_provider END) THEN
             PERFORM guard.release(p_scope => p_merchant, p_key => p_key, p_fence => v_fence);

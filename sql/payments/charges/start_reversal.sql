@@ -7,9 +7,9 @@
 --   1. The charge has a final state. Nothing is sent.
 --   2. The query shows a payment, and no earlier reversal can still arrive. Nothing is sent, and the payment can be
 --      credited.
---   3. Commits may be lost, and with them the record that the shop was told of a payment. Nothing is sent yet. There
---      are two such situations: the query shows a payment and the earlier reversal began before the loss, or the query
---      shows no payment but its result may be older than the loss.
+--   3. The shop may have been told of a payment, in commits that were lost. Nothing is sent yet. This applies if:
+--      - the query shows a payment, and an earlier reversal began before the loss; or
+--      - the query shows no payment, but its result may be older than the loss.
 --   4. Otherwise the reversal is sent, even if the query shows a payment. Without a confirmed reversal, the charge
 --      would stay unresolved until no earlier reversal can arrive any more.
 --
@@ -44,9 +44,10 @@ BEGIN
     SELECT w.lost_at INTO v_lost_at FROM payments.weigh_loss(p_charge => v_row, p_refund => NULL) AS w WHERE w.lost_at >= v_row.created_at;
     v_now := clock_timestamp();
 
-    -- Set earlier_sent_at if an earlier reversal can still arrive. If its in-flight window ended before the status
-    -- query, it was never applied, because the query shows the charge as not reversed. After a loss of commits, count
-    -- the window from the time of the loss, because the reversal may have been resent without a surviving record.
+    -- Set earlier_sent_at if an earlier reversal can still arrive, that is, if its in-flight window had not ended at
+    -- the time of the status query. An older reversal was never applied, or the query would have shown it. After a
+    -- loss of commits, the window starts at the time of the loss, because a resend of the reversal may be among those
+    -- commits.
     IF v_row.reversal_sent_at IS NOT NULL AND greatest(v_row.reversal_sent_at, v_lost_at) + p_in_flight_window >= v_now - p_query_age THEN
         earlier_sent_at := greatest(v_row.reversal_sent_at, v_lost_at);
     END IF;

@@ -1,6 +1,6 @@
--- Removes the record of a reversal after the provider has refused it. While that record exists, payonce credits no
--- payment to the charge, and the buyer may have been paying at that very moment. The call changes nothing if another
--- reversal has started since.
+-- Removes the record of a reversal after the provider has refused it. The buyer may have paid in the meantime, and
+-- payonce cannot credit that payment while the record exists. The call changes nothing if another reversal has started
+-- since.
 --
 -- Locks: the order, then the attempt.
 CREATE OR REPLACE FUNCTION payments.withdraw_reversal(

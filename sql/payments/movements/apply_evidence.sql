@@ -51,9 +51,9 @@ BEGIN
     END IF;
 
     IF v_decision.reschedule THEN
-        -- If no further query is needed, an attempt that had already succeeded still keeps its due_at. Its key may
-        -- lack a response, which the reconciler must then store. If the key has a response, the reconciler only clears
-        -- due_at.
+        -- schedule_query returns null if no further query is needed. An attempt that had already succeeded then keeps
+        -- its due_at, because the reconciler may still have to store the response for its key. If the response is
+        -- already stored, the reconciler just clears due_at.
         v_row.due_at := coalesce(payments.schedule_query(p_attempt => v_row, p_in_flight_window => v_evidence.in_flight_window),
                                  CASE WHEN v_old.status = 'succeeded' AND p_fence IS NULL THEN v_old.due_at END);
     END IF;

@@ -26,8 +26,8 @@ BEGIN
     END IF;
     IF v_row.stalled_since < p_now - c_give_up THEN
         v_row.rechecks := 0;
-    -- A scheduled query uses up one recheck, unless the attempt is already due again. That happens if another query
-    -- was requested while this one ran, and the recheck is then kept for that query.
+    -- A scheduled query normally uses up one recheck. But if another query was requested while this one ran, due_at is
+    -- already in the past. The recheck is then saved for that second query.
     ELSIF v_row.stalled_since IS NULL AND p_scheduled AND v_row.due_at > p_now THEN
         v_row.rechecks := greatest(v_row.rechecks - 1, 0);
     END IF;

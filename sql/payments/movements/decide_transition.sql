@@ -16,8 +16,9 @@ BEGIN
     IF v_state = 'returned' AND p_attempt.origin = 'legacy' AND p_attempt.kind = 'refund' AND p_evidence.source = 'query'
         AND p_evidence.result IN ('pending', 'succeeded')
     THEN
-        -- Before schema version 9, the failure of an earlier try could be stored on this refund by mistake. The state
-        -- 'returned' is final, so treat the refund as 'refused', which a status query can still correct.
+        -- This refund is stored as 'returned', but the provider reports it as pending or succeeded. Before schema
+        -- version 9, an earlier try's failure could be stored on a refund by mistake. No transition leaves 'returned',
+        -- so treat the state as 'refused', which the provider's report can overturn.
         v_state := 'refused';
     END IF;
     SELECT t.next_state INTO v_next

@@ -99,8 +99,8 @@ BEGIN
                                          p_evidence => p_evidence, p_fence => p_fence, p_auto_refund => p_auto_refund);
     v_row := v_result.movement;
     IF v_row.status = p_status AND v_row.failure_kind IS DISTINCT FROM 'unsent' THEN
-        -- A refund's response is stored at this point, so set the refund's fencing token to 0, which detaches it from
-        -- its key. If a request reuses the key after its TTL, that request then counts as a new refund.
+        -- The response is now stored. For a refund, also set the row's fencing token to 0, which detaches the refund
+        -- from its idempotency key. A request that reuses the key after its TTL then counts as a new refund.
         IF v_row.fence = p_fence THEN
             v_row.due_at := payments.schedule_query(p_attempt => v_row);
             UPDATE payments.movements AS m
@@ -124,8 +124,9 @@ BEGIN
         PERFORM guard.abandon(p_scope => p_merchant, p_key => p_key, p_fence => p_fence);
         v_result.outcome := 'left_in_doubt';
     ELSE
-        -- The attempt has a result, but the caller did not pass the response for that result, and has to call again.
-        -- Make the attempt due, so that the reconciler completes the key if the caller dies before then.
+        -- The attempt has a result, but the caller passed no response, or one for a different result. The caller must
+        -- call again with the right response. Make the attempt due, so that the reconciler stores the response if the
+        -- caller dies first.
         UPDATE payments.movements AS m
            SET due_at = v_now + interval '5 seconds'
          WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND m.fence = p_fence AND m.due_at IS NULL;

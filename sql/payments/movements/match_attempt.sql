@@ -25,9 +25,9 @@ BEGIN
 
     v_match.outcome := CASE
         WHEN v_charge.movement_id IS NULL THEN 'unknown'
-        -- The mark is the charge ID that the provider passes back. If its last eight digits differ from those of our
-        -- charge, the payment is another system's. An external charge (a second payment on one payment page) skips
-        -- this check, because its ID was never sent to the provider.
+        -- The mark is the charge ID that the provider passes back. Its last eight digits identify the charge's owner.
+        -- If they differ from those of our charge, the payment is another system's. An external charge (a second
+        -- payment on one payment page) skips this check, because its ID was never sent to the provider.
         WHEN right(p_evidence.mark, 8) <> right(v_charge.movement_id, 8) AND v_charge.origin <> 'external'
             AND (v_charge.number IS NOT NULL OR starts_with(p_evidence.mark, 'ch_')) THEN 'foreign'
         WHEN p_evidence.mark IS NULL AND v_charge.failure_code = 'number_in_use' AND right(v_charge.number, char_length(v_charge.order_id)) = v_charge.order_id THEN 'foreign'

@@ -13,8 +13,9 @@ DECLARE
     v_evidence payments.evidence := p_evidence;
 BEGIN
     IF p_evidence.result = 'not_applied' AND p_evidence.source = 'query' AND p_attempt.rejection_holds_at <= p_now THEN
-        -- The provider rejected the request earlier with an unknown error code. By now, a status query would show the
-        -- payment if there were one, so "not found" means that the rejection was a decline.
+        -- The provider rejected the request with an error code that payonce does not know, so the result was unclear.
+        -- Enough time has passed for a status query to show any payment (rejection_holds_at). "Not found" therefore
+        -- proves that the rejection was a decline.
         v_evidence.result := 'declined';
     ELSIF p_evidence.result IN ('declined', 'not_applied') AND p_evidence.conclusive IS NOT TRUE
         AND p_attempt.request_state = 'in_flight' AND p_attempt.sent_at + p_evidence.in_flight_window > p_now

@@ -16,9 +16,11 @@ BEGIN
     END IF;
     INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
     VALUES (p_attempt.merchant, p_attempt.order_id, coalesce(p_attempt.of_id, p_attempt.movement_id), p_event, jsonb_strip_nulls(v_detail), v_now);
-    -- update_summaries rereads only recent attempts by itself, so a change to an older attempt must be queued for it.
-    -- Its header explains the two minutes. The metadata is indexed again only if the attempt has a token, because only
-    -- a resumed attempt or a refund can have new metadata, and only those have a token.
+    -- update_summaries rereads only recent attempts, so a change to an older attempt must be queued for it. The header
+    -- of update_summaries explains the two minutes.
+    --
+    -- p_reindex asks it to index the metadata again. Only a resumed attempt or a refund can have new metadata. These
+    -- are recognized by the column token, which is null for all other attempts.
     IF p_attempt.created_at < v_now - interval '2 minutes' THEN
         PERFORM payments.note_late_change(
             p_merchant => p_attempt.merchant, p_order_id => p_attempt.order_id,

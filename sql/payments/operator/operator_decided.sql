@@ -1,5 +1,6 @@
--- Lists the keys whose charge or refund is pending or has a final status, but whose response may not be stored yet.
--- The reconciler will store that response, so these keys are left out when an operator lists the keys in doubt.
+-- Lists the keys that may look in doubt but need no operator. Their charge or refund is already pending, succeeded or
+-- failed. At most the response is missing, and the reconciler will store it. The operator's list of keys in doubt
+-- leaves these keys out.
 CREATE OR REPLACE FUNCTION payments.operator_decided()
 RETURNS TABLE (
     scope text,

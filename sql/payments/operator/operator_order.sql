@@ -30,8 +30,8 @@ BEGIN
               FROM payments.movements AS m
              WHERE m.merchant = v_order.merchant AND m.order_id = p_order_id
              GROUP BY m.kind) AS k;
-    -- A case without a merchant is about a payment that was reported on the shared provider account before the order
-    -- existed.
+    -- If a payment was reported on the shared provider account before its order existed, its case has no merchant. So
+    -- for an order on that account (NOT listed), also read the cases whose merchant is empty.
     v_cases := payments.operator_case_list(p_order_id => p_order_id, p_merchant => v_order.merchant, p_limit => 1000) -> 'rows';
     IF NOT v_order.listed THEN
         v_cases := v_cases || (payments.operator_case_list(p_order_id => p_order_id, p_merchant => '', p_limit => 1000) -> 'rows');

@@ -13,9 +13,9 @@ SET jit = off
 AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
-    -- When an event cannot be delivered, the later events of its order wait for it this long. Even with the polling
-    -- interval added, they are delayed by less than a minute. After that, they wait only while the failing event is
-    -- due or being delivered, so that a backlog is still sent in sequence.
+    -- If event A of an order cannot be delivered, a later event B of that order waits until this long after A's first
+    -- try. Even with the polling interval added, that is less than a minute. From then on, B waits only while a retry
+    -- of A is due or running, so that a backlog is still sent in sequence.
     c_hold  CONSTANT interval := interval '55 seconds';
     v_now    timestamptz := clock_timestamp();
     v_due_at timestamptz;

@@ -28,9 +28,10 @@ BEGIN
                 'state', payments.describe_open_case(p_merchant => p_event.merchant, p_case_id => (v_payload ->> 'case_id')::bigint));
         END IF;
         IF v_payload ->> 'kind' = 'refunded_at_provider' AND v_status = 'paid' THEN
-            -- This case reports a refund that the database had not recorded, so the event's order status still says
-            -- "paid". The shop may know better: it may have received the refund's own event before commits were lost.
-            -- Give this event the lowest possible sequence number (as_of), so that the shop keeps its newer status.
+            -- The database had not recorded this refund, so the event still carries the order status "paid". But the
+            -- shop may have received the refund's own event before commits were lost, and must not go back to "paid".
+            -- So give this event the lowest possible sequence number (as_of), which makes its status count as the
+            -- older one.
             SELECT least(v_as_of, greatest(max(e.created_at) + interval '1 microsecond', (
                        SELECT m.created_at FROM payments.movements AS m WHERE m.merchant = p_event.merchant AND m.movement_id = v_order.paid_charge_id)))
               INTO v_as_of

@@ -34,9 +34,9 @@ BEGIN
 
     IF p_kind IN ('refund_notice', 'refund_failed') THEN
         SELECT * INTO STRICT v_refund FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_reference;
-        -- The failed attempt may be an older one of its refund (superseded). If another attempt has not failed, store
-        -- the event as withdrawn, because it could make the shop refund again. If all attempts have failed, send the
-        -- event, because the shop may have recorded a late success of this attempt.
+        -- Attempt A of a refund has failed, but attempt B has already replaced it (superseded). If B or any other
+        -- attempt has not failed, store the event as withdrawn, because it could make the shop refund again. If all
+        -- attempts have failed, send the event, because the shop may have been told earlier that A succeeded.
         IF p_kind = 'refund_failed' AND v_refund.superseded THEN
             SELECT bool_or(m.status <> 'failed') INTO v_outdated
               FROM payments.movements AS m

@@ -34,8 +34,9 @@ BEGIN
 
     v_wait := least(interval '5 seconds' * pow(1.5::float8, v_count), '1 day');
     SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_attempt.merchant AND o.order_id = p_attempt.order_id;
-    -- If the charge has a deadline ahead, the wait ends at that deadline, so that the charge is closed on time. If the
-    -- deadline has passed, the wait is at most the time since the deadline, but this limit is never below 30 seconds.
+    -- Shorten the wait around each deadline, so that the charge is closed on time. Before the deadline, wait no longer
+    -- than until the deadline. After it, wait no longer than the time since the deadline, or 30 seconds if that is
+    -- more.
     FOREACH v_deadline IN ARRAY ARRAY[v_order.expires_at, v_order.cancelled_at, payments.closes_at(p_order => NULL, p_charge => p_attempt)] LOOP
         IF isfinite(v_deadline) THEN
             v_wait := least(v_wait, CASE WHEN v_deadline > v_now THEN v_deadline - v_now ELSE greatest(v_now - v_deadline, '30 seconds') END);

@@ -42,8 +42,9 @@ BEGIN
         AND (m.kind = 'refund' AND m.status = 'succeeded' AND CASE
                  WHEN p_refund.origin = 'manual' THEN m.origin <> 'manual' AND m.amount = p_refund.amount
                      AND (p_refund.retry_of IS NULL OR m.created_at >= v_requested_at)
-                 -- One of the two refunds is the retry of a reversed repayment, and the other was in progress when that
-                 -- repayment was recorded.
+                 -- An operator recorded a repayment while refund A was in progress. The repayment was then reversed,
+                 -- and retried as refund B. A and B may have paid for the same thing, and p_refund can be either of
+                 -- them.
                  WHEN (v_records ->> m.retry_of)::timestamptz BETWEEN v_requested_at AND p_refund.updated_at AND m.retry_of IS DISTINCT FROM p_refund.retry_of
                      OR (v_records ->> p_refund.retry_of)::timestamptz BETWEEN m.created_at AND m.updated_at AND m.origin <> 'manual' THEN true
                  ELSE m.origin = 'manual' AND (m.amount = p_refund.amount OR m.retry_of IS NULL AND m.created_at >= v_requested_at) END) IS TRUE;

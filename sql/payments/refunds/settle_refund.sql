@@ -101,8 +101,8 @@ BEGIN
                                                p_event_key => payments.derive_case_key(p_attempt => p_refund, p_kind => v_kind));
         END IF;
     ELSIF p_before <> 'failed' AND (p_refund.failure_kind <> 'unsent' OR v_unseen) THEN
-        -- A failed refund emits refund_failed. The condition above leaves out a refund that the provider never applied
-        -- while its client is still waiting, because that client gets 502 or 503 and retries.
+        -- Tell the shop that the refund has failed. The condition above makes one exception: the provider never
+        -- applied the refund (unsent), and the client is still waiting. That client gets 502 or 503 and retries.
         IF v_unseen THEN
             -- This attempt may have failed before and been reopened by a retry. emit_event would then drop the new
             -- refund_failed as a duplicate, although the client may learn of this failure in no other way. So withdraw

@@ -118,8 +118,8 @@ BEGIN
         v_outcome := 'refund_in_progress';
     ELSIF v_loss.ask_first AND (c_listed IS NULL OR c_listed = 'applied' AND v_in_flight > interval '0') THEN
         -- The payment may have refunds whose records were lost, so have the caller read the provider's list of
-        -- refunds. A query for only the next attempt's reference would not do. That attempt may have been declined
-        -- without a trace at the provider, and the attempt after it may have succeeded.
+        -- refunds. Querying only the next reference would not be enough. For example, lost attempt 2 may have been
+        -- declined without a trace at the provider, and lost attempt 3 may have succeeded.
         v_result := payments.reject_request(p_request => v_request, p_outcome => 'list_first', p_attempt => v_charge);
         v_result.retry_after_ms := ceil(extract(epoch FROM v_in_flight) * 1000)::int;
         RETURN v_result;

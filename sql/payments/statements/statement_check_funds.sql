@@ -52,9 +52,10 @@ BEGIN
         THEN
             v_matched := false; -- The day's lines were deleted, so its balances cannot be computed again and must stay.
         ELSE
-            -- The two reports are compared only if both are complete for the day. A funds import from schema version 7
-            -- does not count, because that version stored no funds lines for payments. An operator's declaration that
-            -- the day was empty counts only if the account also has a funds report with lines.
+            -- Compare the payments report with the funds report only if both are complete for the day. Two kinds of
+            -- funds import do not count as complete:
+            --   - an import from schema version 7 (upgrade), which stored no funds lines for payments;
+            --   - an operator's declaration that the day was empty, if the account has no funds report with lines.
             v_matched := v_lines.incomparable IS NOT TRUE
                 AND EXISTS (SELECT 1 FROM payments.statements AS t
                              WHERE t.provider = p_provider AND t.account = p_account AND t.day = v_day AND NOT t.funds)

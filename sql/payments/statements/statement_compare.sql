@@ -11,18 +11,19 @@ DECLARE
     v_sign int := CASE WHEN p_attempt.kind = 'charge' THEN 1 ELSE -1 END;
 BEGIN
     IF p_line.amount * v_sign < 0 THEN
-        -- This line reverses an earlier payment or refund. A refund row that was made from the provider's refunded
-        -- total (no trade_no) can have several lines. Such a refund has failed if the later lines refund less than
-        -- this line reversed.
+        -- This line reverses an earlier payment or refund. If the provider reported only a refunded total, one refund
+        -- row (without a trade_no) can stand for several refunds, and so have several lines. That row counts as failed
+        -- if, for example, this line reverses 30.00 and the later lines refund only 20.00.
         IF p_attempt.kind = 'refund' AND p_attempt.status = 'succeeded' AND p_attempt.trade_no IS NULL AND p_line.amount > (
             SELECT -sum(l.amount) FROM payments.statement_lines AS l
              WHERE l.movement_id = p_attempt.movement_id AND l.account = p_attempt.account AND l.in_force AND l.amount < 0 AND l.at > p_line.at)
         THEN
             RETURN 'refund_failed';
         END IF;
-        -- A reversal is no discrepancy if the attempt has failed. After a failed debit, the buyer can pay again on the
-        -- same payment page. So it is also no discrepancy if the charge is waiting for its buyer, or if a later line
-        -- moves the money again.
+        -- A reversal is expected, and so is no discrepancy, in three situations:
+        --   - The attempt has failed.
+        --   - The charge is waiting for its buyer, who can pay again on the same payment page after a failed debit.
+        --   - A later line moves the money again.
         IF p_attempt.status = 'failed' OR p_attempt.kind = 'charge' AND p_attempt.status = 'pending' AND NOT p_attempt.debiting
             OR payments.statement_lists(p_attempt => p_attempt, p_sign => v_sign, p_except => p_line.line_id, p_since => p_line.at)
         THEN

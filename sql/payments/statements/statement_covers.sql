@@ -1,6 +1,6 @@
--- Records the days for which the active imports have a complete statement. A settlement batch may contain just a few
--- payments of a day. Batches therefore cover a day only once they list at least half as many payments as payonce has
--- for that day.
+-- Records the days for which the active imports have a complete statement. A file that lists one settlement batch may
+-- contain just a few of a day's payments. A day that has only such files counts as complete if they together list at
+-- least half as many payments as payonce has for that day.
 CREATE OR REPLACE FUNCTION payments.statement_covers(p_provider text, p_account text, p_zone text, p_days date[])
 RETURNS void
 LANGUAGE plpgsql

@@ -1,7 +1,7 @@
 -- Several imports may each contain a version of the same line. This function chooses the version that counts, and sets
--- its in_force. Only versions with the same amounts as the newest active import are candidates. Among them, the
--- version from the most detailed report wins, and then the one with the earliest day. So if the imports agree on the
--- amounts, it does not matter in which order they were imported.
+-- its in_force. The amounts come from the newest active import that has the line. If several versions have those
+-- amounts, the one from the most detailed report wins, and then the one with the earliest day. So if the imports agree
+-- on the amounts, their order does not matter.
 CREATE OR REPLACE FUNCTION payments.statement_elect(p_import payments.statement_imports)
 RETURNS date[]
 LANGUAGE plpgsql

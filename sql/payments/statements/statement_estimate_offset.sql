@@ -1,5 +1,6 @@
--- Finds the time zone of a file that does not name it. A payment happens between the start of its charge and the charge's
--- last change, so a line outside that span shows how far the file's clock is off.
+-- Estimates the time zone offset of a statement file that does not name its zone. Each payment must have happened
+-- between its charge's created_at and updated_at. If the file's times lie two hours outside those spans, for example,
+-- the offset is about two hours.
 CREATE OR REPLACE FUNCTION payments.statement_estimate_offset(p_provider text, p_account text, p_trade_no text[], p_at timestamptz[])
 RETURNS bigint
 LANGUAGE plpgsql

@@ -45,7 +45,8 @@ BEGIN
         INSERT INTO payments.statement_balances (provider, account, day, currency, opening, closing)
         SELECT p_provider, p_account, p_day, p_currency, b.opening, b.closing FROM bounds AS b
     ), sides AS (
-        -- Gaps break the chain into pieces. Number the loose starts and the loose ends in time order, leaving out the
+        -- Gaps break the chain into pieces. With the pieces 100 -> 130 and 150 -> 120, the gap lies between the loose
+        -- end 130 and the loose start 150. Number the loose ends and the loose starts in time order, leaving out the
         -- opening and the closing balance. Gap n then lies between end n and start n.
         SELECT e.balance, e.ids, e.first_at, n.surplus > 0 AS is_start,
                row_number() OVER (PARTITION BY n.surplus > 0 ORDER BY CASE WHEN n.surplus > 0 THEN e.first_at ELSE e.last_at END, e.balance) AS gap
@@ -66,10 +67,10 @@ BEGIN
     IF NOT EXISTS (SELECT 1 FROM payments.statement_balances AS b
                     WHERE b.day = p_day AND b.provider = p_provider AND b.account = p_account AND b.currency = p_currency)
     THEN
-        -- The chain has no loose end, because the day's lines led back to the first balance within c_disorder. The
-        -- opening and the closing balance are then equal. Use the previous closing balance if a line starts from it.
-        -- Otherwise use the balance before the earliest line. Among lines with the same time, a payment comes before
-        -- its fee, refund and payout.
+        -- The query above stored no balances, because the chain is a loop, such as 100 -> 130 -> 100, whose lines lie
+        -- within c_disorder of each other. The opening balance then equals the closing balance, but could be any
+        -- balance in the loop. Use the previous closing balance if a line starts from it. Otherwise use the balance
+        -- before the earliest line. Among lines with the same time, a payment counts as the earliest.
         INSERT INTO payments.statement_balances (provider, account, day, currency, opening, closing)
         SELECT p_provider, p_account, p_day, p_currency, l.balance - l.settled, l.balance - l.settled
           FROM payments.statement_lines AS l

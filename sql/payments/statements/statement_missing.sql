@@ -1,5 +1,6 @@
--- Stores a placeholder line, with an amount of zero, for each movement that a complete statement lacks. A provider may
--- book a movement on the next day, so a day is checked only once a later day's statement is complete.
+-- Stores a placeholder line, with an amount of zero, for each movement that is missing from its day's statement. A
+-- provider may book a movement on the next day. A day is therefore not checked until complete statements have been
+-- imported for that day and for a later one.
 CREATE OR REPLACE FUNCTION payments.statement_missing(p_provider text, p_account text, p_zone text, p_days date[], p_now timestamptz)
 RETURNS date[]
 LANGUAGE plpgsql

@@ -66,8 +66,10 @@ BEGIN
         -- This must come after open_case, because the merchant webhook takes its reason and deadline from the case.
         PERFORM payments.emit_event(p_merchant => v_row.merchant, p_order_id => v_row.order_id, p_kind => p_event, p_reference => v_row.movement_id);
     END IF;
-    -- A dispute event resolves the cases of all warnings about its payment. When a warning is closed or a dispute is
-    -- decided, the case of that warning or dispute is resolved.
+    -- Resolve the cases that this event ends:
+    --   - Any dispute event ends the cases of all warnings about the payment.
+    --   - warning_closed ends the case of that warning.
+    --   - dispute_won and dispute_lost end the case of that dispute.
     UPDATE payments.cases AS c
        SET resolved_at = v_now, detail = c.detail || jsonb_build_object('ended', p_event)
      WHERE c.merchant = p_charge.merchant AND c.order_id = p_charge.order_id AND c.charge_id = p_charge.movement_id AND c.resolved_at IS NULL

@@ -36,16 +36,18 @@ BEGIN
         RETURN true;
     END IF;
 
-    -- An unknown refund may be an automatic refund of payonce's own, whose row was lost together with its cause, such
-    -- as a cancel of the order. If the order still counts as paid by this charge, a case opens below. It opens even
-    -- while the refund is pending, because the shop must not deliver an order whose money is being returned.
+    -- An unknown refund may be one that payonce sent automatically, for example because the order was cancelled. If
+    -- lost commits included both the cancel and the refund, the order now counts as paid by this charge. A case then
+    -- opens below. It opens even while the refund is pending, because the shop must not deliver an order whose money
+    -- is being returned.
     v_returned := v_match.outcome = 'unknown_refund' AND v_evidence.result IN ('pending', 'succeeded')
                   AND v_name = payments.derive_automatic_refund_id(p_charge => p_charge);
     IF p_event = 'refund_full' AND v_refund.movement_id IS NULL AND p_charge.rechecks > 0
         AND p_charge.provider = ANY (payments.list_providers(p_trait => 'reports_cancel_refunds'))
     THEN
-        -- This charge has rechecks left, so a late cancel may still reverse it, and this provider reports a cancel as
-        -- a full refund. Treat the event as such a cancel, unless a known refund explains it.
+        -- This provider reports a cancelled payment as a full refund. The charge is still being rechecked (see
+        -- needs_rechecks), so a late cancel request may have reversed it. If the charge has no known refund that
+        -- explains the event, assume that this has happened.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
             AND m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual';
@@ -78,14 +80,14 @@ BEGIN
                       AND r.kind = 'refund' AND r.status = 'succeeded' AND r.amount = p_evidence.refund_amount
                       AND (r.origin = 'external' AND r.trade_no IS NULL
                            OR r.origin = 'legacy' AND starts_with(coalesce(r.trade_no, r.number), 'webhook:')
-                           -- This is the same kind of row after a client's retry has taken it over (adopt_refund),
-                           -- which changes its origin.
+                           -- A row that was made from the refunded total has another origin once a client's retry has
+                           -- taken it over (adopt_refund).
                            OR r.trade_no IS NULL AND r.amount = p_charge.amount AND v_evidence.result = 'succeeded'))
         RETURNING m.* INTO v_refund;
         IF NOT FOUND AND v_evidence.result IN ('pending', 'succeeded') THEN
-            -- This refund may also be part of a larger row that was made from a refunded total. That is so if the row
-            -- was stored after this refund was made, or if the whole payment is already recorded as refunded. The
-            -- refund is then already counted, so ignore the event.
+            -- A row that was made from the provider's refunded total can combine several refunds. Such a row already
+            -- includes this refund in two situations: the row is larger and was stored after this refund was made, or
+            -- the whole payment is recorded as refunded. Ignore the event then, so that it does not count twice.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
                 AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual'

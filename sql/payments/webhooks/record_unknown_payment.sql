@@ -24,9 +24,9 @@ BEGIN
             RETURN 'foreign';
         END IF;
     END IF;
-    -- The charge ID (mark) normally shows whether the charge is ours. If v_ours is null, it does not. The webhook then
-    -- counts as ours only if it is about a payment and its reference has our prefix. A webhook that is not ours is
-    -- ignored.
+    -- Ignore a webhook that is not ours. Normally the charge ID that the provider passes back (mark) decides that.
+    -- v_ours is null if the ID is missing or does not show its owner. The webhook then counts as ours only if it is
+    -- about a payment whose reference has our prefix.
     IF coalesce(v_ours, starts_with(p_evidence.number, p_prefix) AND p_event IN ('paid', 'finished', 'waiting', 'failed', 'closed')) IS NOT TRUE THEN
         RETURN 'foreign';
     END IF;

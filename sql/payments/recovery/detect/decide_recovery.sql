@@ -16,8 +16,8 @@ SET search_path = pg_catalog, pg_temp
 SET jit = off
 AS $function$
 DECLARE
-    -- The window does not wait for a server whose last check-in is this much older than the newest one. A server
-    -- checks in before it moves money, so such a server was not moving any at the time of the crash.
+    -- A server need not check its commits if its last check-in is this much older than the newest check-in of any
+    -- server. A server checks in before it moves money, so such a server was not moving any at the time of the crash.
     c_silence    CONSTANT interval := interval '30 seconds';
     -- If no server has checked in for this long, the database may be an old copy, and other servers that it does not
     -- know may have run since. The known servers then cannot prove that nothing was lost.

@@ -10,7 +10,8 @@ SET search_path = pg_catalog, pg_temp
 SET jit = off
 AS $function$
 DECLARE
-    -- An adopted charge's created_at comes from its ID, and may be too early if the server's clock was behind.
+    -- The search starts an hour before p_since. An adopted charge's created_at comes from the time in its ID, which is
+    -- too early if the clock of the server that made the ID was behind.
     c_earliest CONSTANT timestamptz := p_since - interval '1 hour';
 BEGIN
     PERFORM 1 FROM payments.movements AS m

@@ -32,8 +32,9 @@ BEGIN
       INTO ask_first, lost_at
       FROM payments.recoveries AS r
      WHERE r.detected_at > '-infinity';
-    -- A charge that was created soon after the loss may have reused the reference of a lost charge, so its payment may
-    -- be older than its row. That is possible only if no report of the payment carried our charge ID (unmarked).
+    -- A lost refund request can concern only a payment from before the loss. A charge that was created soon after the
+    -- loss counts too, if no report of its payment carried our charge ID (unmarked). Such a charge may have reused a
+    -- lost charge's reference, and the payment may really be the lost charge's.
     in_flight_until := CASE WHEN p_charge.created_at < lost_at OR p_charge.unmarked AND p_charge.created_at < lost_at + c_wait
                             THEN lost_at + c_wait END;
     needs_client := (p_refund.origin = 'client' AND p_refund.created_at < lost_at) IS TRUE;

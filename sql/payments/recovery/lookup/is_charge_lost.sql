@@ -1,6 +1,7 @@
--- Reports whether a charge that the provider knows is one of ours whose row was lost. A charge's row is committed
--- before the provider is called, so a missing row means a lost row if the charge began before the loss. The time in
--- the charge ID comes from a payonce server's clock, which may be ahead of the database's by up to c_skew.
+-- Takes a charge ID that a provider reported, and reports whether it is ours and its row was lost. A charge's row is
+-- committed before the provider is called. So if the charge began before the loss and has no row, the row was lost.
+-- The start time is read from the charge ID. It comes from a payonce server's clock, which may be ahead of the
+-- database's by up to c_skew.
 CREATE OR REPLACE FUNCTION payments.is_charge_lost(p_charge_id text, p_order_id text, p_account text, p_prefix text, p_detected_at timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,6 +1,7 @@
--- Reports whether a failed refund may have a retry whose record was lost. If so, the failure must not be shown,
--- because a shop that saw it would refund again under a new ID. The doubt lasts until a lost request can no longer be
--- in flight and the order has been looked up at the provider. This function also queues the order for that look-up.
+-- Reports whether a failed refund may have a retry whose record was lost. If so, the shop must not see the failure, or
+-- it would refund again under a new ID. The result stays true until two things have happened: the in-flight window of
+-- a lost retry has passed, and the order has been looked up at the provider. This function also queues the order for
+-- that look-up.
 CREATE OR REPLACE FUNCTION payments.may_have_lost_retry(p_refund payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,7 +1,9 @@
--- Reports whether a direct debit could charge the buyer twice because the record of its first try was lost. During a
--- recovery window, the order may have an open case about a payment that is not provably ours. That payment may be the
--- lost first try. If the order has no attempt at this provider yet, the debit is safe: it gets the same reference as
--- that payment, so the provider refuses it. Any later attempt gets a new reference, and could charge the buyer again.
+-- Reports whether a direct debit could charge the buyer twice because the record of its first try was lost. The sign
+-- of such a first try is an open case, during a recovery window, about a payment for this order that is not provably
+-- ours.
+--
+-- Even then, the order's first stored attempt at this provider is safe. It gets the same reference as the lost try, so
+-- the provider refuses it. Any later attempt gets a new reference, and could charge the buyer again.
 CREATE OR REPLACE FUNCTION payments.may_repeat_lost_debit(p_request payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql
