@@ -26,9 +26,10 @@ SELECT pg_catalog.format('%I.%I', n.nspname, c.relname)
                                              'payments.recovery_lists', 'payments.servers')
  ORDER BY n.nspname <> 'payments', c.relname <> 'orders', 1`
 
-	// devWasFirstSQL checks that no API key, order or idempotency key is older than the API key of payonce
-	// dev. That command stores its key before it serves a request, so older data is somebody else's. The
-	// second column says whether payments.installation exists. The query works on every released schema.
+	// devWasFirstSQL checks whether payonce dev was the first to use the database. payonce dev stores its API key
+	// before it serves a request. So any older API key, order or idempotency key must be somebody else's.
+	//
+	// The second column says whether the table payments.installation exists. The query works on every released schema.
 	devWasFirstSQL = `
 SELECT d.first IS NOT NULL
        AND NOT EXISTS (SELECT FROM payments.api_keys WHERE created_at < d.first)

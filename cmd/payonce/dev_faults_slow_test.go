@@ -137,8 +137,8 @@ func (d devServer) charge(c *faultedCharge) {
 func (d devServer) chargeUnderFaults(provider string) (charges []*faultedCharge) {
 	for method, fields := range devMethods[provider] {
 		for _, kind := range pspsim.FaultKinds() {
-			// Some faults apply the charge late. With DelayMS at 300, that happens after the retry. The "delay"
-			// fault must be longer, so that payonce times out.
+			// Some faults make the provider apply the charge late. 300 ms is late enough for the retry to arrive
+			// first. The fault "delay" gets a longer time, which exceeds payonce's deadline for the call.
 			fault := pspsim.Fault{Provider: provider, Op: "charge", Fault: kind, DelayMS: 300, RetryAfter: 1}
 			if kind == "delay" {
 				fault.DelayMS += int(devDeadline.Milliseconds())

@@ -20,8 +20,8 @@ const (
 	formatCSV  = "csv"
 )
 
-// aliasFlag is the key of an annotation on --format, --json and --csv. The annotation's value is the
-// environment variable that resolveFormat reads for the flag, or empty if there is none.
+// aliasFlag is the key in flag.Annotations that marks the flags --format, --json and --csv. Its value names the
+// environment variable that can set the flag, such as PAYONCE_JSON. It is empty if no variable can.
 const aliasFlag = "alias"
 
 var formatFlags = []string{"format", formatJSON, formatCSV}

@@ -21,8 +21,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/tlstest"
 )
 
-// limited starts an HTTP server with the API's limits. It sets the read and idle timeouts to the duration within, and
-// turns the write timeout off.
+// limited starts an HTTP server that is configured like the API's, except for its timeouts. The argument "within"
+// replaces the read and idle timeouts, and the write timeout is off.
 func limited(t *testing.T, within time.Duration, handler http.HandlerFunc) (address string) {
 	t.Helper()
 	var s settings

@@ -69,8 +69,9 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	require.Contains(t, reload("tea", "Cafe"), "still has an API key")
 	require.Empty(t, applied)
 
-	// A restarted server does not know the previous merchants file. It can tell that a merchant was dropped from the
-	// file only if that merchant has orders that are flagged as listed.
+	// A restarted server does not know what the merchants file contained before, so it relies on the column
+	// orders.listed. That column is true for an order whose merchant was in the file. Only such an order reveals that
+	// its merchant has been removed from the file.
 	require.NoError(t, merchants.Set{}.CheckComplete(t.Context(), owner, nil))
 	run(t, owner, `INSERT INTO payments.orders (merchant, order_id, listed, amount, currency, status, created_at, updated_at)
 		VALUES ('cafe', '1001', true, 100, 'CNY', 'pending', now(), now())`)

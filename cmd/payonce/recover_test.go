@@ -111,9 +111,10 @@ const countOpenWindows = `SELECT count(*)::text FROM payments.recoveries WHERE e
 
 func TestRecoverEndLeavesTheWindowOpenAfterAnAdoption(t *testing.T) {
 	t.Parallel()
-	// A charge is "adopted" when the database has lost it and payonce recreates it from the provider's data. The
-	// report lists such a charge only if it has succeeded. If it is pending, --end learns of the loss only from the
-	// verdict that is stored when the window ends.
+	// A charge is "adopted" when the database has lost it and payonce recreates it from the provider's data. That
+	// proves that commits were lost, so --end must be refused. The command sees a succeeded charge in the recovery
+	// report. A pending charge is not in that report, so the command learns of it only from the result of EndRecovery,
+	// and must reopen the window.
 	for _, status := range []string{"succeeded", "pending"} {
 		db := pgtest.New(t)
 		_, err := db.Conn(t).Exec(t.Context(), `

@@ -29,14 +29,14 @@ func (s *settings) booksFlags(flags *pflag.FlagSet) {
 	s.merchantsFlag(flags)
 }
 
-// accountFlag adds --merchant, which selects one merchant's provider accounts. The flag's help names the given text as
-// what an empty value selects.
+// accountFlag adds --merchant, which selects one merchant's provider accounts. The argument "otherwise" is for the
+// help text: it says what the command uses if the flag is empty.
 func accountFlag(flags *pflag.FlagSet, otherwise string) *string {
 	return flags.String("merchant", "", "a merchant of the merchants file; empty: "+otherwise)
 }
 
-// withAccounts passes the named merchant's reconciliation.Books to the callback. If merchant is empty, it passes those
-// of all merchants. The first one is then for the provider accounts that the environment configures.
+// withAccounts calls do with the named merchant's reconciliation.Books. If merchant is empty, do gets the Books of all
+// merchants. That list starts with the Books for the provider accounts that environment variables configure.
 func (s *settings) withAccounts(ctx context.Context, merchant string, needProviders bool, do func([]*reconciliation.Books) error) error {
 	terms, errFees := s.config.ParseFees()
 	url, errURL := s.findDatabase(ctx)

@@ -20,7 +20,12 @@ import (
 
 // told is the JSON response that tells the page the state of its order.
 type told struct {
-	// State is scan, open, card, failed, paid, closed or browser. It is empty if nothing has changed.
+	// State tells the page what to do next:
+	//  - scan, open, card: show a QR code, open a link, or show the card form.
+	//  - paid, closed: the order has ended.
+	//  - failed: this payment attempt has failed, and the buyer may start another.
+	//  - browser: ask the buyer to leave WeChat's built-in browser.
+	//  - empty: nothing has changed.
 	State string `json:"state,omitempty"`
 	// Order is the order's ID, once the order is paid.
 	Order string `json:"order,omitempty"`

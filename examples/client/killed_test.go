@@ -43,7 +43,7 @@ func TestServerKilledAtWork(t *testing.T) {
 	}
 }
 
-// startProcess starts payonce with the shortest lease that it accepts, and a simulator for it.
+// startProcess starts a provider simulator and a payonce process. payonce gets the shortest lease that it accepts.
 func startProcess(t *testing.T, binary string) (*testenv.Server, *testenv.Simulator) {
 	t.Helper()
 	ctx := t.Context()

@@ -61,7 +61,8 @@ func TestNobodyIsPaidTwice(t *testing.T) {
 	random := rand.New(rand.NewPCG(*seed, 1))
 	s := startSystem(t, "worker.js", 2)
 	randomKills := 0
-	// deliverAndKill kills one worker at a random moment while the two work on a batch.
+	// deliverAndKill queues a batch of withdrawals, and kills one of the two workers at a random moment during that
+	// batch.
 	deliverAndKill := func(batch []withdrawal) {
 		countResults := func() int { return strings.Count(s.results.String(), "\n") }
 		moment := countResults() + 1 + random.IntN(len(batch)/3)

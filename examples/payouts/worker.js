@@ -44,8 +44,9 @@ async function sendTransfer (withdrawal, claim) {
     const transfer = await stripe.transfers.create(parameters, { idempotencyKey: claim.downstreamKey })
     return { transfer: transfer.id }
   } catch (error) {
-    // Stripe validates a request before it checks the idempotency key, so a validation error says nothing about an
-    // earlier request. If one may have run, the refusal is final only if Stripe replayed it from that request.
+    // Stripe validates a request before it checks the idempotency key. So a retry can get a validation error although
+    // an earlier request made the transfer. Treat the error as final in only two cases: no earlier request can have
+    // run, or the error is Stripe's replay of the earlier request's response.
     if (error instanceof Stripe.errors.StripeInvalidRequestError && (!mayHaveRun || error.headers?.['idempotent-replayed'] === 'true')) {
       return { refused: error.code ?? error.message }
     }

@@ -157,8 +157,8 @@ func (s *shop) countPayments() map[string]int {
 	return counts
 }
 
-// disturb injects a provider fault for every 40 payments, until ctx ends. The argument half is a number of payments.
-// Once that many are made, disturb also calls halfway on every poll.
+// disturb injects a provider fault after every 40 payments, until ctx ends. It counts the payments every 10 ms. Once
+// the count has reached the argument "half", it calls halfway after each count.
 func (s *shop) disturb(ctx context.Context, half int, halfway func()) {
 	faults := []pspsim.Fault{
 		{Op: "charge", Fault: "delay", DelayMS: int(deadline.Milliseconds())},

@@ -300,9 +300,9 @@ func TestReplacedRefundThatLostCommitsHadSentOpensACase(t *testing.T) {
 	p.expectCases("refunded_twice")
 }
 
-// Alipay reports only the total amount that it has refunded. Here 300 is repaid outside Alipay, and
-// then 300 is refunded in Alipay's dashboard. Alipay's total of 300 must not be mistaken for the
-// repayment: the order's total is 600.
+// The shop repays 300 by bank transfer and records that. Somebody then refunds another 300 in Alipay's dashboard.
+// Alipay's webhook reports only its refunded total, 300. payonce must not mistake that for the bank transfer: the
+// buyer has got back 600.
 func TestRecordedRepaymentHidesNoRefundAtTheProvider(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, alipayQR)

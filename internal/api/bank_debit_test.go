@@ -61,8 +61,9 @@ func TestUnfundedBankTransferIsCancelledWithItsOrder(t *testing.T) {
 	p.expectOrder("status", "closed")
 }
 
-// The buyer gets a Stripe page, then an Alipay page, and then pays by card. The Stripe page must be closed before the
-// card is debited. The Alipay page cannot be closed, because nobody has opened it. That must not block the debit.
+// The buyer gets a Stripe page, switches to an Alipay link, and then pays by card. The Stripe page is still payable at
+// that point, and must be closed before the card is debited. The Alipay link cannot be closed, because Alipay has no
+// trade for a link that nobody has opened. The card must be debited anyway.
 func TestDebitGoesAheadAfterTwoPagesWereChecked(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, bankDebitMethods, func(t *testing.T, p *purchase) {

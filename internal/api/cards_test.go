@@ -22,9 +22,10 @@ func (h *harness) buyerOf2C2P(orderID, action string) {
 	h.buyer("2c2p", orderID, action)
 }
 
-// FF-51: the buyer pays too much, too little, too late, or after a decline or an unclear result. A wrong amount opens
-// a case. In the other scenarios, the order is paid. All but the late payment are also tested without webhooks, so
-// that only a status query finds the payment.
+// FF-51: if the buyer pays too much or too little, a case opens. If the buyer pays the right amount, the order is
+// paid, even after the page has expired, after a decline or after an unclear result.
+//
+// Each scenario runs with and without webhooks, except that a payment on an expired page needs its webhook.
 func TestPaidOtherwiseThanAsked(t *testing.T) {
 	t.Parallel()
 	for _, told := range []bool{true, false} {

@@ -31,8 +31,11 @@ type parameter struct {
 
 type parameters map[string]parameter
 
-// readList authenticates a list request and reads its query parameters. It reads them in alphabetical order, so
-// "cursor" overrides "before". If ok is false, it has already written the error response.
+// readList authenticates a list request and reads its query parameters. If ok is false, it has already written the
+// error response.
+//
+// The parameters are read in alphabetical order. That matters for "before" and "cursor", which both set where the page
+// starts: "cursor" is read later, and wins.
 func (api *API) readList(w http.ResponseWriter, r *http.Request, known parameters) (merchant string, limit int, ok bool) {
 	if merchant, ok = api.authenticate(w, r); !ok {
 		return "", 0, false

@@ -9,8 +9,9 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// A statement lists a payment whose row and webhook are lost, and Alipay's query response lacks the mark. Only the
-// reference can prove that the payment is ours, because payonce derived it from the merchant and the order.
+// A statement lists a payment that the database has lost, and whose webhook never arrived. Alipay's query response
+// lacks the mark that would prove that the payment is ours. payonce can still recognize the payment by its reference,
+// because it computes references from the merchant's name and the order ID.
 func TestDerivedReferenceProvesAStatementsPaymentOurs(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ merchant, status string }{
@@ -39,8 +40,9 @@ func TestDerivedReferenceProvesAStatementsPaymentOurs(t *testing.T) {
 	}
 }
 
-// The buyer has paid, but the payment's row is lost, and no mark proves that the payment is ours. A new payment page
-// then reuses the reference. The buyer's payment code must not be debited a second time.
+// The buyer has paid, but the database has lost the order. Alipay omits the mark, so payonce cannot prove that the
+// payment is ours. The shop creates a payment page for the order, which gets the same reference as the lost payment,
+// and then sends the buyer's payment code. That code must not be debited, or the buyer would pay twice.
 func TestUnprovenPaymentStopsASecondDebit(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, alipayCode)

@@ -78,9 +78,9 @@ func TestRecoveryFindsTheLostRetryOfARefund(t *testing.T) {
 	}
 }
 
-// A refund is declined, its retry is accepted, and the database loses both attempts. A day later, the client retries
-// again. Stripe and 2C2P have no record of the declined attempt, and have forgotten its idempotency key, so sending
-// that attempt again would refund twice.
+// Attempt 1 of a refund is declined, attempt 2 is accepted, and the database loses both. A day later, the client
+// retries. Stripe and 2C2P have no record of attempt 1, and have forgotten its idempotency key. If payonce sent
+// attempt 1 again, they would make a second refund. It must find attempt 2 instead.
 func TestRefundWhoseAttemptsAreAllLostIsNotPaidAgain(t *testing.T) {
 	t.Parallel()
 	for status, methods := range map[string][]payMethod{"succeeded": buyerMethods, "pending": delayedRefundMethods} {
@@ -195,9 +195,9 @@ func TestHeldRefundListsOnceAndSaysWhenToRetry(t *testing.T) {
 	})
 }
 
-// The order has two payments, A and B, and 300 of A is refunded. The database loses all of this, and the recovery
-// credits B to the order. A is then the extra payment, which must be returned in full. The lost refund counts towards
-// returning A, so the client's retry refunds 300 of B.
+// The buyer pays an order twice, with payments A and B. A pays the order, and the shop refunds 300 of it. The database
+// then loses all of this. The recovery lets B pay the order, so A becomes the extra payment, which has to be returned
+// in full. The lost refund now counts as part of returning A. So the shop's retry of that refund must take 300 from B.
 func TestLostRefundOfAnOrderPaidTwiceGoesToTheOtherPayment(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)
@@ -214,7 +214,8 @@ func TestLostRefundOfAnOrderPaidTwiceGoesToTheOtherPayment(t *testing.T) {
 
 	p.exec("TRUNCATE payments.orders, payments.movements, payments.outbox, payments.cases, guard.idempotency_keys CASCADE")
 	p.execOnEachNode("SELECT guard.mark_loss(now() - interval '1 minute')")
-	// The first retry sends no refund, because the lost refund of A has already used its reference.
+	// The first retry gets 503 and refunds nothing, because the refund of A has already used the reference. The second
+	// retry refunds B.
 	p.expect(p.refund("k1", "R1"), http.StatusServiceUnavailable)
 	p.expect(p.refund("k1", "R1"), http.StatusCreated)
 	p.deliver(p.takeWebhooks())

@@ -49,7 +49,7 @@ func TestMetricsOfCharges(t *testing.T) {
 	require.EqualValues(t, 3, got.Value("http_requests_total", "route", "/v1/charges", "method", "POST", "status", "201"))
 	require.EqualValues(t, 1, got.Value("http_requests_total", "route", "/v1/charges", "method", "POST", "status", "402"))
 	require.EqualValues(t, 7, got.Value("http_request_duration_seconds", "route", "/v1/charges"))
-	// The connections are not checked by state, because the scrape itself uses some of them.
+	// The numbers of idle and busy connections are not checked separately, because the scrape itself uses connections.
 	require.Positive(t, got.Value("db_pool_connections"))
 	require.Positive(t, got.Value("db_pool_max_connections"))
 	require.Positive(t, got.Value("db_pool_acquires_total"))

@@ -402,8 +402,9 @@ func (c providerCase) late(t *testing.T, provider string) {
 	require.Equal(t, 1, h.charges("order1"))
 }
 
-// again retries a request that the simulator is delaying, and then lets the original request take effect. At Stripe
-// the original goes first, because Stripe refuses a retry while the original is still running.
+// again calls do, which retries a request, until it gets 201. The simulator is still delaying the original request,
+// and applies it afterwards. For Stripe, the original is applied first, because Stripe refuses a retry while the
+// original is still running.
 func (h *harness) again(provider string, do func() answer) {
 	h.t.Helper()
 	if provider == "stripe" {
@@ -502,8 +503,8 @@ func (c providerCase) anotherTab(t *testing.T, provider string) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox"))
 }
 
-// anotherTabLater charges an unpaid order twice more with new keys. One of these keys was first claimed by a server
-// that died. Both requests must get the first charge, so that the buyer has only one charge to pay.
+// anotherTabLater starts a charge with key k1, and repeats the request with the new keys k2 and k3. k3 was left
+// claimed by a server that died. Both repeats must return k1's charge, so that the buyer has only one charge to pay.
 func (c providerCase) anotherTabLater(t *testing.T, provider string) {
 	h := setup(t, func(o *setupOptions) { o.sim.ManualBuyer = true })
 	body := c.body(t, provider, "order1", 1000)

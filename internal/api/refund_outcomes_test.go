@@ -165,9 +165,11 @@ func TestRefundThatAnOperatorReleasedIsNotResent(t *testing.T) {
 	})
 }
 
-// A refund that is queued behind an earlier refund has already had its response, so it holds no idempotency key. A
-// takeover therefore does not change its fencing token, and a slow reconciler has the same token as the one that took
-// over. The slow reconciler's failure must not erase the record that the second one's request is in flight.
+// Refund r2 is queued behind r1. Reconciler A claims r2 but is slow, so reconciler B claims it too. A's request then
+// fails. That failure must not erase the record that B's request is in flight.
+//
+// The fencing token cannot tell A from B here. It changes only when an idempotency key is taken over, and r2's key was
+// completed when the refund was queued.
 func TestLateReconcilerDoesNotHideTheRequestOfItsSuccessor(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)

@@ -157,9 +157,9 @@ func (l lateRefunds) QueryRefund(ctx context.Context, request psp.RefundRequest)
 	return l.Provider.QueryRefund(ctx, request)
 }
 
-// A refund that the status query did not find was made after all, and a webhook reports
-// it. A retry with the same key must not refund again, even if the client gave no refund
-// ID.
+// The provider makes a refund but responds with an error, and status queries do not find the refund. Only a webhook
+// reports it, either before or after the key is released. A retry with the same key must not refund again, even though
+// the client gave no refund ID.
 func TestRefundReportedAfterItsKeyWasReleased(t *testing.T) {
 	t.Parallel()
 	for _, before := range []bool{false, true} {
@@ -466,9 +466,9 @@ func (h *harness) stripeEvent(id, kind, object string) {
 	require.Equal(h.t, http.StatusOK, got.status, got.body)
 }
 
-// Stripe reports each refund separately, and also the charge's refunded total. A
-// dashboard refund that was made before ours but is reported after it counts in full. A
-// failed refund is not counted again when an outdated total arrives.
+// Stripe sends a webhook for each refund, and also webhooks with the charge's refunded total. Here 300 is refunded in
+// Stripe's dashboard and then 200 through payonce, but the webhooks for the 300 arrive last. The sum must be 500. Both
+// refunds then fail, and an outdated total of 500 arrives. The sum must stay 0.
 func TestRefundsInStripesDashboardAmongOurs(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

@@ -153,8 +153,9 @@ func TestRequestsOfDefaultSerializersAreAccepted(t *testing.T) {
 	for name, test := range map[string]struct {
 		source  string
 		command []string
-		// habits are quirks of the serializer that must appear in its output. undescribed turns off the validation
-		// against openapi.yaml, which allows some of these quirks only in its prose.
+		// habits are texts that must appear in the serializer's output, such as PHP's [] for an empty map. undescribed
+		// turns off the validation against openapi.yaml. It is needed for quirks that the API accepts but the
+		// document's schemas do not allow.
 		habits      []string
 		undescribed bool
 	}{

@@ -20,8 +20,8 @@ func (i installation) configure(o *setupOptions) {
 	o.config.NumberPrefix, o.config.AutoRefund = i.prefix, i.autoRefund
 }
 
-// newInstallations returns two installations with separate databases and the same provider accounts. The first
-// installation's queue receives the webhooks of both.
+// newInstallations returns two payonce installations with separate databases and the same provider accounts. They
+// share one simulator, so ours.takeWebhooks returns the webhooks of both.
 func newInstallations(t *testing.T, first, second installation) (ours, theirs *purchase) {
 	t.Helper()
 	accounts := map[string]psp.Provider{}

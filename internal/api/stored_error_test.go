@@ -29,9 +29,9 @@ func TestQueryEndsTheDoubtAfterAStoredError(t *testing.T) {
 	p.expectCases()
 }
 
-// Stripe replays an error for the refund's idempotency key, but may still carry out that first request at any time.
-// payonce must not resend the refund under a new Stripe key. If the resend failed, the shop might repay the buyer by
-// bank transfer, and the first request could then pay the buyer a second time.
+// Stripe responds to a refund with an error, and replays that error to each retry with the same idempotency key.
+// Stripe may still make the refund at any time, so payonce must not resend it under a new key. If such a resend
+// failed, the shop might repay the buyer by bank transfer. The first request could then pay the buyer a second time.
 func TestFullRefundIsNotSentPastAStoredError(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, stripeElement)

@@ -429,9 +429,9 @@ func TestPaymentCodeNeverHasTheOrderIDAsItsReference(t *testing.T) {
 	require.Regexp(t, "^order1-[a-z2-7]{6}$", p.start().field(t, "number"))
 }
 
-// A failover loses both charges of an order. The first was declined, and the second still waits for the buyer's
-// password. A new charge would reuse the first charge's reference, which the provider would accept. payonce itself
-// must therefore refuse the new charge, or the buyer could pay twice.
+// Charge A of an order was declined, and charge B is waiting for the buyer's password. A failover loses both. A new
+// charge would get A's reference, and the provider would accept it while B can still be paid. So payonce itself must
+// refuse the new charge, or the buyer could pay twice.
 func TestSecondCodeWaitsForTheLostPasswordPrompt(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, codeWithPassword)

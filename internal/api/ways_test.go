@@ -149,8 +149,8 @@ func TestFF47_TwoProgramsAtOneAccount(t *testing.T) {
 			})
 			require.NoError(t, err)
 			require.Equal(t, payments.Foreign, effect)
-			// Without a prefix, the other program's payment has our charge's reference. Our charge therefore fails,
-			// and the order is pending again.
+			// Without a prefix, both programs use the reference order-1. The other program's payment has used it up,
+			// so our charge fails, and our order goes back to pending. With a prefix, our charge stays open.
 			require.Equal(t, map[string]string{"": "pending", "t": "processing"}[prefix], h.orderStatus("order-1"))
 			require.Zero(t, h.sum("SELECT count(*) FROM payments.cases"))
 		})

@@ -492,8 +492,9 @@ func TestUnpaidTradeIsNoCase(t *testing.T) {
 	require.Equal(t, 3, h.sum("SELECT count(*) FROM payments.cases"))
 }
 
-// A failover lost the order or its charge, so the webhooks of payments t1 and t2 each opened a case. The client's
-// retry then finds t1, which pays the order. The case of t1 must be resolved, so that nobody refunds that payment.
+// A failover lost the order or its charge. Webhooks then report two payments, t1 and t2, and each opens a case. The
+// client retries the charge, and the provider responds that t1 has paid it. So t1 pays the order, and its case must be
+// resolved, or somebody might refund it. The case of t2 stays open.
 func TestPaymentOfALostOrderIsFoundAgain(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"unknown_order", "unknown_charge"} {

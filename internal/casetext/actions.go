@@ -8,9 +8,9 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 )
 
-// Action is what an operator should do about a case now, and selects the text of the advice. It comes from the SQL
-// function payments.decide_case_action. revise may then change it, for example if the provider can never make a
-// refund.
+// Action is what an operator should do about a case now. It selects the text of the advice. The SQL function
+// payments.decide_case_action chooses it, and the Go function revise may replace it. For example, RefundAgain becomes
+// RepayOutside if the provider can never make the refund.
 type Action string
 
 // The actions. docs/support.md explains them.

@@ -444,8 +444,9 @@ func (c Case) provider() string {
 		return provider
 	}
 	if c.Kind == "refund_undelivered" && !providers.Describe(c.Provider).HoldsUndeliveredRefunds {
-		// The order's provider never holds back a refund that it cannot deliver, so this refund belongs to an extra
-		// payment at another provider. Use the provider that does hold such refunds.
+		// The case is about a refund that a provider is holding because it cannot reach the buyer. The order's
+		// provider never holds refunds. So the refund must belong to an extra payment, made at a provider that does
+		// hold them.
 		for _, d := range providers.All() {
 			if d.HoldsUndeliveredRefunds {
 				return d.Name

@@ -11,7 +11,8 @@ type State struct {
 	// Action is empty if the usual action of the case's kind applies.
 	Action      Action `json:"action,omitempty"`
 	OrderAmount int64  `json:"order_amount"`
-	// Returned is about the payment that paid the order. It is how much of it is refunded, being refunded or disputed.
+	// Returned is the amount that is refunded, being refunded or disputed. It counts only the payment that paid the
+	// order, not extra payments.
 	Returned int64 `json:"returned"`
 	// Extra is set only if the case is about an extra payment.
 	Extra Extra `json:"extra,omitempty"`
@@ -21,8 +22,8 @@ type State struct {
 	// include refunds and disputes that have no final result yet.
 	Refunded int64 `json:"refunded,omitempty"`
 	Disputed int64 `json:"disputed,omitempty"`
-	// Later is the total of the other refunds that may have been made in place of the case's failed refund.
-	// LaterRefunds lists their IDs, as far as they are known.
+	// Later and LaterRefunds are for a case about a failed refund. Somebody may already have replaced that refund with
+	// others, usually sent later. Later is their total amount, and LaterRefunds lists those IDs that are known.
 	Later        int64    `json:"later,omitempty"`
 	LaterRefunds []string `json:"later_refunds,omitempty"`
 	// FailureCode says why the latest attempt of the case's refund failed.

@@ -7,8 +7,9 @@ import "github.com/payonce/payonce/internal/i18n"
 type UnreportedChange struct {
 	// What describes the change in the output of `payonce recover` and in the runbook.
 	What string
-	// check is set if the loss of this change could lead an operator to repay the buyer twice. After lost commits, it
-	// becomes the first step of any advice that may repay the buyer.
+	// check tells an operator what to verify before repaying a buyer. It is set only if losing this kind of change
+	// could lead to a second repayment. After the database has lost commits, it becomes the first step of any advice
+	// that may repay the buyer.
 	check i18n.Text
 }
 

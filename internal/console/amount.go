@@ -66,8 +66,8 @@ func readAmount(text, currency string) (money.Money, error) {
 	return amount, nil
 }
 
-// readBound parses the minimum or maximum of the amount filter. The filter applies to every currency, so the result is
-// in minor units of operator.FinestCurrency. An empty text is zero.
+// readBound parses the minimum or maximum of the amount filter. The filter applies to every currency, so the result
+// always has four decimals, like operator.FinestCurrency: 10 becomes 100000. An empty text is zero.
 func readBound(text string) (int64, bool) {
 	text = strings.TrimFunc(norm.NFKC.String(text), func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Sc, r) })
 	amount, err := readAmount(text, operator.FinestCurrency)
@@ -102,8 +102,8 @@ func normalizeNumber(text string, decimals int) (string, bool) {
 		number, ok := bare(whole)
 		return number + "." + fraction, ok && !strings.Contains(whole, text[last:last+1])
 	}
-	// The last separator cannot be a decimal point here, so it must separate thousands. A single point, as in 12.345
-	// CNY, is still rejected, because it is more likely a decimal with a digit too many.
+	// The last separator is repeated, or what follows it is not a valid fraction, so read it as a thousands separator.
+	// But reject a single point: 12.345 CNY is more likely a typo for 12.34 than a way to write 12345.
 	if alone && text[last] == '.' {
 		return "", false
 	}

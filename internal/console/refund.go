@@ -163,9 +163,9 @@ func (c *Console) refund(v *visit) error {
 	}
 	refundID := chooseRefundID(order, form.ID, amount.Amount)
 	if chosen, _ := refundOf(order, refundID); chosen.Status == "failed" {
-		// A failed refund cannot be retried once the buyer has received its amount in another way, such as by bank
-		// transfer. If the operator still asks for a refund, we assume that the buyer is owed a second one, and send
-		// it under a new ID.
+		// The form matches a failed refund, and normally retries it. But the buyer may have received that amount
+		// since, for example by bank transfer, and a retry is then refused. In that case, assume that the operator
+		// intends an additional refund, and send it under a new ID.
 		if isReplaced, err := c.desk.IsRefundReplaced(ctx, order, refundID); err != nil {
 			return err
 		} else if isReplaced {

@@ -206,7 +206,8 @@ type page struct {
 	Notice string
 	// Recovering says that a recovery window is open.
 	Recovering bool
-	// Outstanding lists up to five checks with providers that failed during recovery from a database failure.
+	// Outstanding lists up to five errors from the recovery after a database failure, such as a provider that could
+	// not be queried.
 	Outstanding []operator.Outstanding
 	// Other is the address of this page in the other language.
 	Other string

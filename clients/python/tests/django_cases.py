@@ -299,7 +299,7 @@ class DurableAtomicRequestsTest(ViewTest):
 
 
 class UsersTestCase(ViewCase):
-    """Runs an application's own test twice with the same keys."""
+    """Simulates a test that a user of the package would write. It runs twice with the same keys, so leftover keys would fail it."""
 
     def place_orders(self) -> None:
         self.serve(lambda request: HttpResponse(status=int(request.POST["status"])))
@@ -522,7 +522,8 @@ class CredentialsTest(ViewCase):
         self.addCleanup(guard.close)
         for _ in range(2):
             with create_role() as role, patch.dict(connection.settings_dict, USER=role, PASSWORD=role):
-                # With the default host name "testserver", the guard would close its pool after each request.
+                # The guard takes the default host name, "testserver", as the sign of a test, and then closes its pool after each
+                # request. This test counts the pool's connections, so it uses another name.
                 response = Client(SERVER_NAME="shop.test").post("/", HTTP_IDEMPOTENCY_KEY=role)
                 self.assertEqual((response.status_code, count_connections(role)), (200, 1))
 

@@ -334,7 +334,10 @@ class Psycopg2Test(AppTest):
         return sorted(await asyncio.gather(*(self.post(f"{self.key}-{number}") for number in range(count))))
 
     async def test_first_lock_precedes_the_snapshot(self) -> None:
-        """Under REPEATABLE READ, four requests each try to withdraw the whole balance of 100."""
+        """Under REPEATABLE READ, four requests each lock a table, and then insert a row unless it exists. Only one may succeed.
+
+        If the guard took the snapshot before the lock, a request would not see the row that an earlier request inserted.
+        """
 
         def withdraw(session: Session) -> None:
             session.execute(text("SET LOCAL lock_timeout = '1min'"))
@@ -390,7 +393,10 @@ class Psycopg2Test(AppTest):
             await self.expect_alone("201", writes=1)
 
     async def test_duplicate_meets_another_lease(self) -> None:
-        """A claim is either a row or a lock. Each kind must refuse duplicates of both kinds, even if they ask for a different lease."""
+        """The first request holds its key with a lease of 60 seconds. A duplicate that asks for 120 seconds must still be refused.
+
+        A key can be held with a row or with a lock. The test tries both, for the first request and for the duplicate.
+        """
 
         def send_duplicates(session: Session) -> list[str]:
             row = "open_request('shop', %s, 'POST /', sha256('{}'), p_transactional => true, p_lease_seconds => 120)"

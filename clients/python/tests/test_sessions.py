@@ -109,7 +109,7 @@ class SessionTest(AppTest):
         await self.check(lambda session: int("x"), "200", "200", writes=0)
 
     async def test_failing_response_model_rolls_back(self) -> None:
-        """Older FastAPI raises a ValueError here, which the app's error handler shows as 200."""
+        """For an invalid response, older FastAPI raises a ValueError, which this app turns into status 200. It must still roll back."""
         status = "500" if hasattr(exceptions, "ResponseValidationError") else "200"
         await self.check(lambda session: {}, status, status, writes=0, response_model=Receipt)
 

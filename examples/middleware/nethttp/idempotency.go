@@ -19,6 +19,6 @@ type Claim = guard.Claim
 // Of returns the claim of a guarded request. It panics for any other request.
 func Of(r *http.Request) *Claim { return guard.Of(r) }
 
-// OnNotice does nothing, and an application need not install it. The guard itself reads PostgreSQL's warning that a
-// wait for a synchronous standby was cancelled.
+// OnNotice does nothing, and exists so that code which installs it as pgx's notice handler still compiles. The guard
+// needs no such handler to detect that PostgreSQL's wait for a synchronous standby was cancelled.
 func OnNotice(conn *pgconn.PgConn, notice *pgconn.Notice) { guard.OnNotice(conn, notice) }

@@ -57,7 +57,8 @@ func Receive(pool *pgxpool.Pool, provider Provider) http.Handler {
 	}), 1<<20)
 }
 
-// Alipay uses trade_no as the key, because TRADE_SUCCESS and TRADE_FINISHED report one payment under two notify_ids.
+// Alipay returns the Provider for Alipay. It de-duplicates by trade_no and not by notify_id, because one payment is
+// reported under two notify_ids: as TRADE_SUCCESS and as TRADE_FINISHED.
 func Alipay(client *alipay.Client, appID string) Provider {
 	return Provider{"webhook:alipay", "text/plain", "success", func(r *http.Request) (Payment, error) {
 		if err := r.ParseForm(); err != nil {
@@ -76,7 +77,7 @@ func Alipay(client *alipay.Client, appID string) Provider {
 	}}
 }
 
-// WeChat uses the transaction_id of the decrypted resource as the key.
+// WeChat returns the Provider for WeChat Pay. It de-duplicates by the transaction_id in the decrypted webhook.
 func WeChat(handler *notify.Handler, merchantID string) Provider {
 	return Provider{"webhook:wechat", "application/json", `{"code":"SUCCESS"}`, func(r *http.Request) (Payment, error) {
 		var trade struct {
@@ -95,7 +96,8 @@ func WeChat(handler *notify.Handler, merchantID string) Provider {
 	}}
 }
 
-// Stripe uses the event's type and object ID as the key, because two events can report the same change.
+// Stripe returns the Provider for Stripe. It de-duplicates by the event's type and object ID, because two events can
+// report the same change.
 func Stripe(secret string) Provider {
 	return Provider{"webhook:stripe", "text/plain", "", func(r *http.Request) (Payment, error) {
 		body, err := io.ReadAll(r.Body)

@@ -59,8 +59,8 @@ func (l *nodeList) isSingle() bool { return slices.Equal(l.nodes, []string{""}) 
 // NewLayout creates a Layout without calling the database.
 func NewLayout(db DB, log *slog.Logger) *Layout { return &Layout{db: db, log: log} }
 
-// Nodes returns one routing value for each Citus worker. Passing a value as p_node sends a SQL function call to that
-// worker. Without Citus, the only value is "", which means the whole database.
+// Nodes returns one string for each Citus worker. When that string is passed as a SQL function's argument p_node,
+// Citus runs the call on that worker. Without Citus, the only string is "", which means the whole database.
 func (l *Layout) Nodes(ctx context.Context) ([]string, error) {
 	if known := l.known.Load(); known != nil && (known.isSingle() || time.Since(known.readAt) < refreshEvery) {
 		return known.nodes, nil

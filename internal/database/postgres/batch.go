@@ -26,7 +26,7 @@ const (
 	cancelWithin = 250 * time.Millisecond
 
 	// Batches must not run on Citus. Inside a transaction, Citus runs a function on the coordinator and not on a
-	// worker. It then drops a worker's warning that a commit has not reached the worker's standby.
+	// worker. If a worker then warns that a commit has not reached its standby, payonce never gets that warning.
 	//
 	// If openBatchSQL finds Citus, it sets statement_timeout to the text noBatches. That value is invalid, so the
 	// batch aborts. Every batch makes this check, because Citus may be installed after payonce has started.

@@ -21,8 +21,8 @@ type SetStatement struct {
 	Arguments int
 }
 
-// QueryRowInSet is like QueryRow, except in a batch. There, sql is not run: one execution of set does the work of all
-// calls that passed the same set.
+// QueryRowInSet is like QueryRow, but offers two statements for the same work. A call that runs by itself normally
+// uses sql. In a batch, all calls with the same "set" are done by a single execution of that SetStatement.
 func (q Queue) QueryRowInSet(ctx context.Context, set *SetStatement, sql string, args ...any) pgx.Row {
 	c := q.newCall(ctx, sql, args)
 	c.set = set

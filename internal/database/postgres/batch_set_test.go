@@ -138,8 +138,9 @@ func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	require.Equal(t, "55P03", guard.SQLState(err), err)
 }
 
-// The SetStatement skips every call with an odd argument. Those calls are queued again while new batches with the same
-// subjects are starting. This lets the race detector check concurrent access to the lanes of those batches.
+// This test is mainly for the race detector. The SetStatement skips every call with an odd argument, so those calls
+// are queued again. Queuing a call reads the lane that is running the same subject, possibly just as that lane's
+// goroutine starts.
 func TestCallsForFewSubjectsKeepTheirResults(t *testing.T) {
 	t.Parallel()
 	queue := postgres.NewBatcher(newBatchRig(t, pgtest.New(t)).pool, 0).Queue(postgres.Finishing, time.Minute)

@@ -47,7 +47,8 @@ type Batcher struct {
 	mu     sync.Mutex
 	queues [Starting + 1][]*call
 	lanes  []*lane
-	// subjects maps what each running call locks (its subject, see Queue.For) to the call's lane.
+	// subjects maps the subject of each running call to the call's lane. A subject is what a call locks, such as a key
+	// or an order (see Queue.For).
 	subjects map[string]*lane
 	// blocked lists the subjects on which a call or batch most recently had a lock conflict. Later calls for these
 	// subjects run alone, so that they cannot make another batch fail.

@@ -91,8 +91,8 @@ func atMost(ctx context.Context, wait time.Duration) (context.Context, context.C
 	return context.WithTimeout(ctx, wait)
 }
 
-// full explains a wait for a connection that timed out. It returns true if the pool has open connections and is only
-// busy, and false if the pool cannot connect at all.
+// full is called after a wait for a connection has timed out. It returns true if the pool has open connections and is
+// only busy. It returns false if the pool has none, which suggests that it cannot connect.
 func (b *Bounded) full() bool {
 	stat := b.pool.Stat()
 	return stat.AcquiredConns()+stat.IdleConns() > 0 // under load, opening one more may take longer than the wait

@@ -44,9 +44,9 @@ func TestSlowNewConnectionRefusesACallOnlyIfNoneIsIdle(t *testing.T) {
 			held = append(held, conn)
 		}
 
-		// The call must take a connection as soon as it becomes idle. If the call checked only when its wait ended,
-		// another call could have taken the connection by then. A wait of an hour makes such a late check fail the
-		// test.
+		// The call must take a connection as soon as one becomes idle, before another call can take it. To prove that,
+		// the call may wait an hour, but its context ends after 30 seconds. A call that looked for an idle connection
+		// only at the end of its wait would fail.
 		wait := time.Hour
 		if released == 0 {
 			wait = 2 * time.Second

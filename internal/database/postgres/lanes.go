@@ -10,9 +10,9 @@ const (
 	// stallAfter is how long a lane may run before it counts as stalled, perhaps waiting for a lock. A stalled lane
 	// does not count against usualLanes.
 	stallAfter = 100 * time.Millisecond
-	// A batch gets more time before it counts as stalled: stallAfter for each of its calls, up to maxStallFactor
-	// calls. Without this extra time, a slow database would make more batches start, which would only cause lock
-	// conflicts.
+	// A batch of n calls counts as stalled only after stallAfter * min(n, maxStallFactor). Each stalled batch lets
+	// another one start. Without the extra time, a database that is merely slow would get more and more concurrent
+	// batches, which would only cause lock conflicts.
 	maxStallFactor = 5
 	// burstTime is how long new work may queue before that counts as a backlog.
 	burstTime = time.Second
@@ -42,8 +42,10 @@ func (b *Batcher) backlogAt(now time.Time) time.Duration {
 	if len(queue) == 0 || now.Sub(b.backlogSince) <= burstTime {
 		return 0
 	}
-	// The oldest call's waiting time covers the calls that were ahead of it, plus one running batch. Scale that time
-	// to the current length of the queue.
+	// Estimate the time per call from the oldest queued call. While it has waited, the database has worked on the
+	// calls that were queued ahead of it, and on about one batch that was already running. Multiply the time per call
+	// by the queue's current length. For example, 2 s for 68 + 32 calls is 20 ms per call, so 150 queued calls need 3
+	// s.
 	oldest := queue[0]
 	return now.Sub(oldest.queuedAt) * time.Duration(len(queue)) / time.Duration(oldest.ahead+b.pace.size)
 }
@@ -91,8 +93,9 @@ func (b *Batcher) dispatch(now time.Time) {
 			b.scheduleRecheck()
 			return
 		}
-		// A lane with one call normally runs that call's plain statement, which may wait for a row lock. If too many
-		// connections are already waiting for locks, the call uses its SetStatement, which skips locked rows.
+		// A lane with one call normally runs that call's own SQL, which may wait for a row lock. But if too many
+		// connections are already waiting for locks, the call runs as a batch of one. It then uses its SetStatement,
+		// which skips locked rows.
 		size, _ := b.pace.at(now)
 		isSingle := len(calls) == 1 && (calls[0].set == nil || calls[0].priority == alone || calls[0].mayWait || size == 1 || b.hasRoomToWait(now))
 		// Sort by subject, so that all servers lock keys and orders in the same order.
@@ -173,9 +176,9 @@ func (b *Batcher) takeCalls(now time.Time) []*call {
 				return false
 			}
 			if holder := b.subjects[c.subject]; holder != nil && size > 1 {
-				// A running lane has the same subject, so this call would wait for that lane's locks. The call
-				// normally stays in the queue. The exception is a running lane that is a single, stalled call: this
-				// call may then run alone and wait for the lock in the database.
+				// holder is a running lane with the same subject, so c would wait for holder's locks. c therefore
+				// normally stays in the queue. But if holder is a single call and has stalled, c may get a lane of its
+				// own and wait for the lock in the database.
 				if len(calls) > 0 || len(holder.calls) > 1 || !b.isStalled(holder, now) || !mayGoAndWait(c) {
 					return false
 				}

@@ -74,8 +74,8 @@ func TestCallsThatAMigrationOvertakes(t *testing.T) {
 	}
 }
 
-// A refused connection is retryable, because a standby may not have the
-// database or the role yet.
+// PostgreSQL refuses a connection to a database that does not exist. That error must be retryable, because the server
+// may be a standby that has not yet received the database or the role.
 func TestRefusedConnectionIsNoFaultOfTheCall(t *testing.T) {
 	t.Parallel()
 	config, err := pgx.ParseConfig(pgtest.New(t).AppURL)

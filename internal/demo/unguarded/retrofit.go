@@ -120,8 +120,9 @@ func (h *retrofitted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	tell(w, ended)
 }
 
-// end stores the response if the charge succeeded, is pending or was declined. Otherwise it frees the key for a retry.
-// If the money may have moved, it leaves the key in doubt, so that the retry queries the provider first.
+// end records the provider's result. If the charge succeeded, is pending or was declined, it stores the response. If
+// the result is unknown, it leaves the key in doubt, so that a retry queries the provider first. After any other
+// error, no money has moved, and it releases the key.
 func (h *retrofitted) end(
 	ctx context.Context, holder guard.Holder, c charge, orderID string, result psp.Result,
 ) (guard.Result, error) {

@@ -31,7 +31,10 @@ class Link(ABC):
         """The role to set in each transaction, because a pooler would lose a session-level SET ROLE."""
         self.idle_since = 0.0
         self.commits: list[int] = []
-        """The commit counter that CommitWatch installs: a list of one number, so that wrappers can increment it. It is empty until then."""
+        """Counts the commits made directly on the driver. It is empty until CommitWatch starts counting.
+
+        The count is kept in a list of one item, so that the wrappers around the driver's methods can share it.
+        """
 
     @abstractmethod
     def is_idle(self) -> bool:
@@ -113,7 +116,10 @@ class Link(ABC):
         return await self.confirm(self._commit(call, role or self.role), deadline)
 
     async def commit_with(self, call: Call, script: str) -> None:
-        """Runs a call and then a script that ends with COMMIT. The call raises an error if the transaction must not commit."""
+        """Runs an SQL call and then a script that ends with COMMIT.
+
+        The call's result is ignored, so the call can prevent the commit only by raising an error.
+        """
         await self.fetch(call)
         await self.execute(script)
 
@@ -197,7 +203,7 @@ class Psycopg(Link):
         """Executes a statement and returns its cursor.
 
         Each statement with parameters keeps its own cursor, because psycopg reuses its type adapters when a cursor repeats a query.
-        The cursor has psycopg's standard class, because the connection's cursor_factory may bind parameters on the client.
+        The connection's cursor_factory is not used, because its cursors may write the parameters' values into the statement's text.
         """
         if not (cursor := self._cursors.get(name := statement if args else "")):
             kind = self._module.Cursor if self.is_blocking else self._module.AsyncCursor

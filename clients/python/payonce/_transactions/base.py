@@ -28,11 +28,15 @@ class Transaction(ABC):
     """The transaction that the handler writes in. The order of calls is claim (if there is a key), start, and then commit or rollback."""
 
     tenant_evidence = ""
-    """If claim finds a setting that suggests several tenants, this is its name. The guard then warns if the scope has only one part."""
-    closing_state = "open"
-    """The p_transaction argument of the SQL call that stores the response.
+    """The name of a setting which suggests that the application has several tenants, such as "schema_translate_map", or "".
 
-    With "committing", that call raises an error if it cannot store the response. COMMIT can then be sent without awaiting the result.
+    If it is set and the scope has only one part, the guard warns, because the scope may not identify the tenant.
+    """
+    closing_state = "open"
+    """The p_transaction argument of the SQL call that stores the response: "open" or "committing".
+
+    "committing" makes a failure to store the response an SQL error, which aborts the transaction. So COMMIT can be sent right behind
+    the call, without waiting for the call's result.
     """
     was_bypassed = False
     """True if the handler ended the transaction directly on the driver, and so may have committed it."""
@@ -68,7 +72,7 @@ class Transaction(ABC):
     def was_used(self) -> bool:
         """Reports whether the handler used this transaction.
 
-        If not, it may have written elsewhere, so a rollback may not undo its work.
+        A handler that did not use it may have written on another connection. Rolling this transaction back would not undo those writes.
         """
 
     def note_translation(self, translation: str) -> str:

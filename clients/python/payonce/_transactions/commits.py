@@ -33,8 +33,8 @@ def _count_statements(base: Any, counter: list[int]) -> Any:
 def _count_calls(connection: Any, counter: list[int]) -> list[int]:
     """Wraps connection.commit to count its calls.
 
-    Only objects of psycopg 3 and SQLAlchemy are wrapped. A psycopg2 connection accepts no new attributes, so only SQLAlchemy's pool proxy
-    around it can be wrapped. On a tracing library's proxy, the wrapper would call itself forever.
+    It wraps only a psycopg 3 connection, or SQLAlchemy's pool proxy around a connection. Other objects are left unchanged: a psycopg2
+    connection accepts no new attributes, and on a tracing library's proxy, the wrapper would call itself forever.
     """
     if not (type(connection).__module__.partition(".")[0] in ("psycopg", "sqlalchemy") and hasattr(connection, "__dict__")):
         return counter

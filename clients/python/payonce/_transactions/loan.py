@@ -31,10 +31,10 @@ class Opening:
         self._statements: list[str] = []
 
     async def admit(self, statement: str) -> None:
-        """Records one of the handler's first statements, which must be a statement that takes no snapshot.
+        """Records a statement of the handler. Call it only for those that come before the first statement that takes a snapshot.
 
-        For LOCK or a change of isolation level, it restarts the transaction, unless the transaction has already written.
-        Stop calling this once the handler has sent a statement that takes a snapshot.
+        For LOCK or a change of isolation level, it restarts the transaction and runs the recorded statements, followed by SEAL.
+        A transaction that has already written is not restarted.
         """
         self._statements.append(statement.rstrip().removesuffix(";"))
         if _PRECEDES_SNAPSHOT.search(statement) and (await self.link.fetch(_IS_UNWRITTEN))[0]:

@@ -60,9 +60,9 @@ class ManagedTransaction(Transaction):
         self._is_trusted = inspect.ismethod(function) and function.__name__ in ("begin", "connection") and (
             isinstance(function.__self__, SuppliedPool) or function.__module__.startswith(("psycopg_pool.", "sqlalchemy."))
         )
-        """True if the function is a known begin or connection method, of psycopg_pool, SQLAlchemy or SuppliedPool.
+        """True if transaction= was given a method that is known to commit on exit, such as engine.begin or pool.connection.
 
-        Any other function could hide a rollback, or not commit at all.
+        Only methods of psycopg_pool, SQLAlchemy and SuppliedPool count. Any other function could hide a rollback, or not commit at all.
         """
 
     def is_blocking(self) -> bool:

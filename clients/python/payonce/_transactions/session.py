@@ -168,8 +168,9 @@ class SessionTransaction(Transaction, Watcher):
 
     def note_end(self, connection: Any, is_commit: bool) -> None:
         self._check_driver(connection)
-        # This commit bypasses the session, so the guard has not checked the claim. SEAL makes PostgreSQL refuse the commit.
-        # Raising an exception here would also stop it, but would skip the rollback.
+        # If the handler commits on the connection and not through the session, the guard has not checked that it still holds the
+        # key. Run SEAL, a statement after which PostgreSQL refuses COMMIT. Raising an exception here would also stop the commit,
+        # but would skip the rollback.
         if is_commit and not self._may_commit and connection.dialect.name == "postgresql":
             connection.exec_driver_sql(SEAL)
         self._open.pop(connection, None)

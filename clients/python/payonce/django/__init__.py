@@ -56,14 +56,14 @@ class _Exchange:
     claim: Claim | None = None
     started: Attempt | None = None
     attempt: Attempt | None = None
-    """The attempt that the middleware still has to finish, if any. The field `started` keeps the attempt after that."""
+    """The same attempt as `started`, but only while the middleware still has to finish it. Otherwise None."""
     guard: "Guard | None" = None
     is_direct: bool = False
     """A test has called the view without the middleware."""
     request: Any = None
     """The request that the view gets, which may be REST framework's."""
     answer: Response | None = None
-    """The guard's own response: a replay, or an error such as 409. The middleware sends it even if the application changes it."""
+    """The guard's own response: a replay, or an error such as 409. If the application alters that response, the middleware restores it."""
     session_key: str | None = None
 
 
@@ -261,8 +261,8 @@ class Guard(Runner):
 
         scope identifies the caller: a function of the request or a constant. Either may give a tuple, such as (tenant, user).
         transaction commits the view's writes together with the response.
-        durable_claim always commits the claim as a row, and so does recovers. Without either option, the guard holds the key with a lock in
-        two cases: inside a TestCase, and when a transaction above READ COMMITTED is already open.
+        durable_claim makes the guard always commit a row for the claim; recovers implies it. By default, the guard takes a lock instead of
+        committing a row in two cases: inside a TestCase, and when a transaction above READ COMMITTED is already open.
         key replaces the Idempotency-Key header: a function of the request that returns the key or None.
         optional lets a request without a key run unguarded.
         classify decides whether a response is a success or a failure, for APIs whose status does not show that.

@@ -145,8 +145,8 @@ class AtomicTransaction(Transaction):
         with link.watch_standby() if link else nullcontext(["unknown"]) as warnings, self._block:
             is_failed = transaction.get_rollback(self._using)
             if any(list_django_blocks(self._connection)) and not (is_failed or self._is_key_inside or self._claim._was_held):
-                # Do not store the response in the test's transaction, because a retry reads it on the guard's connection and
-                # would not see it.
+                # This is a TestCase's transaction, which never commits, and the key was claimed outside it. A retry reads the key
+                # on the guard's connection, and would not see a response stored here. NEEDLESS makes the guard store it separately.
                 return Ending.NEEDLESS
             if is_failed:
                 return Ending.FAILED
