@@ -26,7 +26,8 @@ func (p page) AddedBy(u usage, route string, percentile float64, at pace) string
 	return formatAdded(p.findWay(u, route, percentile, at))
 }
 
-// PerFloor formats the ratio of two added p50 latencies: the guard's, divided by the floor's (see routeFloor).
+// PerFloor formats the p50 latency that the guard adds, as a multiple of what the floor adds. The floor is the least
+// database work that any durable guard must do.
 func (p page) PerFloor(u usage, at pace) string {
 	return p.Value("latency", nameOperation(u.Name, perFloor), at.Name)
 }

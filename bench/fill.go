@@ -21,8 +21,8 @@ var fillSQL string
 type filling struct {
 	scope string
 	keys  int64
-	// The oldest `expired` keys have expired. The oldest `withResponse` keys get a realistic response, and the rest
-	// get an empty one, which is faster to insert.
+	// expired is how many of the keys have expired. withResponse is how many get a realistic response; the rest get an
+	// empty one, which is faster to insert. Both are counted from the oldest key.
 	expired, withResponse int64
 }
 

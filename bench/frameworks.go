@@ -20,7 +20,7 @@ type framework struct {
 	hasJIT   bool
 	// isFast marks an app with a stricter goal: the guard may add 1 ms instead of 2 ms to back-to-back requests.
 	isFast bool
-	// hasReleaseGoals is set if the guard must add less latency to this app than it does in comparedRelease.
+	// hasReleaseGoals is set if this app has goals for the latency that the guard adds, relative to release 0.5.0.
 	hasReleaseGoals bool
 }
 
@@ -54,8 +54,8 @@ const (
 	// in the current packages it behaves exactly like routeTransaction.
 	routeDurable = "durable"
 	routePeer    = "peer"
-	// floorSuffix names a floor route (see routeFloor). For example, "transaction-floor" is the floor of
-	// "transaction".
+	// floorSuffix is appended to a route's name to get its floor: the same handler with only one INSERT and one UPDATE
+	// in place of the guard. An example is "transaction-floor".
 	floorSuffix = "-" + routeFloor
 	// releasedPrefix is put before a route's name if the app runs on the packages of comparedRelease.
 	releasedPrefix = "released "

@@ -177,8 +177,9 @@ func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
 			return fmt.Errorf("%s: %w", part.figure, err)
 		}
 		if part.figure == figureWALTable {
-			// This VACUUM skipped the indexes. A complete one would make a second pass over the table, and log a full
-			// image of each page that the requests filled. Add the size of those pages.
+			// Add an estimate for WAL that this measurement misses. A VACUUM that also cleans the indexes passes over
+			// the table a second time, and logs a full image of each page that the requests filled. That is about as
+			// many bytes as the table has grown.
 			size, err := queryNumber(ctx, t.db, tableSize)
 			if err != nil {
 				return err

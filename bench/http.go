@@ -149,7 +149,7 @@ func chargedOnce(ctx context.Context, db *benchdb.DB) error {
 	})
 }
 
-// measureRemoteDatabase repeats one rate with 1 ms added to each database round trip.
+// measureRemoteDatabase delays each database round trip by 1 ms, and measures the added latency at 200 requests/s.
 func measureRemoteDatabase(ctx context.Context, s *suite.Suite, db *benchdb.DB) error {
 	address, err := db.Address()
 	if err != nil {

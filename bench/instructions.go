@@ -31,8 +31,8 @@ const (
 	// countedRequests is the number of requests in a measurement. The same number is sent beforehand as a warm-up, so
 	// that PostgreSQL has cached its plans.
 	countedRequests = 100
-	// allowedGrowth is the regression limit for the guard's instructions divided by the floor's. That ratio may be at
-	// most 10 % higher than in the stored run.
+	// allowedGrowth limits regressions. Each run divides the guard's instruction count by that of a bare INSERT and
+	// UPDATE, or a bare SELECT for a replay. This ratio may be at most 10 % higher than in the stored run.
 	allowedGrowth = 1.1
 )
 

@@ -101,7 +101,7 @@ func newRun() *cobra.Command {
 	return cmd
 }
 
-// flags registers the flags that the commands run and quick share.
+// flags registers the flags that `bench run` and `bench quick` share.
 func (o *runOptions) flags(cmd *cobra.Command) {
 	var list strings.Builder
 	for _, e := range experiments() {

@@ -34,8 +34,8 @@ type usage struct {
 	Name string
 	// Goal is the highest acceptable value of the added p50 divided by the floor's added p50. Zero means no goal.
 	Goal float64
-	// A usage without its own floor route borrows that of the usage named in floorOf. Likewise, a usage without its
-	// own unguarded route borrows that of baselineOf.
+	// floorOf names the usage whose floor route this usage is compared with, if it has none of its own. baselineOf does
+	// the same for the unguarded route.
 	floorOf, baselineOf string
 }
 

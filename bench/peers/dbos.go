@@ -19,12 +19,12 @@ import (
 
 const dbosName = "DBOS: workflow with one step"
 
-// charge is a workflow whose one step does the work, which takes no time.
+// charge is a DBOS workflow with one step, which returns a fixed response immediately.
 func charge(ctx dbos.Context, _ string) (string, error) {
 	return dbos.RunAsStep(ctx, func(context.Context) (string, error) { return string(guardops.Response().Body), nil })
 }
 
-// openDBOS uses the workflow's id as the key.
+// openDBOS returns a peer that runs a DBOS workflow for each request. The workflow's ID is the idempotency key.
 func openDBOS(ctx context.Context, l *benchdb.Server) (*peer, error) {
 	db, err := l.Database(ctx, "bench_dbos")
 	if err != nil {

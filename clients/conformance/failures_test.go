@@ -193,8 +193,8 @@ func checkStandby(t *testing.T, s *target) {
 }
 
 func checkStallAndKill(t *testing.T, s, victim *target) {
-	// stall freezes the victim in the middle of a request, and expires its lease. It checks the response to a retry on
-	// s, and then resumes the victim and returns the victim's response.
+	// stall sends r to victim, suspends that process during the provider call, and expires the lease. A retry on s must
+	// then get the summary in `retry`. Finally, stall resumes victim and returns its response.
 	stall := func(r request, retry string) response {
 		finish := victim.sendPaused(t.Context(), t, r)
 		thaw := victim.freeze(t)
@@ -230,7 +230,8 @@ func checkStallAndKill(t *testing.T, s, victim *target) {
 	}
 }
 
-// checkKilledOrders kills the victim while it has a request at each step of both transactional routes.
+// checkKilledOrders pauses a request at each step (claim, write, store and commit) of both transactional routes, and
+// then kills victim. After a retry on s, each order must exist exactly once.
 func checkKilledOrders(t *testing.T, s, victim *target) {
 	committed, working, durable := newRequest("/orders"), s.newOrder(t, ""), newRequest("/orders/durable")
 	victim.expect(t, committed, "201")

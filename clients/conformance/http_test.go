@@ -93,7 +93,8 @@ func checkKeys(t *testing.T, s *target) {
 	} {
 		checkProblem(t, s, s.expect(t, r.with("Idempotency-Key", key), "400 idempotency_key_invalid"))
 	}
-	// Only a quoted key has parameters, and they are not part of the key.
+	// A quoted key may be followed by parameters such as ;v=1, which are ignored. In an unquoted key, the same text is
+	// part of the key.
 	s.expect(t, r.with("Idempotency-Key", `"`+r.id+`";v=1`), "204")
 	s.expect(t, r, "204 replay")
 	s.expect(t, r.with("Idempotency-Key", `"`+r.id+`";a; b=?0;c="x;\"";d=t/1;e=:YQ==:;f=-1.5;g=@1;h=%"%c3%a9"`), "204 replay")

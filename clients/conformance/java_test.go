@@ -116,8 +116,8 @@ func checkServletFullPool(t *testing.T, s *target) {
 	finish().expect(t, "201")
 	s.expect(t, r, "201")
 
-	// With the table locked, each claim holds the guard's only connection until it times out, so most requests never
-	// get that connection.
+	// The guard's pool has one connection. With the table locked, each claim blocks on that connection until it times
+	// out. Most of these 30 requests therefore find the pool full.
 	defer s.lock(t, "LOCK guard.idempotency_keys")()
 	await(t, "the guard's own pool is reported as full", func() bool {
 		results, busy := make(chan response, 30), false

@@ -31,8 +31,9 @@ func listNodeDifferences(layer string) map[string]difference {
 		"late-sibling":            {logged: "transactions of a handler overlapped", guarded: refused},
 		"write-beside-rollback":   {logged: "also undid statements", guarded: refused},
 	}
-	// In late-debit, a second transaction begins while the first is open. Plain pg has no transaction callbacks, so
-	// the guard cannot tell whether the second is nested in the first or runs in parallel to it.
+	// In the pattern late-debit, transaction B begins while transaction A is open. With an ORM, the guard sees whether
+	// B began inside A's callback. Plain pg has no such callbacks, so the guard cannot tell whether B is nested in A or
+	// runs in parallel.
 	if layer == "pg" {
 		differences["late-debit"] = difference{logged: "transactions of a handler overlapped", guarded: "201 2 rows= balance=-60"}
 	}

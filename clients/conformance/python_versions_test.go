@@ -11,7 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// TestConformance counts round trips with SQLAlchemy and through PgBouncer. This test covers the remaining setups.
+// This counts the round trips of the Python setups that TestConformance leaves out. That test covers SQLAlchemy and
+// PgBouncer.
 func TestPythonRoundTrips(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t)

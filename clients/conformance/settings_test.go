@@ -21,8 +21,8 @@ func startServer(t *testing.T) *pgtest.Instance {
 // configure changes a PostgreSQL setting until the test ends. The change also reaches the apps' open connections.
 func (s *target) configure(t *testing.T, name, value string) {
 	ctx := context.WithoutCancel(t.Context())
-	// read uses a new connection. Once that shows the new value, PostgreSQL has also told its existing sessions to
-	// reload.
+	// read returns the setting as a new connection sees it. If a new connection sees the new value, PostgreSQL has also
+	// told the existing sessions to reload.
 	read := func() (current string) {
 		conn, err := pgx.Connect(ctx, s.db.AppURL)
 		require.NoError(t, err)
@@ -50,7 +50,7 @@ func (s *target) nameStandby(t *testing.T, name string) {
 	s.exec(t, "CHECKPOINT") // Commits wait only after the checkpointer has read the setting.
 }
 
-// cancelStandbyWaits calls send. Until it returns, every commit that waits for the standby has its wait cancelled.
+// cancelStandbyWaits calls send. While send runs, it cancels every wait of a commit for the standby.
 func (s *target) cancelStandbyWaits(t *testing.T, send func() response) response {
 	result := make(chan response, 1)
 	go func() { result <- send() }()

@@ -48,9 +48,9 @@ type target struct {
 	short bool
 	// environments makes the target also run runEnvironments. It is set for one target of each app.
 	environments bool
-	// readsBeforeGuard means that the app's login runs a query in the transaction that the route later joins.
-	// hasOldSnapshot means that it does so above READ COMMITTED. The transaction's snapshot is then older than the
-	// claim, and could not see the claim's row.
+	// readsBeforeGuard means that the app's authentication runs a query in the route's transaction, before the claim.
+	// hasOldSnapshot means that this query runs above READ COMMITTED. It then takes the transaction's snapshot, so the
+	// transaction would not see the claim's row.
 	readsBeforeGuard, hasOldSnapshot bool
 	// masksErrors means that the app's error handler can turn an exception into a success status. It responds 202 if
 	// the provider returned 202.

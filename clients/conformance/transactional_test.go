@@ -97,7 +97,8 @@ func checkKeyInFlight(t *testing.T, s, peer *target) {
 }
 
 // After a decline, the guard rolls back and then stores the response. checkDuplicatesDuringDecline checks that no
-// duplicate can run in between. From the provider call on, it sends a duplicate before each database round trip.
+// duplicate can run in between. After the handler has called the provider, the test sends a duplicate before each of
+// the request's database round trips.
 func checkDuplicatesDuringDecline(t *testing.T, s, peer *target) {
 	p := s.newOrder(t, "decline")
 	var mu sync.Mutex
@@ -146,8 +147,9 @@ func checkFrozenHolder(t *testing.T, s, peer *target) {
 		return len(retried) > 0 || s.count(t,
 			"pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid' AND query ILIKE '%users%'") > 0
 	})
-	// Normally the retry has taken the key over, so it wins and the frozen first attempt loses. The exception is a
-	// retry that claims with only a lock and is still blocked. The first attempt then commits before it, and wins.
+	// Normally the retry has taken the key over, so the retry wins and the frozen first attempt loses. But a retry that
+	// claims with a lock (see claimsWithLock) has committed no takeover. If it is still blocked, the first attempt
+	// commits first and wins.
 	winner, loser := retried, first
 	if len(retried) == 0 && peer.claimsWithLock() {
 		winner, loser = first, retried
@@ -163,8 +165,9 @@ func checkFrozenHolder(t *testing.T, s, peer *target) {
 	s.expectOrdered(t, p, s.expect(t, p.request, "201 replay"))
 }
 
-// The handler commits and then throws. Some packages refuse that commit or treat it as nested, so the write rolls back
-// and a retry runs again. With the others the write really commits, so the key must stay in doubt.
+// The handler commits and then throws. Two results are correct, depending on the package. If the package blocks that
+// commit or treats it as nested, the write rolls back, and a retry runs the handler again. If the write really commits,
+// the key must stay in doubt.
 func checkEarlyCommit(t *testing.T, s, peer *target) {
 	p := s.newOrder(t, "commit_throw")
 	if !s.tutorial {
@@ -281,8 +284,8 @@ func checkUnwritableDatabase(t *testing.T, s *target, breakDatabase func(*testin
 	t.Run("refused", func(t *testing.T) {
 		breakDatabase(t)
 		for range 3 {
-			// An earlier try's claim may have committed after it timed out. Until the package cancels that claim, the
-			// next try gets 409.
+			// 409 is allowed too. An earlier try may have timed out although its claim committed. That claim holds the
+			// key until the package cancels it.
 			s.sendOnce(t.Context(), p.request).expect(t, "503 database_unavailable", "409 key_in_progress")
 		}
 		require.Empty(t, s.psp.charges(p.id))

@@ -10,8 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// waiterHeadStart is how long a test gives a duplicate to start waiting before it lets the first request finish. If
-// the duplicate is slower than that, it gets the same response, so the test still passes.
+// waiterHeadStart is the time between sending a duplicate and letting the first request finish. It gives the duplicate
+// time to start waiting. A duplicate that arrives later gets the same response without waiting, so a slow machine does
+// not fail the test.
 const waiterHeadStart = 400 * time.Millisecond
 
 // sendWaiting sends a duplicate in the background, and checks that it waits instead of getting 409 key_in_progress.

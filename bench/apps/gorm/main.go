@@ -70,7 +70,7 @@ func handle(db *gorm.DB, insert func(*gorm.DB, *order) error) gin.HandlerFunc {
 	}
 }
 
-// insertOrder relies on the transaction that GORM puts around each write.
+// insertOrder opens no transaction, because GORM already wraps each write in one.
 func insertOrder(db *gorm.DB, o *order) error { return db.Create(o).Error }
 
 func claimFloorKey(db *gorm.DB, o *order) error {

@@ -13,7 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 )
 
-// StartRedis starts Redis on PostgreSQL's disk, without waiting for it. It returns the address and a function that stops it.
+// StartRedis starts Redis, with its files on the same disk as PostgreSQL's. It does not wait until Redis accepts
+// connections. It returns the address and a function that stops Redis.
 func (l *Server) StartRedis(ctx context.Context, fsync string) (string, func(), error) {
 	program, err := exec.LookPath("redis-server")
 	if err != nil {

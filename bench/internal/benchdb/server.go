@@ -32,8 +32,8 @@ const (
 
 const createRoles = "CREATE ROLE payonce_app NOLOGIN; CREATE ROLE " + appRole + " LOGIN PASSWORD '" + appPassword + "' IN ROLE payonce_app"
 
-// settings returns the settings that differ from PostgreSQL's defaults. None of them weakens durability. The function
-// durable checks that at start-up.
+// settings returns the settings that differ from PostgreSQL's defaults. None of them weakens durability. Start verifies
+// that commits are still durable.
 func settings() map[string]string {
 	return map[string]string{
 		"shared_preload_libraries": "pg_stat_statements",
@@ -66,7 +66,8 @@ type Server struct {
 
 	cluster, standby *localpg.Cluster
 	dir              string
-	// reading is the CPU time spent inside the Work method so far. Work subtracts it from this process's CPU time.
+	// reading is the total CPU time that the method Work has spent on taking its measurements. Work leaves this
+	// overhead out of the time that it reports.
 	reading time.Duration
 }
 

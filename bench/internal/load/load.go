@@ -40,7 +40,7 @@ type Op struct {
 	Call Call
 	// Remote, if set, is used instead of Call. It has another process make all the calls of a Plan.
 	Remote func(Plan) (Sample, error)
-	// calls numbers the calls of the operation across all its slices.
+	// calls counts the operation's calls. It is not reset between measurements.
 	calls atomic.Int64
 }
 
@@ -245,9 +245,10 @@ func Arrivals(rate float64, length time.Duration, seed int) []time.Duration {
 	}
 }
 
-// Interleave compares operations under one or more plans. Each repetition measures one slice of every operation, so
-// that other activity on the machine affects them all alike. Odd repetitions run in reverse order, to cancel out drift.
-// The first round is a warm-up and is not counted. The samples are indexed by plan and operation, then by repetition.
+// Interleave compares operations under one or more plans. Each repetition measures every operation once, so that other
+// activity on the machine affects them all alike. Every second repetition runs in reverse order, to cancel out drift.
+// An uncounted warm-up repetition comes first.
+// The sample of plan p, operation o and repetition r is at index [p*len(ops)+o][r].
 func Interleave(ctx context.Context, plans []Plan, repetitions int, ops ...*Op) ([][]Sample, error) {
 	samples := make([][]Sample, len(plans)*len(ops))
 	for repetition := -1; repetition < repetitions; repetition++ {

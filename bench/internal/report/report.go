@@ -61,8 +61,9 @@ type Series struct {
 	Pause time.Duration `json:"pause_ns,omitempty"`
 	// Load is the offered rate as a percentage of the maximum throughput. It is set only in experiments that vary it.
 	Load int `json:"load_percent,omitempty"`
-	// Rate equals Offered if the experiment uses fixed rates, and is zero otherwise. Lookup matches on Rate and
-	// ignores Offered, because some experiments derive Offered from the machine's speed.
+	// Rate is the number of calls per second if the experiment prescribes one, such as 200. It is zero if the
+	// experiment derives its rate from the machine's speed. Lookup finds a series by Rate, because Offered can differ
+	// between runs.
 	Rate int `json:"rate,omitempty"`
 	// Offered is the number of calls scheduled per second. Zero means as fast as possible.
 	Offered     float64      `json:"offered_per_second,omitempty"`
@@ -193,8 +194,8 @@ func Server(r Repetition) float64 { return r.Server }
 // Own returns the CPU time per call of the benchmark's own process.
 func Own(r Repetition) float64 { return r.Own }
 
-// Ratio divides one operation's value by the other's in each repetition, and returns the median. Noise that affects
-// both cancels out, and the median discards noise that affects only one.
+// Ratio divides the value for `of` by the value for `to` in each repetition, and returns the median. Noise that slows
+// both operations cancels out in the division. The median discards repetitions in which noise hit only one.
 func Ratio(of, to *Series, value func(Repetition) float64) float64 {
 	return Median(paired(of, to, value, func(a, b float64) float64 { return a / b }))
 }

@@ -300,8 +300,8 @@ public class App {
         Function<HttpServletRequest, String> scope = request -> path.equals("/unscoped") ? null : request.getHeader("Authorization");
         IdempotencyGuard guard = LEGACY ? new IdempotencyGuard(pool, scope) : IdempotencyGuard.scoped(pool, scope);
         guard.schema = System.getenv("SCHEMA");
-        // /one-connection has its own pool. Passing only doFilter skips the filter's init, which would open a
-        // connection in that pool and break the test that counts the app's connections.
+        // A test counts the app's connections during a request to /one-connection. The filter's init would open an
+        // extra one in that route's own pool, so register only doFilter, which skips init.
         filter(path, path.equals("/one-connection") ? guard::doFilter : guard);
         serve(path, handler);
         return guard;
@@ -333,7 +333,8 @@ public class App {
     }
 
     /**
-     * In legacy mode, returns a DBCP pool that waits forever for a connection, so the guard has to time out by itself.
+     * Returns a HikariCP pool, or a DBCP pool in legacy mode. The DBCP pool waits forever for a free connection, which
+     * tests the guard's own timeout.
      */
     static DataSource newPool(int size, long timeoutMs, boolean forGuard) {
         URI database = URI.create(System.getenv("DATABASE_URL"));

@@ -31,9 +31,9 @@ type attempt struct {
 	// handler runs in, which is stored with the claim. schema is nil on a route without a transaction.
 	tenant string
 	schema any
-	// usesGuardPool means that the guard calls its SQL functions on its own pool, instead of on the route's
-	// connection. That happens if the connection may not call those functions, or if its driver cannot tell whether a
-	// commit reached the synchronous standby.
+	// usesGuardPool means that the guard calls its SQL functions on its own pool, instead of on the route's connection.
+	// There are two causes. The route's connection may lack permission to call them. Or the database has a synchronous
+	// standby and the route's driver is not pgx, so the guard cannot see whether the standby confirmed a commit.
 	usesGuardPool bool
 
 	extending sync.Mutex

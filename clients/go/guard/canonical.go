@@ -22,7 +22,8 @@ const (
 )
 
 // canonicalize returns a body as canonical JSON (RFC 8785). It returns nil if the body is not JSON, or if parsers
-// could read it differently (RFC 7493). For example, rounding two very long amounts could give both the same form.
+// could read it differently (RFC 7493). For example, parsers round very long numbers, so two different amounts could
+// get the same canonical form.
 func canonicalize(body []byte) []byte {
 	if form, isExact := normalize(body); isExact {
 		return form

@@ -52,8 +52,9 @@ func (a *attempt) close(ctx context.Context, response record, result Result) *ou
 }
 
 // closeTransaction records the response in the database. For a success it also commits the handler's writes, and
-// otherwise it rolls them back. It releases the connection, and returns true if nothing is left to record or to
-// confirm.
+// otherwise it rolls them back. It then releases the connection. It returns false if the response may not be recorded
+// yet, or if the standby has not confirmed it. For a request with a key, the caller must then record it in a separate
+// call.
 func (a *attempt) closeTransaction(ctx context.Context, response record, result Result, state string, got *outcome) bool {
 	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 	defer cancel()
@@ -65,8 +66,8 @@ func (a *attempt) closeTransaction(ctx context.Context, response record, result 
 			last = append(last, a.describe(response, result, "committing", got))
 		}
 		err := a.tx.commit(ctx, last...)
-		// If the request has no key, accept a commit even if no standby confirmed it. The application would do the
-		// same on its own pool without the guard.
+		// If the request has no key and the pool is the application's, accept a commit that no standby confirmed.
+		// Without the guard, the application would accept that commit too.
 		if err == nil || errors.Is(err, errUnconfirmed) && !hasKey && !a.route.ownsPool {
 			return !a.usesGuardPool || a.server != nil
 		}

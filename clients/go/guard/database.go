@@ -113,8 +113,8 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 		sent++
 		err = sendPipeline(ctx, conn.Conn(), []statement{query})
 		// The guard's own pool does not ping idle connections. If this connection was lost, the idle ones probably
-		// were too, so close them all. Do not do that for Legacy (g.transactions is nil), whose pool is the
-		// application's.
+		// were too, so close them all. The exception is the type Legacy, for which g.transactions is nil: there, the
+		// pool belongs to the application.
 		if g.transactions != nil && conn.Conn().IsClosed() && ctx.Err() == nil {
 			g.claims.Reset()
 		}

@@ -35,8 +35,8 @@ type Guard struct {
 	// openHere is the SQL that claims a key on a route's own connection. It is the contract's statement open_here,
 	// with mustBeginLate as an extra result column.
 	openHere string
-	// joined is the configuration of the application's pool, once followPool has stored it. The guard's own pools then
-	// call its BeforeConnect hook.
+	// joined is the configuration of the application's pool, or nil (see followPool). The guard's own pools call its
+	// BeforeConnect hook for each new connection, for example to get a password.
 	joined  atomic.Pointer[pgxpool.Config]
 	waiters waiters
 	jobs    memory

@@ -13,8 +13,8 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// checkHealth is SQL that fails if the transaction is in an error state. A nested transaction without a savepoint runs
-// it on commit, to report the same errors as a real RELEASE would.
+// checkHealth is SQL that fails if the transaction is in an error state. It is for committing a nested transaction that
+// has no savepoint to RELEASE. The handler then gets the error that RELEASE would have given.
 const checkHealth = "SAVEPOINT payonce_check; RELEASE payonce_check"
 
 var (
@@ -32,9 +32,10 @@ type level struct {
 	// errDone is the error to return once the transaction has ended: pgx.ErrTxClosed or sql.ErrTxDone.
 	errDone       error
 	nested, ended bool
-	// savepoint is the name of a nested transaction's savepoint. It is empty if the handler had not yet run a
-	// statement, because a rollback can then simply restart the whole transaction. restarts is the value that
-	// tx.restarts had when this level began.
+	// savepoint is the name of a nested transaction's savepoint. It is empty if this level began before the handler's
+	// first statement. Rolling such a level back restarts the whole transaction, because there is no earlier work to
+	// keep.
+	// restarts is the value of tx.restarts when this level began. A later restart ends a level that has no savepoint.
 	savepoint string
 	restarts  int
 	// wasSealed means that the handler's COMMIT statements were already blocked (see seal) when the savepoint was set.
@@ -86,8 +87,8 @@ func (l *level) refuse(ctx context.Context) error {
 }
 
 // awaitResults waits until no query's rows are open on the connection, because another goroutine may still be reading
-// them. It gives up after a time, because the open rows may be the caller's own. database/sql would hang forever in
-// that case.
+// them. If the caller itself has left the rows open, nobody will close them. awaitResults therefore times out with an
+// error, where database/sql would hang forever.
 func (l *level) awaitResults(ctx context.Context) error {
 	if !l.tx.mayBeBusy {
 		return nil

@@ -63,8 +63,8 @@ func (s *Route) wrap(scope func(*http.Request) string) func(http.Handler) http.H
 				next.ServeHTTP(attempt, r)
 				return nil
 			})
-			// In net/http, a handler that writes nothing responds with 200, and existing programs rely on that. Strict
-			// routes, such as those with JoinPool, do not get this default.
+			// In net/http, a handler that writes nothing responds with 200, and existing programs rely on that. A
+			// strict route, such as one with JoinPool, treats a missing response as a failure instead.
 			if attempt.Response().Status == 0 && !s.strict && !rendersErrorsLater(w) {
 				attempt.WriteHeader(http.StatusOK)
 			}

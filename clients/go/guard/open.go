@@ -11,9 +11,12 @@ import (
 )
 
 // mustBeginLate is an SQL expression that is true if the route's transaction should begin only at the handler's first
-// statement. There are two such cases. With idle_in_transaction_session_timeout, an earlier transaction could time out
-// while the handler calls a provider. Above READ COMMITTED, it would take its snapshot too early. The second case
-// applies only if idle_session_timeout is off.
+// statement. Beginning it together with the claim is harmful in two cases:
+//
+// If idle_in_transaction_session_timeout is set, the transaction could time out while the handler calls a provider.
+//
+// Above READ COMMITTED, the transaction would take its snapshot too early. But if idle_session_timeout is set, this
+// case is ignored, because PostgreSQL could close a connection that waits without a transaction.
 const mustBeginLate = `pg_catalog.current_setting('idle_in_transaction_session_timeout') <> '0'
 	OR pg_catalog.current_setting('default_transaction_isolation') <> 'read committed' AND pg_catalog.current_setting('idle_session_timeout') = '0'`
 
@@ -126,9 +129,9 @@ func (a *attempt) openForRole(ctx context.Context, tx *transaction, query statem
 	return a.call(ctx, a.route.guard.limitClaim(), query)
 }
 
-// confirm makes sure that the synchronous standby has the claim or the stored response. It is needed if the route's
-// driver is not pgx. Such a driver hides PostgreSQL's warning that a wait for the standby was cancelled, so confirm
-// makes another call on the guard's own pool.
+// confirm makes sure that the synchronous standby has the claim or the stored response. If a commit's wait for the
+// standby is cancelled, PostgreSQL only sends a warning, which the guard can see only with pgx. For a route with
+// another driver, confirm therefore makes a second call on the guard's own pgx pool.
 func (a *attempt) confirm(ctx context.Context, got *outcome) (err error) {
 	s, r := a.route, &a.request
 	var again outcome

@@ -57,8 +57,8 @@ func sendPipeline(ctx context.Context, conn *pgx.Conn, batch []statement) error 
 	if stop() && isReady {
 		return err
 	}
-	// The context has ended or the connection is unusable. Set a past deadline, so that the Ping fails. That makes pgx
-	// cancel the running statement and drop the connection in the background.
+	// The context has ended or the connection is unusable. Make a Ping fail on purpose, with a deadline in the past.
+	// After a failed Ping, pgx cancels the running statement and drops the connection in the background.
 	interrupt()
 	_, _ = server.Ping(context.WithoutCancel(ctx)), server.Close(ctx)
 	return cmp.Or(ctx.Err(), err)

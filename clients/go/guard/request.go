@@ -27,9 +27,9 @@ var (
 type request struct {
 	key, target string
 	body        []byte
-	// hash leaves out the parts of the body that may change on a retry, such as a multipart boundary. rawHash is a second
-	// hash that is also accepted, normally that of the unchanged body. With it, a key that was stored before the route got
-	// a Fingerprint option still matches its retry.
+	// hash is the body's hash. It leaves out what may change on a retry, such as a multipart boundary.
+	// rawHash is normally the hash of the unchanged body, and the guard accepts it too. A key that was stored before
+	// the route got a Fingerprint option therefore still matches its retry.
 	hash, rawHash [sha256.Size]byte
 }
 

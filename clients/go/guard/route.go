@@ -39,8 +39,8 @@ type Route struct {
 type memory struct {
 	warned, warnedUnused, warnedScope sync.Once
 	// beginsLate is true if the previous request had to postpone its BEGIN until the handler's first statement (see
-	// mustBeginLate). The next request then sends no BEGIN with its claim, because it would probably have to roll that
-	// back. This is only an optimization.
+	// mustBeginLate). The next request will probably have to do the same. It therefore sends no BEGIN with its claim,
+	// which saves rolling that BEGIN back. This is only an optimization.
 	beginsLate atomic.Bool
 }
 
@@ -144,8 +144,8 @@ func (s *Route) begin(ctx context.Context, tenant string) (*transaction, error) 
 	})
 }
 
-// borrow takes a connection, calls use with it, and retries after transient errors. If use succeeds and returns keep as
-// true, the connection stays in use and the caller gets it. Otherwise it goes back to the pool.
+// borrow takes a connection, calls use with it, and retries after transient errors. If use returns true and no error,
+// borrow returns the connection to its caller. Otherwise the connection goes back to the pool.
 func (s *Route) borrow(ctx context.Context, use func(context.Context, *transaction) (keep bool, err error)) (kept *transaction, err error) {
 	// A full pool is not a database failure, so the wait for a free connection may last longer than the claim timeout.
 	waiting, cancel := context.WithTimeout(ctx, s.limitPoolWait())

@@ -35,10 +35,10 @@ const (
 // connection for its writes. Take that connection from a separate pool. Otherwise a burst of requests can exhaust the
 // pool while each waits for its second connection.
 //
-// If work returns an error or panics, Run passes the error or panic on unchanged. The guard treats it like a handler's
-// 500 response: the key is in doubt, unless work has called Claim.Release or its transaction has rolled back. If ctx
-// has ended by then, the failure counts as a 504: the work may still be running, so with Recovers, a retry must wait
-// until the lease expires.
+// If work returns an error or panics, Run passes the error or panic on unchanged. The key is then in doubt, as after a
+// handler's 500 response, unless work has called Claim.Release or its transaction has rolled back. If work fails after
+// ctx has ended, something that it started may still be running. Even with Recovers, a retry must then wait until the
+// lease expires, as after a 504 response.
 //
 // Run's own errors are a *RunError, an error that wraps ErrInvalidArgument, or ctx.Err() if ctx ended before work
 // began.
@@ -108,8 +108,8 @@ func isStorable(text string) bool {
 	return text != "" && utf8.RuneCountInString(text) <= maxKeyLength && utf8.ValidString(text) && !strings.Contains(text, "\x00")
 }
 
-// performJob calls work and records how it ended. If the result named "instead" is nil, Run returns value and err
-// unchanged. Otherwise Run reports that outcome, such as a replay or a lost lease.
+// performJob calls work and records how it ended. Normally `instead` is nil, and Run returns value and err. Otherwise
+// `instead` is what Run must report in their place, such as a replay or a lost lease.
 func performJob[T any](ctx context.Context, a *attempt, work func(context.Context, *Claim) (T, error)) (value T, instead *outcome, err error) {
 	closing, hasSucceeded := context.WithoutCancel(ctx), false
 	defer func() { // This also runs after a panic.

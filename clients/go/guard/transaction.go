@@ -14,7 +14,8 @@ import (
 )
 
 // boundaries are the commands that begin and end the guard's transactions. beginCall begins a transaction that contains
-// only a call of the guard's SQL. undo discards the handler's writes, and keeps its later writes from committing.
+// only a call of the guard's SQL. undo replaces a ROLLBACK from the handler: it discards the writes but leaves a
+// transaction open, so that later writes do not commit by themselves.
 type boundaries struct{ begin, beginCall, commit, undo, rollback string }
 
 var (
@@ -59,8 +60,9 @@ type transaction struct {
 	// method.
 	used, isUndone, rolledBack, detached bool
 	savepoints, restarts                 int
-	// openLevels holds the outermost nested transactions that the handler has left open. The value is a function that ends
-	// the goroutine's exclusive use of the connection (see turns).
+	// openLevels holds the outermost nested transactions that the handler has left open. While one is open, its
+	// goroutine has the connection to itself (see turns). The map's value is the function that lets other goroutines
+	// continue.
 	openLevels map[*level]func()
 	// closers close the handler's open rows and prepared statements, which would otherwise block the release of the
 	// connection.

@@ -33,8 +33,9 @@ func (t *turns) take(ctx context.Context) (end func()) {
 	return t.newEnd(own)
 }
 
-// takeLast is a faster take, for a caller that will not call take again while it has the turn. If the turn is free, it
-// skips the slow lookup of the goroutine's ID, which only such a second call needs.
+// takeLast is like take, but faster if the turn is free, because it skips the slow lookup of the goroutine's ID. take
+// needs that ID to recognize a goroutine that already has the turn. After takeLast, the goroutine must therefore not
+// call take before it has called end.
 func (t *turns) takeLast(ctx context.Context) (end func()) {
 	if own := (&turn{ended: make(chan struct{})}); t.current.CompareAndSwap(nil, own) {
 		return t.newEnd(own)

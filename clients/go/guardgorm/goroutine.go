@@ -35,8 +35,8 @@ func watchHandler(claim *guard.Claim, joinsAll bool, run func()) {
 	run()
 }
 
-// findHandler returns the handler that is running on this goroutine with a transaction of db, if there is one. If a
-// handler has started a job with guard.Run, that handler is ignored inside the job, which must not use its transaction.
+// findHandler returns the handler that is running on this goroutine with a transaction of db, if there is one. Inside a
+// job (guard.Run), it ignores the handler that started the job, because a job must not use that handler's transaction.
 func findHandler(db *sql.DB) *handler {
 	for _, mark := range goroutine.ListMarks[any]() {
 		if _, isJob := mark.(*goroutine.Job); isJob {

@@ -61,7 +61,7 @@ function explainRefusal (error) {
 class Attempt {
   /** @type {Transaction | undefined} */
   transaction
-  /** True if the guard ended the handler's transaction to break a deadlock: the handler was waiting for it on a second connection. */
+  /** True if the guard ended the request because the handler, on a second connection, waited for a lock of its own transaction. */
   waitedForItself = false
   #settings
   #key
@@ -234,8 +234,9 @@ class Attempt {
   }
 
   /**
-   * The transaction state to report to the database: 'ended' if the handler's work was rolled back, and 'none' if the handler may
-   * have written outside the transaction.
+   * The state to report to the guard's SQL if the response was not committed with the handler's writes. 'ended' means that the handler's
+   * transaction is over, or that the attempt has lost its key. 'none' means that the handler did not use the guard's transaction, so it
+   * may have written elsewhere.
    */
   get #state () {
     return this.transaction?.used || this.#lost ? 'ended' : 'none'

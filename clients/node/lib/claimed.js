@@ -10,8 +10,8 @@
 const { commitCall } = require('./connection')
 const { renameSchema } = require('./sql')
 
-// Match the fencing token too, because this process may have claimed the key in another database, and this database may have an
-// unrelated key with the same name. The token tells them apart, because it is the time of the claim.
+// The same scope and key may exist in two databases: this process claimed it in A, and somebody else in B. A reset of B must not delete
+// that row. So match the fencing token too, which differs because it is the time of the claim.
 const DELETE = `WITH deleted AS (
   DELETE FROM guard.idempotency_keys AS k USING unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) WITH ORDINALITY AS own (scope, key, first, last, place)
   WHERE k.scope = own.scope AND k.key = own.key AND k.fence BETWEEN own.first AND own.last RETURNING own.place::int)
@@ -35,8 +35,8 @@ class ClaimedKeys {
   }
 
   /**
-   * Runs the SQL of once() and remembers its key. That SQL does not return the fencing token. The token is the time of the claim, so
-   * the statement's start and end times are stored as its bounds.
+   * Runs the SQL of once() and remembers its key. That SQL does not return the fencing token. But the token is the time of the claim, so
+   * it lies between the statement's start and end. Those two times are remembered instead.
    * @param {string} scope @param {string} key @param {string} statement @param {(statement: string) => Promise<any>} send
    */
   async watchOnce (scope, key, statement, send) {

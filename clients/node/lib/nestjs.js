@@ -50,7 +50,8 @@ const guardHandler = (route, req, res, next) => new Observable((subscriber) => {
       subscriber.complete()
     })
   }, (error) => subscriber.error(error))
-  // This teardown runs after an error, and also when an outer interceptor stops waiting for the handler.
+  // RxJS calls this when the subscription ends. If the handler has neither completed nor responded by then, it counts as failed: it
+  // threw, or an outer interceptor stopped waiting for it.
   return () => { failed = !completed && !res.headersSent }
 })
 

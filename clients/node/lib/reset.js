@@ -16,7 +16,7 @@ const claimed = testing.claimed = new ClaimedKeys()
 const warnOnce = createWarner()
 /**
  * @type {WeakSet<object>} Guards on which reset() was called in a non-test database. When such a guard closes, it deletes the keys
- * claimed since the last reset(), because a later test run would not know that they are its own.
+ * claimed since the last reset(). No later test run could delete them, because a process remembers only its own keys.
  */
 const cautious = new WeakSet()
 /** @type {Map<string, Guard>} For each non-test database and schema, the guard that deletes the leftover keys at exit. */

@@ -23,9 +23,9 @@
  * @property {Nested | null} parent
  * @property {symbol[]} calls One symbol for each transaction callback that was running when it was begun (see markCall).
  * @property {string | null} savepoint
- * @property {boolean} mixed True if a statement that is not part of it has run since it began. Its rollback would undo that too.
+ * @property {boolean} mixed True if other code has run a statement while this transaction was open. A rollback undoes that too.
  * @property {boolean} isNew True until its BEGIN has returned. A transaction begun in that time runs in parallel with it, not inside it.
- * @property {Promise<unknown>} [turn] Set while it waits for a parallel transaction (a "sibling") to end.
+ * @property {Promise<unknown>} [turn] Set while this transaction waits for a "sibling", a parallel transaction, to end.
  * @property {(() => Nested)[]} siblings The functions that start the siblings which are waiting for it.
  * @property {NodeJS.Timeout} [timer] Stops the siblings from waiting forever.
  */
@@ -61,8 +61,8 @@ class TransactionEndedError extends Error {
 }
 
 /**
- * Runs work outside the guard's transaction. It calls storage.run only inside a transaction, because the first call turns on Node's
- * promise hooks, which slow the application down.
+ * Runs work outside the guard's transaction. If there is no transaction, it skips storage.run. The first call of storage.run turns on
+ * Node's promise hooks, which slow the whole application down.
  * @type {<T>(work: () => T) => T}
  */
 const outsideTransaction = (work) => storage.getStore() ? storage.run(undefined, work) : work()
@@ -224,9 +224,9 @@ class Transaction {
   }
 
   /**
-   * Returns an open transaction that runs in parallel with the given one, rather than enclosing it. For transactions with callbacks,
-   * the symbols from markCall show which is the case. Without callbacks, the only sign of a parallel transaction is that its BEGIN has
-   * not returned yet.
+   * Returns an open transaction that runs in parallel with the new one, if there is one. Say A is open and B is new. If A has a callback
+   * and B was begun outside it (see markCall), they are parallel. They are also parallel if they have the same parent and A's BEGIN has
+   * not returned yet. Otherwise B counts as nested in A.
    * @param {Nested} nested
    */
   #findSibling ({ parent, calls }) {
@@ -235,8 +235,8 @@ class Transaction {
   }
 
   /**
-   * Makes the siblings wait until the transaction `current` ends. If no statement is running when the timer fires, they start anyway,
-   * because `current` may itself be waiting for one of them.
+   * Makes parallel transactions (`siblings`) wait until the transaction `current` ends. But `current` may itself be waiting for one of
+   * them. A periodic timer therefore starts them anyway if it finds no statement running.
    * @param {Nested} current @param {Nested['siblings']} siblings
    */
   #queueSiblings (current, siblings) {

@@ -81,8 +81,8 @@ func TestMigrations(t *testing.T) {
 			require.NoError(t, c.run(p, true))
 			expect("")
 
-			// To upgrade, a user runs the recipe again, leaving the DROP out of the down migration. Wait a second, so
-			// that the new migration gets a later timestamp.
+			// Simulate an upgrade: the user adds the same migration again, but without DROP SCHEMA in its down step.
+			// Wait a second, so that the new migration gets a later timestamp.
 			time.Sleep(time.Second)
 			p.run(strings.ReplaceAll(c.recipe, "DROP SCHEMA guard CASCADE;", ""))
 			for _, up := range []bool{true, false} {

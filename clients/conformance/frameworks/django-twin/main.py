@@ -57,9 +57,9 @@ handler500 = handle_error
 
 
 def record_session(get_response: Any) -> Any:
-    """If a response sets a session cookie, loads that session and writes a row for the order that it holds.
+    """Middleware that inserts a row for the order ID in the saved session, if the response sets a session cookie.
 
-    twin_test.go compares rows, so this shows whether the session was saved both with and without the guard.
+    twin_test.go compares only responses and rows. This row lets it check that the guard does not lose the session.
     """
 
     def call(request: HttpRequest) -> Any:

@@ -57,7 +57,8 @@ def pattern(work: Callable[[Session, str], Any]) -> None:
 
 def serve(handle: Callable[..., Any], name: str = "") -> None:
     patterns.append(name := name or handle.__name__)
-    # The plain route gets a wrapper, because the guard raises an error if a guarded function is also served unguarded.
+    # The guard raises an error if one function serves both a guarded and an unguarded route. partial makes a second
+    # function.
     api.post("/plain/" + name, status_code=201)(functools.partial(handle))
     api.post("/guarded/" + name, status_code=201)(guard.route(scope="shop", transaction=Depends(get_db))(handle))
 

@@ -16,8 +16,8 @@ import (
 
 const selfWaitMessage = "waits for a lock of its own request"
 
-// listOutsideCalls returns functions that each run a statement outside the route's transaction in a different way. The
-// first word of a function's name, "pgx" or "GORM", is the key of the layer that the route must use.
+// listOutsideCalls returns functions that each run a statement outside the route's transaction in a different way. Each
+// name in calls starts with "pgx" or "GORM". That word selects the entry of layers that the route must use.
 func listOutsideCalls(f *fixture) (calls map[string]func(context.Context, string) error, layers map[string]layer) {
 	pool := f.openPool("2")
 	store, joined := guard.WrapPool(pool), newPgxLayer(pool)
@@ -81,8 +81,8 @@ func TestStatementThatWaitsForItsOwnRequestIsCancelled(t *testing.T) {
 	})
 }
 
-// Neither wait here is a deadlock, so neither may be cancelled: the handler waits for an unrelated session's lock, and
-// a goroutine that it started waits for the request's lock.
+// The guard must not cancel a wait that will end by itself. The test has two. The handler waits for a lock of an
+// unrelated session. A background goroutine waits for the request's lock, which is released when the request ends.
 func TestWaitThatWillEndIsNotCancelled(t *testing.T) {
 	f := newFixture(t)
 	pool, own, other, log := f.openPool("3"), f.addLedger("public", "1"), f.addLedger("public", "1"), f.captureLog()

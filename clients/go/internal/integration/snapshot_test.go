@@ -86,8 +86,8 @@ func TestLockComesBeforeTheSnapshot(t *testing.T) {
 }
 
 // Eight REPEATABLE READ requests are in progress together, and then update the same row one after another. If the guard
-// took their snapshots early, those updates would fail. The second round repeats this after the route has learned to
-// postpone its BEGIN.
+// took their snapshots early, those updates would fail. The test runs two rounds. In the second, the route's beginsLate
+// flag is already set, so no request sends BEGIN with its claim.
 func TestEightBuyersPayOnce(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		db, stock := open(8, isolation, "repeatable read"), f.addLedger("public", "16")

@@ -108,8 +108,9 @@ func TestPoolThatSelectsTheTenant(t *testing.T) {
 	f.checkTenants(func(string) []guard.Option { return []guard.Option{guard.JoinPool(pool)} })
 }
 
-// The wrapped driver hides PostgreSQL's warnings, so the guard uses its own pool to confirm that the standby has a
-// response before replaying it. That call must use the tenant's schema too.
+// Before a replay, the guard must know that the standby has the stored response. The wrapped driver hides PostgreSQL's
+// warning about that, so the guard checks with a second call on its own pool. That call must use the tenant's schema
+// too.
 func TestTenantsWithAStandby(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	var names string

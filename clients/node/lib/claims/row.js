@@ -79,8 +79,9 @@ class RowClaim {
   }
 
   /**
-   * Cancels a claim. If that claim is still waiting for a standby, the cancellation blocks too. On the guard's own pool it therefore
-   * gets a long timeout. On the application's pool it keeps the short one, so that it does not tie up a connection.
+   * Cancels a claim. If the claim's commit is still waiting for a standby, the cancellation has to wait too. On the guard's own pool, the
+   * cancellation therefore gets a long timeout. On the application's pool it gets only the claim timeout, so that it does not tie up a
+   * connection.
    * @param {Buffer} token
    */
   async #cancel (token) {

@@ -147,8 +147,8 @@ function lendClient (transaction, forOrm = false) {
 async function borrowClient (transaction) {
   const client = lendClient(transaction)
   const connecting = /** @type {PgSession} */ (transaction.session).connect()
-  // If connecting fails, the handler has written nothing, so a retry is safe. Set `used`, because after an error the guard releases
-  // the key only if the transaction was used, and otherwise leaves it in doubt.
+  // If connecting fails, the handler has written nothing, so a retry is safe. But the guard assumes that a failed handler which never
+  // used its transaction has written elsewhere, and leaves the key in doubt. Set `used`, so that the key is released.
   transaction.connecting = connecting.catch(() => { transaction.used = true })
   await connecting
   return client

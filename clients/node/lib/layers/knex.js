@@ -22,8 +22,8 @@ const pools = new WeakSet()
 const identify = (dialect) => dialect.pool ?? dialect
 
 /**
- * If the running handler's transaction belongs to this pool or dialect, returns that transaction's client instead of a new
- * connection.
+ * Returns the client of the running handler's transaction, if that transaction belongs to `owner`, a Knex pool or dialect. If there is no
+ * such transaction, it returns undefined, and the caller takes a connection as usual.
  * @type {(owner: object, acquire: () => Promise<any>) => Promise<any> | undefined}
  */
 function lend (owner, acquire) {
@@ -36,8 +36,8 @@ function lend (owner, acquire) {
 }
 
 /**
- * Intercepts Knex's pool, in addition to its dialect. A Knex clone that was made before the route was defined bypasses the intercepted
- * dialect, but uses the same pool.
+ * Makes Knex's pool hand out the handler's transaction. Intercepting the dialect (Knex's client object) is not enough: a clone made
+ * before the route was defined has its own dialect, but shares the pool.
  * @param {any} pool
  */
 function interceptPool (pool) {

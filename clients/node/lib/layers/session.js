@@ -231,7 +231,8 @@ class PgSession {
       }
       const { client } = this.#getConnection()
       if (!mayEndTransaction(text)) return send(client)
-      // This statement may end the transaction. If it does, reject further statements, because each would commit by itself.
+      // This statement may end the transaction, so check afterwards that the seal (see seal.js) still exists. If it is gone, reject
+      // further statements, because each would commit by itself.
       return send(client).finally(() => this.#writable && client.query(FIND_SEAL).catch((error) => { this.#writable &&= error.code === ABORTED }))
     })
   }
@@ -242,8 +243,8 @@ class PgSession {
   }
 
   /**
-   * Whether the statement would lower the isolation level. That must not happen, because the lower level would apply to the rest of
-   * the request. The caller then seals the transaction first, which takes its snapshot, so that PostgreSQL refuses the change.
+   * Whether the statement would lower the isolation level. The lower level would apply to the rest of the request, so send() prevents it.
+   * It first seals the transaction (see seal.js), which takes the snapshot. After that, PostgreSQL refuses the change.
    * @param {string} text
    */
   async #lowersLevel (text) {

@@ -46,8 +46,8 @@ function interceptReplicas (driver) {
 const belongsToTest = (dataSource, runner) => runner.isTransactionActive || runner === dataSource.manager.queryRunner
 
 /**
- * Gets connections through a TypeORM query runner instead of directly from the pool. A test keeps its open transaction in a query
- * runner, and an application with tenants sets the search path through one.
+ * Gets connections through a TypeORM query runner instead of directly from the pool. There are two reasons. A test may keep its open
+ * transaction in a query runner. And an application with tenants may set the search path when a query runner connects.
  * @type {(dataSource: any) => Source}
  */
 const describeDataSource = (dataSource) => ({

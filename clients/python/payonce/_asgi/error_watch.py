@@ -47,8 +47,8 @@ def watch_errors(app: Starlette) -> None:
 
     def build_stack() -> ASGIApp:
         stack = build_plain_stack()
-        # If a tracing library has wrapped build_middleware_stack, it expects to get Starlette's own stack, so return that unchanged.
-        # add_watch_later then wraps the stack on the first ASGI call.
+        # A tracing library that has wrapped build_middleware_stack expects Starlette's own stack as the result. In that case, return the
+        # stack unwrapped. add_watch_later wraps it on the first ASGI call.
         return _WatchedStack(stack) if app.build_middleware_stack is build_stack else stack
 
     def add_watch_later(app: ASGIApp) -> ASGIApp:

@@ -98,8 +98,8 @@ class Exchange:
     def _count_places(self, attempt: Attempt, request: Request) -> int | None:
         """Returns the limit on waiting duplicates, or None if a waiting duplicate holds neither a thread nor a connection.
 
-        The guard can inspect only the session that it uses for the route's transaction. If a dependency or middleware may have opened
-        another session, it assumes that this session holds a connection.
+        A dependency or middleware may have opened a database session other than the route's transaction. The guard cannot inspect such a
+        session, so it assumes that a waiting duplicate holds a connection through it.
         """
         places = [attempt.count_places(), None if is_in_loop() else count_share(drive(run_in_loop(count_threads())))]
         dependant = getattr(request.scope.get("route"), "dependant", None)
@@ -127,7 +127,7 @@ class Exchange:
     def _give_answer(self, answer: http.Response) -> Response:
         """Converts a replay or a refusal into the response for the endpoint to return.
 
-        It also saves the original. The client gets that, even if the application's decorators change the returned response.
+        It also keeps answer itself, which is what the client gets, even if the application's decorators change the returned response.
         """
         self._answer = answer
         return _to_starlette(answer)

@@ -1,8 +1,8 @@
 """Runs a handler's background tasks after its response has been stored and sent.
 
-By default, FastAPI runs the tasks first, and then closes the dependencies with yield. Such a dependency may commit the handler's rows, so
-the guard can store the response only after it has closed. In FastAPI's order, a failing task or a crash during a task would lose the
-response.
+A dependency with yield may commit the handler's rows when it closes, so the guard stores the response only after that. But FastAPI
+normally runs the tasks before it closes such dependencies. If a task failed or the process crashed during one, the response would never
+be stored.
 """
 
 import asyncio

@@ -117,7 +117,7 @@ class Attempt:
     async def begin_stand_in(self, key: object) -> Response | None:
         """Begins an attempt while a test has replaced the guard with the stand-in.
 
-        Nothing is claimed, as for a request without a key. But claim.key is still set whenever the real guard would have a key.
+        Nothing is claimed. claim.key is the request's key. If the request has none, it is a random UUID, or "" on an optional route.
         """
         refusal = await self.begin_unguarded()
         self.claim.key = str(key or ("" if self._options.optional else uuid.uuid4()))
@@ -208,8 +208,8 @@ class Attempt:
     def _looks_successful(self, response: Response, result: str) -> bool:
         """Reports whether the response to an exception looks like a success.
 
-        Raising a redirect is a normal way to end a handler, so a 3xx status usually does not count. It counts if the route has a
-        transaction: the exception has rolled that back, so the redirect would report work that was not committed.
+        Without a transaction, only 2xx counts, because raising a redirect is a normal way to end a handler. With a transaction, 3xx
+        counts too: the exception has rolled the work back, so a redirect would report work that was not committed.
         """
         return result == "success" or (result == "by_status" and response.status < (400 if self.transaction else 300))
 
@@ -235,9 +235,9 @@ class Attempt:
             return None
         if ending is Ending.NEEDLESS:
             return await self._record(key, response, result, "none")
-        # The commit was not confirmed, so record the response separately. If the commit did succeed, either call below finds the key
-        # completed. If it failed, the first call releases the key, because all the work was rolled back. The second call is for a handler
-        # that may have written outside the transaction, and leaves the key in doubt.
+        # The commit was not confirmed, so record the response separately. If the commit did succeed, the key is already completed and
+        # stays so. If it failed, and the handler wrote only in the transaction, all work was rolled back and the key is released. If the
+        # handler may have written elsewhere, the key is left in doubt.
         if transaction.was_used() and not transaction.was_bypassed:
             return await self._record(key, response, result, "ended")
         return await self._record(key, _ERROR, "unknown", "none", ("completed",))

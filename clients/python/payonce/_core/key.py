@@ -30,8 +30,9 @@ _cancellations = threading.Semaphore(100)  # limits threads in an outage; a clai
 class Key:
     """Claims one key and ends that claim.
 
-    Normally the claim is a row that commits before the handler runs (claim_here, claim_apart). In two cases, the guard holds the key with
-    a lock instead: inside a test's transaction (lock_inside), and when the handler's transaction could not see a new row (lock_apart).
+    Normally the claim is a row that commits before the handler runs (claim_here, claim_apart). Inside a test's transaction, the guard
+    holds the key with a lock instead (lock_inside). It also uses a lock if the handler's transaction already has its snapshot, and so
+    would not see a new row (lock_apart).
     Each of these four methods tries once, and returns the outcome, status, headers and body.
     """
 
@@ -202,7 +203,7 @@ class Key:
             log.warning("the statement %r failed for an idempotency key: %s", name, error)
 
     def build_record(self, has_effects: bool) -> Call:
-        """Returns the SQL call to run before a commit that the handler makes itself. It detects a takeover, and blocks any new one."""
+        """Returns the SQL call to run before the handler's own commit. It checks that the key is still ours, and blocks takeovers."""
         if not self._ticket:
             return self._statements["record_commit" if has_effects else "hold_request"], (*self._name, self._fence)
         settings = (self._previous_hash, self._options.lease, self._options.ttl)

@@ -64,7 +64,7 @@ abstract class ClaimTest {
 
     abstract List<Layer> listLayers();
 
-    /** Sets up a handler at REPEATABLE READ, where what it reads depends on when its snapshot is taken. */
+    /** Runs the script at REPEATABLE READ. At that level, a snapshot taken too early makes it read stale rows. */
     void useAtRepeatableRead(Layer layer, Scripted.Script script) throws Exception {
         setDefault(REPEATABLE_READ);
         use(layer, script);

@@ -66,9 +66,10 @@ class ConnectionsTest {
     }
 
     /**
-     * The DataSource has already run a query at REPEATABLE READ, so the transaction's snapshot could not see a newly
-     * committed claim. Open-in-view holds the connection, so the guard cannot restart that transaction. Only in this
-     * case does the guard claim the key with a lock instead of a row.
+     * Tests the only case in which the guard claims the key with a lock instead of a row. The DataSource runs a query
+     * at REPEATABLE READ when it hands out a connection. That query takes the snapshot, so the transaction would not
+     * see a claim committed afterwards. The guard cannot restart the transaction either, because open-in-view holds the
+     * connection.
      */
     @Test
     void withAnOpenSnapshotInView() {

@@ -142,8 +142,8 @@ class Scripted {
     }
 
     /**
-     * Only one test may use this route. That test expects a warning about a late table lock, and the guard looks for
-     * such a lock only on a route's first success.
+     * Reserved for the test that expects the warning about a table locked after the snapshot. The guard checks for that
+     * only on a route's first successful request, so no other test may use this route.
      */
     @PostMapping("/locking")
     @Idempotent(transaction = true)

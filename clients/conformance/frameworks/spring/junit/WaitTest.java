@@ -52,8 +52,9 @@ class WaitTest {
     }
 
     /**
-     * With open-in-view, a waiting duplicate keeps its connection, so only one may wait on this pool of four. When the
-     * first request releases the key, the duplicate runs, and its change to an entity loaded before the wait is saved.
+     * With open-in-view, a waiting duplicate keeps its connection. Waiters may use a quarter of this pool of four, so
+     * one duplicate waits and the other gets 409. The waiter has loaded an entity before its wait. When the first
+     * request releases the key, the waiter runs, and its change to that entity must be saved.
      */
     @Test
     void keepsTheEntitiesOfAWaiterInView() {

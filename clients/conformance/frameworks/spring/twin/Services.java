@@ -30,8 +30,8 @@ class Services {
     }
 
     /**
-     * A copy of serialize. The guard warns about an isolation level only once for each method, and two patterns expect
-     * that warning.
+     * A copy of {@link #serialize}. Two patterns expect the guard's warning about an isolation level. The guard logs it
+     * once per method, so each pattern needs its own method.
      */
     @Transactional(isolation = Isolation.SERIALIZABLE)
     public void serializeToo(Runnable work) {

@@ -1,6 +1,7 @@
 'use strict'
-// Moves a Prisma client's calls into an interactive transaction. Intercepting the pool would be too late, because Prisma first batches
-// the calls of different requests together. The calls are therefore redirected in _request, which each of them goes through.
+// Moves a Prisma client's calls into an interactive transaction. Other data layers are intercepted at their pool. With Prisma that is too
+// late, because it may already have merged the calls of different requests into one query. So this file intercepts the client's method
+// _request, which every call goes through first.
 /** @import { Nested, Transaction } from '../../transaction' */
 /** @typedef {{ prisma: object, tx: unknown, descriptor: object, finish: (commit: boolean) => Promise<void> }} Held An open interactive transaction. */
 
@@ -22,8 +23,8 @@ const transactions = new WeakMap()
 /** @type {WeakMap<Transaction, Held>} */
 const holds = new WeakMap()
 /**
- * @type {WeakSet<object>} The $transaction calls whose callback got claim.tx as its argument. As in plain Prisma, only calls on that
- *   argument belong to such a transaction. Calls on the main client do not.
+ * @type {WeakSet<object>} The nested transactions whose callback got claim.tx as its `tx` argument. As in plain Prisma, a
+ *   call on `tx` belongs to the nested transaction, and a call on the main client inside the callback does not.
  */
 const exclusive = new WeakSet()
 
@@ -68,8 +69,8 @@ function intercept (base) {
       return outsideTransaction(() => transact.call(this, work, options))
     }
     const [nested, begun] = markCall(() => transaction.beginNested(findOwner(context.nested, this === transaction.tx), describeIsolation(options)))
-    // The callback gets claim.tx only if $transaction was called on the route's own client. Any other client is passed on as it is,
-    // because claim.tx lacks that client's extensions.
+    // If $transaction was called on the client that the route was given, the callback gets claim.tx. If it was called on another client,
+    // such as one from $extends, the callback gets that client, because claim.tx lacks its extensions.
     const tx = this === holds.get(transaction)?.prisma ? transaction.tx : this
     if (typeof work === 'function' && tx === transaction.tx) exclusive.add(nested)
     await begun

@@ -67,8 +67,9 @@ class PrismaSession {
   }
 
   /**
-   * Seals the transaction (see seal.js) if the SQL may end it or set a savepoint. It also seals before SET TRANSACTION: the seal takes
-   * the snapshot, after which PostgreSQL refuses to lower the isolation level.
+   * If the SQL may end the transaction or set a savepoint, this seals the transaction: any COMMIT then fails (see seal.js).
+   * It also seals before SET TRANSACTION, so that the handler cannot lower the isolation level. Sealing takes the snapshot, and after
+   * that PostgreSQL refuses to change the level.
    * @param {any} text
    */
   seal (text) {
@@ -77,8 +78,8 @@ class PrismaSession {
   }
 
   /**
-   * Commits or rolls back, and always returns null instead of the call's row. Prisma hides the warning that no standby has confirmed a
-   * commit, so the caller must confirm the commit with a second call.
+   * Commits or rolls back. It always returns null, which makes the caller confirm the commit with a second call. That is needed because
+   * Prisma hides PostgreSQL's warning that no standby has confirmed a commit.
    * @param {boolean} keep @param {Step} [call]
    */
   async end (keep, call) {

@@ -18,9 +18,9 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Hashes a job's arguments as JSON. A retry is compared with the stored hash, so the calculation must never change. This class writes the JSON itself
- * where it can, and uses the application's JSON library only for other types. The library's settings may change, and it may omit values that
- * distinguish two jobs.
+ * Hashes a job's arguments as JSON. A retry is compared with the stored hash, so the calculation must never change. The application's JSON library is
+ * risky here: its settings may change, and it may omit values that distinguish two jobs. This class therefore writes common types itself, and uses
+ * the library only for the others.
  */
 record Arguments(Json library) {
     byte[] hash(Object arguments) {

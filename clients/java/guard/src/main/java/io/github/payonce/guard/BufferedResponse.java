@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 
-/** A response that buffers its body until the guard has stored it. No method may commit the wrapped response. */
+/** A response that buffers its body until the guard has stored it. Until then, no method may send anything to the client. */
 final class BufferedResponse extends HttpServletResponseWrapper {
     private static final String LENGTH = "Content-Length";
     private static final String TYPE = "Content-Type";

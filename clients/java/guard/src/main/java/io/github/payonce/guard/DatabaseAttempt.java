@@ -16,11 +16,11 @@ import java.util.concurrent.locks.ReentrantLock;
 /**
  * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
  *
- * <p>Normally the claim is a committed row. The guard writes it on the connection of the route's transaction if no statement has run there yet.
- * Otherwise it uses its own pool, as it always does with the option recovers or durableClaim.
+ * <p>Normally the claim is a committed row. If no statement has run in the route's transaction yet, the guard writes the row on that connection.
+ * Otherwise it uses its own pool. With the option recovers or durableClaim, it always uses its own pool.
  *
- * <p>Without those options, there is one exception. If the transaction already has a snapshot and cannot be restarted, it would never see the new
- * row. The guard then uses a {@link KeyLock}.
+ * <p>Above READ COMMITTED, a transaction that has run a statement would never see the new row, so the guard restarts it. If it cannot be restarted,
+ * the guard claims the key with a {@link KeyLock} instead. With recovers or durableClaim this cannot happen, because the claim comes first.
  */
 final class DatabaseAttempt extends Attempt {
     /**
@@ -51,8 +51,8 @@ final class DatabaseAttempt extends Attempt {
 
     static {
         TIMERS.setRemoveOnCancelPolicy(true);
-        // An optimization: the executor wakes a thread whenever a new task becomes the earliest in its queue. This empty task is always due sooner
-        // than a typical lease extension, so a request can schedule its extension without waking a thread.
+        // An optimization. The executor wakes a thread whenever a new task is due before all others. This empty task is always due within 5 seconds,
+        // and a lease extension typically after 20. Scheduling an extension therefore wakes no thread.
         TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
     }
 

@@ -35,7 +35,8 @@ public final class GuardSql {
     }
 
     /**
-     * Installs the SQL and commits, unless the installed version is already new enough. An older instance can therefore still start after an upgrade.
+     * Installs the SQL and commits, unless the installed version is already new enough. The script refuses to replace a newer version, so skipping it
+     * lets an older instance of the application start after an upgrade.
      */
     public static void installIfOutdated(DataSource database, String schema) throws SQLException {
         try {

@@ -30,7 +30,8 @@ public final class GuardTesting {
     }
 
     /**
-     * For adapters to call while the stand-in is active. Evaluates the scope only to log any exception, which would fail the request in production.
+     * For adapters to call while the stand-in is active. Calls the scope function, and logs a warning if it throws, because in production that
+     * exception would fail the request.
      * Always returns "".
      */
     public static String checkScope(Supplier<String> scope) {

@@ -14,9 +14,11 @@ import java.util.stream.Stream;
 
 /**
  * Wraps the connection that a handler gets, so that the handler cannot commit. The guard "seals" the transaction with a statement that makes a later
- * COMMIT fail. Sealing also begins the transaction and takes its snapshot. Doing that before the handler starts is harmful in two cases: above READ
- * COMMITTED, and if idle_in_transaction_session_timeout is set. The guard then postpones the seal until the handler's first statement that would take
- * the snapshot anyway.
+ * COMMIT fail. Sealing also begins the transaction and takes its snapshot.
+ *
+ * <p>The guard normally seals before the handler starts, but that is harmful in two cases. Above READ COMMITTED, the snapshot would be taken too
+ * early. With idle_in_transaction_session_timeout, the transaction could time out while the handler calls a provider. In both cases the guard seals
+ * just before the handler's first statement other than LOCK, SET or SHOW.
  */
 final class HandlerConnection {
     /** Reads the transaction's settings with SHOW, which does not take a snapshot. */
@@ -25,8 +27,8 @@ final class HandlerConnection {
         "(?is)(?:\\s|/\\*.*?\\*/|--[^\\n]*)*+(?:lock|set|show)\\b(?!.*\\b(?:commit|end|rollback|abort|savepoint)\\b)");
     private static final Pattern SET_ISOLATION = Pattern.compile("(?is)\\s*set\\s+transaction\\s.*\\bisolation\\b");
     /**
-     * With these methods, the handler could commit without the proxy seeing it, or set a savepoint whose rollback would remove a later seal. The
-     * transaction is therefore sealed before they run.
+     * Before these methods run, the guard must seal the transaction, which makes any COMMIT fail. The first three let the handler commit without the
+     * proxy seeing it. After setSavepoint, a rollback to the savepoint would remove a seal that was placed later.
      */
     private static final Set<String> NEED_SEAL = Set.of("unwrap", "getConnection", "setAutoCommit", "setSavepoint");
     /** The interfaces that a proxy must implement, because a handler may cast a connection or a statement to an interface of its driver. */
@@ -57,8 +59,9 @@ final class HandlerConnection {
     }
 
     /**
-     * Seals the transaction, or returns true if the seal must be postponed. wasIdle means that only the guard has used the transaction so far.
-     * isSealed means that the guard has already sent the seal.
+     * Seals the transaction, so that the handler cannot commit, and returns false. If the seal must wait for the handler's first statement, it
+     * returns true instead. wasIdle means that only the guard has used the transaction so far. isSealed means that the guard has already sent the
+     * seal.
      */
     boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {
         boolean isWatched = attempt.transaction.lend(proxy);

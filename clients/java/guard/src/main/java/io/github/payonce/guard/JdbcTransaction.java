@@ -55,8 +55,8 @@ final class JdbcTransaction implements Transaction {
     }
 
     /**
-     * Returns false if auto-commit was already off when the pool supplied the connection. Such a connection may come from a test's DataSource that
-     * intercepts commit(), and a COMMIT statement would bypass the interception.
+     * A test's DataSource may intercept commit() to roll everything back later, and a COMMIT statement would bypass that. Such a DataSource hands out
+     * connections with auto-commit off, so this method returns false for those.
      */
     @Override
     public boolean allowsCommitStatement() {

@@ -31,8 +31,8 @@ final class PgDriver {
 
     /**
      * Tells the driver to use a server-side prepared statement from the first execution, but only on a direct connection. A connection pooler may run
-     * the next execution on another backend. The check for a pooler is a query, which takes the transaction's snapshot, so it runs only if mayQuery
-     * is true.
+     * the next execution on another backend. Detecting a pooler needs one query per connection, and a query takes the transaction's snapshot. If
+     * mayQuery is false, an unchecked connection is therefore treated as pooled.
      */
     static void prepareIfDirect(Connection db, Statement statement, boolean mayQuery) throws SQLException {
         requireDriver();

@@ -53,7 +53,7 @@ final class Pools {
             if (e instanceof InterruptedException) {
                 Thread.currentThread().interrupt();
             }
-            // cancel fails if the connection arrived right at the deadline. Return that connection after all, because nobody else would close it.
+            // If the connection arrived right at the deadline, cancel returns false. The caller then gets the connection, which would otherwise leak.
             if (result.cancel(false) || result.isCompletedExceptionally()) {
                 worker.cancel(true);
                 throw new SQLException("got no database connection in time", e);

@@ -31,8 +31,8 @@ final class OpenApiCustomizer implements GlobalOperationCustomizer, GlobalOpenAp
     private static final String KEY = "Idempotency-Key";
     private static final String PROBLEM_TYPE = "application/problem+json";
     /**
-     * An extension that temporarily flags guarded operations. The guard changes their responses in a second pass, because a response may refer to the
-     * document's components, which do not exist in the first pass.
+     * The OpenAPI extension field that flags a guarded operation until the whole document is built. The guard can change the operation's responses
+     * only then, because a response may refer to the document's components.
      */
     private static final String MARK = "x-payonce-guarded";
 

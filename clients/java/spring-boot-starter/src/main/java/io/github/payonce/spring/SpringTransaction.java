@@ -104,8 +104,10 @@ class SpringTransaction implements Transaction {
     /**
      * Runs the query in a short Spring transaction, because only the transaction manager can get the connection of Hibernate's current tenant.
      *
-     * <p>With open-in-view, that transaction is read-only, because ending it must not affect the request's entities: a rollback would detach them,
-     * and a normal commit would flush them. Without open-in-view it is a normal transaction, because a read-only one might be routed to a replica.
+     * <p>With open-in-view, the short transaction is read-only, so that ending it leaves the request's entities alone. A rollback would detach them,
+     * and a normal commit would flush them.
+     *
+     * <p>Without open-in-view it is not read-only, because the application might route a read-only transaction to a replica.
      */
     @Override
     public String inspect(Inspection query) throws SQLException {
@@ -132,8 +134,8 @@ class SpringTransaction implements Transaction {
     }
 
     /**
-     * Returns false with JPA and open-in-view. There, the rollback for a restart would detach the request's entities, and the session would keep its
-     * connection anyway.
+     * Returns false if the request uses JPA with open-in-view. A restart begins with a rollback, which would detach the request's entities. The
+     * session would also keep its old connection.
      */
     @Override
     public boolean canBeginAgain() {
@@ -320,7 +322,7 @@ class SpringTransaction implements Transaction {
     }
 
     private final class Listener implements TransactionSynchronization {
-        /** Runs this listener before all others. If {@link #suspend} throws, no other listener has released its resources yet. */
+        /** Runs this listener before all others. That way, if {@link #suspend} throws, the other listeners still have their resources. */
         @Override
         public int getOrder() {
             return Ordered.HIGHEST_PRECEDENCE;

@@ -41,8 +41,8 @@ final class UnpooledDataSource extends AbstractDataSource {
 
     @Override
     public void setLoginTimeout(int seconds) {
-        // Do nothing. The application's pool has already set the login timeout. With a JDBC URL, setting it again would change it for the whole
-        // process.
+        // Do nothing. The application's pool has already set the login timeout. If that pool uses a JDBC URL, the timeout is a setting of
+        // DriverManager, so changing it would affect the whole process.
     }
 
     private static DataSource findSource(HikariDataSource pool, String username, String password) {

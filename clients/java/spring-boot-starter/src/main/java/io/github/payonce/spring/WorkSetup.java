@@ -45,8 +45,9 @@ final class WorkSetup {
      *
      * <p>In a test that runs in a transaction, the claim must come before the call's savepoint, so that it survives a rollback to that savepoint.
      *
-     * <p>With open-in-view, a refused claim inside the transaction would cause a rollback, which detaches the request's entities. That matters only
-     * if the caller keeps running after a refusal. {@code goesOn} is true for such callers: a duplicate that waits, or the caller of a job.
+     * <p>With open-in-view, the guard would have to roll the transaction back if it does not get the key, and a rollback detaches the request's
+     * entities. That matters only to a caller that uses them afterwards: a duplicate that waits, or the caller of a job. Such callers pass true for
+     * {@code goesOn}.
      */
     boolean needsDurableClaim(boolean goesOn) {
         return isInTest() || hasTransaction() && goesOn && SpringTransaction.hasSession();
