@@ -85,9 +85,10 @@ func dropLookalikes(header http.Header) {
 	}
 }
 
-// forwardKey passes the idempotency key to the upstream, even if the Connection header lists it as hop-by-hop. It
-// writes the header's name in lower case, which makes no difference to the upstream. With the exact spelling
-// Idempotency-Key or X-Idempotency-Key, net/http would resend the request by itself when a connection breaks.
+// forwardKey passes the idempotency key to the upstream, even if the Connection header lists it as hop-by-hop.
+//
+// When a connection breaks, net/http resends a request that has a header spelled exactly Idempotency-Key or
+// X-Idempotency-Key. To prevent that, forwardKey writes the name in lower case. The upstream ignores the case.
 func forwardKey(in, out http.Header) {
 	for _, name := range []string{keyHeader, "X-Idempotency-Key"} {
 		out.Del(name)

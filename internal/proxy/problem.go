@@ -19,8 +19,8 @@ var (
 	outcomeUnknownTimeout = httpserver.NewKind(codeOutcomeUnknown, http.StatusGatewayTimeout, titleOutcomeUnknown, httpserver.RetrySameKey)
 	outcomeUnknown        = httpserver.NewKind(codeOutcomeUnknown, http.StatusConflict, titleOutcomeUnknown, httpserver.RetrySameKey)
 	answerNotStored       = httpserver.NewKind("answer_not_stored", http.StatusConflict, "The work was done; its answer was too large to be stored", httpserver.RetryNever)
-	// This problem must not advise a new key: a client that retried with one
-	// automatically would repeat the work of the first request.
+	// keyReused means that the key was already used for a different request. The proxy advises against any retry. If
+	// it advised a new key, a client might retry automatically and repeat the work of the first request.
 	keyReused = httpserver.KeyReused.WithRetry(httpserver.RetryNever)
 )
 

@@ -481,8 +481,8 @@ type forgetful struct {
 	net.Conn
 	made atomic.Bool
 	lose *atomic.Int64
-	// A response is lost only if its call contains target. Otherwise a background call could use up the count in
-	// lose before the call under test does.
+	// Only a call that contains the text target loses its response. Otherwise an unrelated background call could use
+	// up lose, the number of responses that are still to be lost.
 	target string
 	hit    atomic.Bool
 }

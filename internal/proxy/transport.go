@@ -129,9 +129,11 @@ func (s *sentWatch) watch(ctx context.Context) context.Context {
 	}})
 }
 
-// isUnsent reports whether it is certain that no byte of the request was written. ended is true if the transport
-// failed by itself, so that it will write no more. ended is false if the request was cancelled. The transport may
-// then still be writing, so the request counts as sent if it ever got a connection.
+// isUnsent reports whether it is certain that no byte of the request was written.
+//
+// Pass true for ended if the transport returned an error by itself, which means that it has stopped writing. Pass
+// false if the request was cancelled. The transport may still be writing a cancelled request, so that request counts
+// as sent if it ever got a connection.
 func (s *sentWatch) isUnsent(ended bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -85,8 +85,8 @@ func (g *alipayGateway) message(t *trade, e event) (message, error) {
 	}, nil
 }
 
-// orCreated returns moment, or the trade's creation time if moment is zero. POST
-// /notify can request a webhook for an event that has not happened yet.
+// orCreated returns moment, or the trade's creation time if moment is zero. An event has no time if it has not
+// happened, but a test can still request its webhook through POST /notify.
 func orCreated(t *trade, moment time.Time) time.Time {
 	if moment.IsZero() {
 		return t.createdAt

@@ -69,8 +69,8 @@ func (g *alipayGateway) pageOf(c alipayContent, form url.Values, page alipayPage
 	if refused != nil {
 		return "", refused
 	}
-	// The link's expiry is in real time. If the simulated clock has been advanced since the link was signed, the
-	// link expires that much earlier.
+	// The shop computed the link's expiry from the real clock. If a test has advanced the simulated clock by an hour
+	// since the link was signed, the link must expire an hour earlier in real time.
 	signedAt, _ := time.ParseInLocation(time.DateTime, form.Get("timestamp"), alipayZone)
 	ends, passed := c.ends(alipayLongest), g.passedSince(signedAt)
 	if clock.Now().Add(passed).After(ends) {

@@ -72,8 +72,7 @@ const (
 	// face-to-face payment, and after 15 days otherwise.
 	alipayFaceToFace = 3 * time.Hour
 	alipayLongest    = 15 * 24 * time.Hour
-	// alipayCancelTime is for how long after its creation a trade can be cancelled
-	// (opendocs.alipay.com/open/02ekfi).
+	// alipayCancelTime is the age up to which a trade can be cancelled (opendocs.alipay.com/open/02ekfi).
 	alipayCancelTime = 24 * time.Hour
 )
 
@@ -185,8 +184,8 @@ func (g *alipayGateway) precreate(c alipayContent, form url.Values) alipayNode {
 const AlipayCodeNoPassword = "29"
 
 // payCode debits the payment code that the buyer shows. It responds with status code 10003 if the buyer has yet to
-// enter a password, and otherwise with 10000 (success). Even then the debit can still be rolled back: only a
-// trade_status proves the payment (opendocs.alipay.com/open/00f7ns).
+// enter a password, and otherwise with 10000 (success). A debit can still be rolled back after the code 10000, so only
+// a trade_status proves the payment (opendocs.alipay.com/open/00f7ns).
 func (g *alipayGateway) payCode(c alipayContent, form url.Values) alipayNode {
 	switch {
 	case c.Scene != "bar_code" && c.Scene != "wave_code":

@@ -7,8 +7,9 @@ type answer struct {
 	status int
 	header http.Header
 	body   []byte
-	// isList is true for a page of a list. A list may contain the code of a payment that the shop is not looking
-	// for, which writeResponse must not always treat as delivered.
+	// isList is true for a page of a list. Normally a buyer can pay once the payment's QR code or link has reached the
+	// shop in a response. A list can contain codes that the shop never shows to a buyer, so writeResponse makes an
+	// exception for it.
 	isList bool
 }
 

@@ -116,7 +116,8 @@ func (s *Simulator) offerTo(buyer Buyer, t *trade) {
 	}
 }
 
-// after runs do under mu after a delay, unless the simulator has been closed by then. The caller holds mu.
+// after schedules the function do to run with mu held once the delay d has passed. It does not run if the simulator
+// has been closed by then. The caller holds mu.
 func (s *Simulator) after(d time.Duration, do func()) {
 	if s.stopped.Err() != nil {
 		return

@@ -38,8 +38,8 @@ func (s *Simulator) isUnseen(t *trade) bool {
 	return slices.ContainsFunc(s.unseen, func(u undeliveredCode) bool { return u.trade == t })
 }
 
-// isReplaced reports whether the same order has another trade at this provider whose code has reached the shop.
-// That trade must be payable or paid. The caller holds mu.
+// isReplaced reports whether the order of trade t has a trade that the buyer can use instead. That is a payable or
+// paid trade at the same provider, whose QR code or link has reached the shop. The caller holds mu.
 func (s *Simulator) isReplaced(t *trade) bool {
 	return slices.ContainsFunc(s.trades, func(other *trade) bool {
 		return other.provider == t.provider && other.outTradeNo == t.outTradeNo && !s.isUnseen(other) && (other.payable() || other.status == paid)

@@ -62,7 +62,8 @@ type Trade struct {
 	// RefundDeclined means that the injected fault "decline" rejected a refund of this
 	// trade.
 	RefundDeclined bool
-	// OpenRefunds are the references that EndWeChatRefund takes.
+	// OpenRefunds are the merchant references of the trade's WeChat Pay refunds that are still PROCESSING. Pass one to
+	// EndWeChatRefund to end that refund.
 	OpenRefunds []string
 	// Processing means that a Stripe payment waits for a bank.
 	Processing bool

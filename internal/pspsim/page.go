@@ -40,8 +40,8 @@ type page struct {
 
 type payment struct {
 	Provider, Amount, Subject, Order, Page, Back string
-	// Posts has the fields of the form that takes the buyer back to the shop. If it
-	// is empty, a link does that.
+	// Posts has the fields of the form that takes the buyer back to the shop. If it is empty, the page shows a link to
+	// the shop instead of a form.
 	Posts map[string]string
 	// State is unscanned, waiting, declined, paid or closed. Says describes the state
 	// in words for the buyer.

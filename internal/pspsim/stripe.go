@@ -95,8 +95,8 @@ func (p stripeParams) confirms() bool { return p.Get("confirm") == "true" }
 type stripeRequest struct {
 	stripeParams
 	pathID string
-	// refundEnd, if set, overrides the first and the final status that the test card gives its
-	// refunds.
+	// refundEnd is set by an injected fault. It gives the new refund its initial and final status, which otherwise
+	// depend on the test card.
 	refundEnd stripeRefundEnd
 }
 
@@ -244,9 +244,11 @@ func (a *stripeAPI) serve(endpoint stripeEndpoint) http.HandlerFunc {
 	}
 }
 
-// once executes a request, or replays the response that is stored for its idempotency key. Only POST requests use
-// the key. If a fault cuts the connection, the key stays in progress until the request is applied and execute calls
-// store.
+// once executes a request, or replays the response that is stored for its idempotency key. Only POST requests use the
+// key.
+//
+// An injected fault may cut the connection before the request is applied. The key then stays in progress until execute
+// has applied the request and passed the response to store.
 func (a *stripeAPI) once(r *http.Request, id string, execute func(store func(answer)) (answer, bool)) (answer, bool) {
 	key := r.Header.Get("Idempotency-Key")
 	if key == "" || r.Method != http.MethodPost {

@@ -130,8 +130,8 @@ func (a *stripeAPI) sendReceipt(i *stripeIntent) bool {
 	return true
 }
 
-// endNewestRefund gives a final status to the intent's newest refund that can still change to it. Even a successful
-// refund can fail within 30 days (docs.stripe.com/refunds#failed-refunds).
+// endNewestRefund moves one of the intent's refunds to the final status end.last. It picks the newest refund for which
+// that change is possible. A successful refund can still fail within 30 days (docs.stripe.com/refunds#failed-refunds).
 func (a *stripeAPI) endNewestRefund(i *stripeIntent, end stripeRefundEnd) bool {
 	for _, r := range slices.Backward(a.refunds) {
 		final := r.status == stripeSucceeded && clock.Now().Sub(r.at) > 30*24*time.Hour

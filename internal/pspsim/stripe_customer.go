@@ -25,8 +25,9 @@ func (a *stripeAPI) addCustomer(r stripeParams) string {
 // stripeToken is a ConfirmationToken.
 type stripeToken struct {
 	method string
-	// types says how the Stripe.js Elements that created the token listed their payment method types: it is
-	// "payment_method_types", "allowed_payment_method_types" or empty. The intent must list them in the same way.
+	// types names the parameter in which the shop's page gave Stripe.js its payment method types:
+	// "payment_method_types", "allowed_payment_method_types" or empty for neither. The intent that this token confirms
+	// must use the same parameter.
 	types string
 	// usage is the setupFutureUsage option of the Elements. The intent's setup_future_usage must be the same.
 	usage string

@@ -38,9 +38,9 @@ type stripeDispute struct {
 // stripeRespondTime is how long the merchant has to respond to a dispute (docs.stripe.com/disputes/responding).
 const stripeRespondTime = 7 * 24 * time.Hour
 
-// stripeDisputeSteps are the actions that move a dispute from one status to another. An empty status means that
-// there is no dispute yet. withdrawn is true if the merchant is without the money after the step. Two actions lead
-// to the status "prevented": dispute_prevented repays the buyer, and dispute_blocked does not.
+// stripeDisputeSteps are the actions that move a dispute from one status to another. An empty status means that there
+// is no dispute yet. withdrawn is true if, after the step, the disputed money is out of the merchant's balance. Two
+// actions lead to the status "prevented": dispute_prevented repays the buyer, and dispute_blocked does not.
 var stripeDisputeSteps = map[string]struct {
 	from      []string
 	to        string

@@ -71,8 +71,8 @@ func (k *stripeKeys) finish(key string, a answer) {
 	k.records[key].answer = &a
 }
 
-// finishOpen stores a response unless the key already has one. A stored 500 therefore
-// stays, even if the request completes later.
+// finishOpen stores a response unless the key already has one. For example, a request may get a 500 and still be
+// applied later. Its retries then keep getting the 500.
 func (k *stripeKeys) finishOpen(key string, a answer) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -68,8 +68,8 @@ func (i *stripeIntent) chargeID(attempt int) string {
 
 func (i *stripeIntent) units(minor int64) int64 { return stripeUnits(minor, i.currency) }
 
-// create creates an intent, and charges it if confirm is set. Otherwise the intent waits: for the buyer if forBuyer
-// is true, and else for the merchant's server.
+// create creates a PaymentIntent. If the request has confirm=true, it also charges the card. Otherwise the buyer or
+// the merchant's server has to confirm the intent later; see forBuyer.
 func (a *stripeAPI) create(r stripeRequest, declined bool) answer {
 	byBuyer := r.forBuyer() && !r.confirms()
 	if byBuyer && declined {

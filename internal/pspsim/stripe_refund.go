@@ -97,8 +97,8 @@ func (a *stripeAPI) makeRefund(i *stripeIntent, asked stripeParams, amount int64
 	return made
 }
 
-// stripeRefundTime is how long a refund takes to reach its final status, if it
-// does not do so immediately. Stripe takes days, and its sandbox takes minutes.
+// stripeRefundTime is how long a simulated refund takes to reach its final status, if it does not do so immediately.
+// The real Stripe takes days, and its sandbox takes minutes.
 const stripeRefundTime = 500 * time.Millisecond
 
 // endRefund moves a refund to its final status. The money of a failed refund

@@ -20,7 +20,8 @@ const (
 	twoctwopRefundStatus = "RS"
 )
 
-// twoctwopOps maps each kind of payment maintenance to the operation under which it is counted and gets its faults.
+// twoctwopOps maps each kind of payment maintenance request to an operation name. The simulator counts requests and
+// injects faults by that name.
 var twoctwopOps = map[string]string{
 	twoctwopInquiry: opQuery, twoctwopVoid: "void", twoctwopRefunding: opRefund, twoctwopRefundStatus: opQuery,
 }

@@ -13,8 +13,9 @@ import (
 // twoctwopInvoice holds the 2C2P-specific data of a trade.
 type twoctwopInvoice struct {
 	asked twoctwopClaims // the fields of its payment token request
-	// told is the response code of the buyer's last attempt, if that code says more than the trade's status does.
-	// left is the status in which that attempt left the trade. Once the status changes, told no longer applies.
+	// told is the response code of the buyer's last attempt to pay. It is set only if the trade's status alone does
+	// not imply that code. left is the trade's status after that attempt. told applies only while the trade still has
+	// that status.
 	told      twoctwopRefusal
 	left      tradeStatus
 	voided    bool
@@ -99,8 +100,8 @@ func (a *twoctwopAPI) payment(t *trade, reference string, told twoctwopRefusal) 
 		"respCode": told.code, "respDesc": told.description,
 	}
 	if a.invoices[t].converted {
-		// After a conversion, the fx fields have the order's amount, and amount is in the
-		// merchant's currency.
+		// If 2C2P has converted the currency, fxAmount and fxCurrencyCode give the order's original amount. The fields
+		// amount and currencyCode then give the converted amount, in the merchant's currency.
 		const rate = 24
 		own := "THB"
 		if t.currency == own {
@@ -144,8 +145,8 @@ var twoctwopEvents = map[string]twoctwopRefusal{
 	eventClosed:   {"0003", "Transaction is cancelled"},
 }
 
-// message builds a payment webhook (api-payment-response-backend). A declined attempt has a different tranRef than
-// the payment. Any 2xx response acknowledges the webhook.
+// message builds a payment webhook (api-payment-response-backend). Any 2xx response acknowledges it. The webhook of a
+// declined attempt has its own tranRef (2C2P's transaction ID), which differs from that of a later successful payment.
 func (a *twoctwopAPI) message(t *trade, e event) (message, error) {
 	if e.kind == eventRefundTold {
 		return a.refundMessage(t, e.refund)

@@ -37,8 +37,8 @@ var twoctwopActionAmount = regexp.MustCompile(`^[0-9]{1,10}\.[0-9]{2,3}$`)
 // twoctwopMaxNotifyURL is the length limit of a refund's notifyURL (api-parameters-2).
 const twoctwopMaxNotifyURL = 250
 
-// twoctwopRetryVersion is the first request version with an idempotencyID. The documentation
-// of earlier versions has no such field.
+// twoctwopRetryVersion is the first version of the payment maintenance API whose requests have an idempotencyID. The
+// documentation of earlier versions has no such field.
 const twoctwopRetryVersion = 4.3
 
 // maintained executes a payment maintenance request. The codes are those of

@@ -16,7 +16,7 @@ import (
 const (
 	// WeChatCodeNoPassword is debited without any action of the buyer.
 	WeChatCodeNoPassword = "10"
-	// WeChatCodePasswordError also asks for the password, but reports USERPAYING as an error code.
+	// WeChatCodePasswordError asks the buyer for a password. The response is an error with the code USERPAYING.
 	WeChatCodePasswordError = "12"
 	// WeChatCodeNoFunds is declined with NOTENOUGH.
 	WeChatCodeNoFunds = "14"

@@ -107,7 +107,7 @@ func (a *wechatAPI) checkRefundLimits(t *trade, amount int64) func() answer {
 	return nil
 }
 
-// acceptRefund creates a refund in the given status. If that is SUCCESS, the response still says PROCESSING, so the
+// acceptRefund creates a refund in the given status. The response reports a successful refund as PROCESSING, so the
 // merchant learns of the success only from a webhook or a query.
 func (a *wechatAPI) acceptRefund(t *trade, request wechatRefundRequest, status string) answer {
 	made := refund{

@@ -40,8 +40,9 @@ type signedFigures struct {
 	}
 }
 
-// restore recomputes the report as it was signed off, for the whole month or a part of it. For a part, the report
-// has no balances, because the amounts in transit were stored only for the end of the month.
+// restore recomputes the report as it was at the sign-off. The period may be the whole month or a part of it. Only a
+// whole month gets balances: they depend on the amounts in transit (see Transit), which the sign-off stored only for
+// the month's end.
 func (f *signedFigures) restore(provider, account string, period statements.Period) (*AccountReport, error) {
 	a := &AccountReport{Provider: provider, Account: account}
 	var days []Day

@@ -99,8 +99,8 @@ func TestWrongFile(t *testing.T) {
 	require.Empty(t, s.OpenCases())
 }
 
-// Charges from schema version 3 have no merchant reference of their own, because
-// they used their order's ID.
+// The release with schema version 3 stored no merchant reference for a charge, because it sent the order ID as the
+// reference. Such a charge must still match its statement line.
 func TestChargesWithoutNumber(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)

@@ -14,8 +14,8 @@ import (
 type Balance struct {
 	Currency                    string
 	Opening, Movements, Closing statements.Amount
-	// InTransit is a correction to Movements, for money that is booked in a different period than its
-	// transaction.
+	// InTransit corrects Movements for transactions whose money the provider booked in another period. An example is a
+	// refund that is accepted on 31 October and debited on 1 November.
 	InTransit statements.Amount
 	// Differences is the part of the balance's change that the listed discrepancies explain.
 	Differences statements.Amount
@@ -25,7 +25,7 @@ type Balance struct {
 	PreviousDay time.Time
 
 	firstDay time.Time
-	// openingGap means that a listed discrepancy already reports the gap between Previous and Opening.
+	// openingGap means that Opening differs from Previous, and that the report already lists this as a discrepancy.
 	openingGap bool
 }
 
@@ -59,8 +59,8 @@ type fundsRow struct {
 	Amount                                                             int64
 }
 
-// readFunds adds to each account's balances what explains them: the amounts in transit, the discrepancies and the
-// previous closing balance. It lists at most limit Transits for each account.
+// readFunds reads the remaining terms of each account's balance check: the amounts in transit, the discrepancies and
+// the previous closing balance. It lists at most limit Transits for each account.
 func (r *Report) readFunds(ctx context.Context, b *Books, limit int) error {
 	return forEach(ctx, b, func(row fundsRow) error { return r.account(row.Provider, row.Account).addFundsFact(row, limit) }, `
 SELECT fact, provider, account, currency, kind, number, trade_no, refund_no, day, amount

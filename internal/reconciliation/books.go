@@ -17,8 +17,8 @@ import (
 
 // Books reconciles the statements of one set of provider accounts.
 type Books struct {
-	// DB is a connection or a pool. Imports need a member of payonce_app; reports and
-	// Undo need the owner of the schema.
+	// DB is a connection or a pool. For imports, its database role must be a member of payonce_app. For reports and
+	// Undo, the role must own the schema.
 	DB interface {
 		Begin(ctx context.Context) (pgx.Tx, error)
 		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)

@@ -61,8 +61,8 @@ func TestDay(t *testing.T) {
 	for i, provider := range []string{"stripe", "2c2p", "stripe", "2c2p", "stripe", "2c2p"} {
 		planted = append(planted, s.Plant(provider, fmt.Sprintf("teadisputed%d", i), "disputed"))
 	}
-	// These open no lasting case: a payment that is booked a day later, and another
-	// program's payment.
+	// Add two payments at each provider that must leave no case open. The provider books the first one a day late. The
+	// second belongs to another program on the same account.
 	for provider := range currencies {
 		s.Pay(provider, "tealate", 700, noon, true)
 		require.NoError(t, s.Simulator.Differ(pspsim.Difference{Provider: provider, OutTradeNo: "tealate", Difference: "late"}))

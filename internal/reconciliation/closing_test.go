@@ -270,7 +270,7 @@ func TestReleasedFundsReportsAreMatchedLater(t *testing.T) {
 	db := pgtest.Empty(t)
 	require.NoError(t, upgrade.Releases[2].Restore(t.Context(), db.Conn(t)))
 	// The dump was taken before its last day had ended, so mark that day as complete. Also store a wrong opening
-	// balance, as the dump's release did when a file listed its newest line first.
+	// balance. The release that wrote the dump made that mistake with files that list their newest line first.
 	_, err := db.Conn(t).Exec(t.Context(), `
 UPDATE payments.statement_imports SET complete_days = ARRAY[first_day] WHERE provider = 'wechat' AND first_day = '2026-12-26';
 INSERT INTO payments.statements (provider, day, funds, imported_at) VALUES ('wechat', '2026-12-26', true, now()), ('wechat', '2026-12-26', false, now());

@@ -20,15 +20,15 @@ type Day struct {
 	Provider, Account, Currency string
 	// Disputes are chargebacks less their reversals.
 	Payments, Refunds, Disputes, Payout Sum
-	// Other sums the changes of the balance that are of none of the kinds above, such as transfers. Others is
-	// unrelated: it sums the payments and refunds that other programs made on the same provider account.
+	// Other sums the remaining changes of the balance, such as transfers.
+	// Others sums the payments and refunds that other programs made on the same provider account.
 	Other, Others Sum
 	// Coupons is the part of our payments, net of refunds, that the merchant funded through coupons.
 	Coupons int64
 	// Converted is the amount that currency conversion moved into or out of this currency.
 	Converted int64
-	// Fees is all that the provider kept: its fees, plus the Tax on them, minus the Withheld tax. It omits the fees
-	// of other programs' lines.
+	// Fees is the total that the provider kept for our lines. It includes Tax, the tax on the provider's fees, and is
+	// reduced by Withheld, the withholding tax. The fees of other programs' lines are left out.
 	Fees, Tax, Withheld statements.Amount
 	// OthersNet is the net change of the balance from other programs' lines, and Net is the change from all lines.
 	OthersNet, Net statements.Amount

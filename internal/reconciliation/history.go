@@ -50,7 +50,8 @@ SELECT import_id AS id, provider, account, report, to_char(first_day, 'YYYY-MM-D
 	return list, err
 }
 
-// Undo reverts an import. The lines that it overrode count again, and their cases are restored.
+// Undo reverts an import. If the import had overridden lines of an earlier one, those lines count again and their
+// cases are restored.
 func (b *Books) Undo(ctx context.Context, importID int64, actor string) error {
 	return b.write(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		var outcome string

@@ -61,9 +61,9 @@ type Imported struct {
 	Changed int64
 	// LastDay is the last day that the file's lines or its period cover.
 	LastDay time.Time
-	// Shift is not zero if the file was exported in a different time zone than the provider's, so that it lacks
-	// some hours of its declared period. Shift is positive if they are missing at the end, and negative if they are
-	// missing at the start. PartialDay is the day that stays incomplete as a result.
+	// A file that was exported in a different time zone than the provider's lacks some hours of its declared period.
+	// Shift is the length of that gap, or zero. It is positive for a gap at the end of the period, and negative for a
+	// gap at the start. PartialDay is the day with the gap, which stays incomplete.
 	Shift      time.Duration
 	PartialDay time.Time
 }
@@ -217,9 +217,9 @@ func endedDays(provider string, days []time.Time) []time.Time {
 	return slices.DeleteFunc(append([]time.Time{}, days...), func(day time.Time) bool { return !day.Before(current) })
 }
 
-// findOwnAccount picks our merchant account in a file that has the lines of several accounts. It returns the
-// configured account if the file has lines of it, and otherwise the account for which the file was made. For a file
-// of a single account it returns "".
+// findOwnAccount decides which merchant account is ours, in a file that has the lines of several accounts. That is the
+// account in the provider's configuration, if any line belongs to it. Otherwise it is the account that the file itself
+// names. For a file with a single account, findOwnAccount returns "".
 func (b *Books) findOwnAccount(ctx context.Context, file *statements.File) (string, error) {
 	if !file.Format.SharedFiles {
 		return "", nil

@@ -170,9 +170,11 @@ func isMirrored(e statements.Entry) bool {
 	return e.Format.Funds && (e.Kind == statements.Payment || e.Kind == statements.Refund || e.Kind == statements.Fee && e.Number != "")
 }
 
-// identify returns the key by which a line is recognized in other imports. The key is a hash of the provider's IDs,
-// followed by the number of earlier lines in the file with the same hash. For a line without an ID of its own, the
-// hash also covers the day and currency. repeated is true if a line's own ID has occurred in the file before.
+// identify returns the key by which the same line is recognized in another import. The key has two parts:
+//   - A hash of the line's provider IDs. If the line has no ID of its own, the hash includes its day and currency.
+//   - The number of earlier lines in this file with the same hash, which keeps identical lines apart.
+//
+// repeated is true if the line has an ID of its own, and an earlier line of the file had the same ID.
 func (w *lineWriter) identify(e statements.Entry) (key [16]byte, repeated bool) {
 	parts := []string{e.Format.Provider, w.books.Account, e.ID}
 	if !e.Format.UniqueIDs {

@@ -16,8 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// logAmounts are the amounts of a log row. Amount, Coupon and Unconfirmed are in the buyer's currency, and the others
-// are in the currency of the balance.
+// logAmounts are the amounts of a logRow. Amount, Coupon and Unconfirmed are in the currency that the buyer paid in.
+// Settled, Fee, Tax and Withheld are in the currency of the merchant's balance.
 type logAmounts struct {
 	Lines, Amount, Coupon, Settled int64
 	// Unconfirmed is the part of Amount that no statement has confirmed.
@@ -38,7 +38,8 @@ const (
 )
 
 // logRow is a row of the log, the export that lists each movement of a period. A row is one movement or a sum of
-// movements. Among the sums, only an adjustment has a Day.
+// movements. Most sums cover the whole period and have no Day. The exception is an adjustment, which shows how one day
+// of a signed-off month has changed.
 type logRow struct {
 	Type                                                   string
 	Day, At                                                time.Time

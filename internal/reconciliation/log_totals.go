@@ -54,8 +54,9 @@ type signedLog struct {
 	Signed, Present   []logSum
 }
 
-// listLogAdjustments returns the rows that show how signed-off months have changed. First come the totals as they
-// were signed off, for the period's days. Then comes the change on each day. Accounts without a change get no rows.
+// listLogAdjustments returns the rows that show how the period has changed since its months were signed off. The first
+// rows give the period's totals at the time of the sign-off. The remaining rows give the change on each day. Accounts
+// without a change get no rows.
 func (b *Books) listLogAdjustments(ctx context.Context, period statements.Period) ([]logRow, error) {
 	signed, changes := logTotals{}, logTotals{}
 	err := forEach(ctx, b, func(month signedLog) error {

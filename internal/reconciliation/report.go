@@ -28,7 +28,8 @@ type AccountReport struct {
 	// Totals has the sums of the period, one for each currency.
 	Totals []Day
 	// MissingDays are the days without a complete statement. MissingFundsDays are the days without a funds report,
-	// which lists the changes of the balance. They count only if the account has such a report for other days.
+	// which lists the changes of the balance. MissingFundsDays stays empty if the account has no funds report for any
+	// day.
 	MissingDays, MissingFundsDays []time.Time
 	Awaited                       []Awaited
 	Balances                      []Balance
@@ -56,8 +57,9 @@ type AccountReport struct {
 // Awaited sums the unmatched items of one kind that do not count as discrepancies yet, because their match may still
 // arrive.
 type Awaited struct {
-	// Kind is "payment" or "refund" for movements that are in no statement yet. It is "awaited" for statement lines
-	// whose attempt has no final result.
+	// Kind is one of:
+	//   - "payment" or "refund": payonce has recorded it, but no statement lists it yet.
+	//   - "awaited": a statement lists it, but payonce's attempt has no final result yet.
 	Kind, Currency string
 	Sum
 }

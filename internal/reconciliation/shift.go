@@ -51,9 +51,12 @@ func keepZoneOffset(offset time.Duration) time.Duration {
 	return offset
 }
 
-// findShift estimates how far the file's time range is shifted against the period from start to end. The result is
-// positive if the file begins and ends too early, and negative if it begins and ends too late. A shifted file lacks
-// some hours at one end of the period, so the result is zero if the file has a line in those hours.
+// findShift estimates by how much the file's time range differs from the declared period, which runs from start to
+// end. For example, a day's export may run from 16:00 on the previous day to 16:00. It is then 8 hours early, and the
+// result is +8 hours. A file that is late gives a negative result.
+//
+// An early file cannot have lines in the period's last hours, nor a late file in its first hours. If the file has such
+// a line, the result is zero.
 func (c *coverage) findShift(start, end time.Time) time.Duration {
 	early, late := c.offset, -c.offset
 	if before := start.Sub(c.first); before <= maxZoneOffset {

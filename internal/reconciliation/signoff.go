@@ -20,8 +20,8 @@ type SignOff struct {
 	Provider, Account, Actor, Reason string
 	SignedOff                        bool
 	At                               time.Time
-	// FiguresAt is when the month's figures were stored, or nil if they never were. It is later than At if the
-	// sign-off stored no figures and an upgrade added them.
+	// FiguresAt is when the month's figures were stored, or nil if they never were. Normally it equals At. Older
+	// releases stored no figures with a sign-off, and FiguresAt is then the time of the upgrade that added them.
 	FiguresAt *time.Time
 
 	signed *AccountReport
@@ -56,12 +56,11 @@ func (r *Report) readSignOffs(ctx context.Context, b *Books) error {
   FROM payments.statement_list_signoffs(p_month => $1::date, p_account => nullif($2::text, ''))`, r.Period.First, b.Account)
 }
 
-// SignOff locks a reconciled month against changes, and stores its figures. It applies to the given provider, or to
-// all providers if provider is empty, and returns those that it locked. If any of them is not reconciled, it locks
-// none.
+// SignOff locks a reconciled month against changes, and stores its figures. An empty provider means all providers. If
+// any of them is not reconciled, none is locked. It returns the names of the providers that it locked.
 //
-// If b.Account is empty, it covers only the accounts that the environment variables configure, whereas a report
-// then covers all accounts.
+// If b.Account is empty, SignOff covers only the provider accounts that the environment variables configure. This
+// differs from Report, where an empty b.Account means all accounts.
 func (b *Books) SignOff(ctx context.Context, provider string, month statements.Period, actor, note string) ([]string, error) {
 	return b.recordSignOff(ctx, month, SignOff{Provider: provider, Actor: actor, Reason: strings.TrimSpace(note), SignedOff: true})
 }

@@ -96,8 +96,8 @@ func TestMonthClosesToTheCent(t *testing.T) {
 			got = append(got, figuresOf(balance.Figures()))
 		}
 	}
-	// RunMonth's one sale a day adds up to 7,150.00 at each provider. Every provider except 2C2P also reports a
-	// daily payout of the net amount.
+	// RunMonth makes one regular sale a day at each provider. These sales account for 7,150.00 of each total below.
+	// Every provider except 2C2P also reports a daily payout of the net amount.
 	require.Equal(t, []string{
 		"2c2p THB payments=7330.00 refunds=-30.00 fees=235.36 tax=15.46 other_programs=9.00 other_programs_net=8.71 net=7073.35 difference=100.00",
 		"alipay CNY payments=7330.00 refunds=-80.00 coupons=10.00 fees=43.50 payout=-7205.45 other_programs=9.00 other_programs_net=8.95 difference=-50.00",

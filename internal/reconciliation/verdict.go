@@ -143,9 +143,9 @@ func (a *AccountReport) History(locale i18n.Locale) []string {
 	return history
 }
 
-// describeFigures returns a sentence about a sign-off's stored figures, and the values for its placeholders. The
-// values are nil if there is nothing to say, as when the sign-off is still in force and the report already shows
-// its figures.
+// describeFigures returns a sentence about the figures that were stored with a sign-off, and the values for its
+// placeholders. The values are nil if no sentence is needed. For example, the report already shows the figures of a
+// sign-off that is still in force.
 func (s SignOff) describeFigures(locale i18n.Locale, inForce bool) (i18n.Text, i18n.Facts) {
 	switch {
 	case s.SignedOff && s.FiguresAt == nil:

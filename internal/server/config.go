@@ -30,9 +30,9 @@ type Config struct {
 	StopWithin time.Duration
 	// Fees is the agreed fee schedule, in the syntax of --fees.
 	Fees string
-	// AllowUnlisted lets merchants that are not in the merchants file charge on Citus. That is normally refused:
-	// such merchants share provider accounts, and a distributed database cannot keep their references apart. No
-	// flag sets it. It exists so that the API's tests, which use unlisted merchants, also run on Citus.
+	// AllowUnlisted applies to Citus, where charges are normally refused for a merchant that is not in the merchants
+	// file. Such merchants share provider accounts, and a distributed database cannot keep their references unique.
+	// AllowUnlisted accepts those charges, so that the API's tests also run on Citus. No flag sets it.
 	AllowUnlisted bool
 	// Tracing is nil if tracing is off.
 	Tracing *tracing.Tracing

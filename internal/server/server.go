@@ -1,5 +1,5 @@
-// Package server assembles the payment server from one Config. The commands serve and dev, the simulation
-// and the tests all build it here, so the configuration that is tested is the one that ships.
+// Package server assembles the payment server from one Config. `payonce serve`, `payonce dev`, the simulation and the
+// tests all use this package, so the configuration that is tested is the one that ships.
 package server
 
 import (
@@ -111,8 +111,8 @@ func (s *Server) SetMerchants(set merchants.Set) {
 // Books returns the statement reconciliation of each provider account.
 func (s *Server) Books() []*reconciliation.Books { return *s.books.Load() }
 
-// OpenBooks returns the statement reconciliation of each account in set, sorted by name. prefix is the prefix of
-// merchant references in the provider accounts that all unlisted merchants share.
+// OpenBooks creates a reconciliation.Books for each merchant in set, sorted by name. The entry with the empty name
+// stands for all merchants that are not in the merchants file. Their merchant references start with prefix.
 func OpenBooks(pool *pgxpool.Pool, set merchants.Set, prefix string, fees reconciliation.Terms) []*reconciliation.Books {
 	var all []*reconciliation.Books
 	for _, name := range slices.Sorted(maps.Keys(set)) {
@@ -155,8 +155,7 @@ func (s *Server) Run(ctx context.Context, deliver bool) {
 }
 
 // recordPolicy stores the server's policy in the database, where the command-line tools read it. A failure is only
-// logged, and Run retries it. A server must be able to start even while commits are blocked by an unavailable
-// standby.
+// logged, and Run retries later. That lets a server start even while an unavailable standby blocks all commits.
 func (s *Server) recordPolicy(ctx context.Context) {
 	err := payments.RecordPolicy(ctx, s.pool, s.config.Policy)
 	if s.recorded = err == nil; err != nil && ctx.Err() == nil {

@@ -200,8 +200,8 @@ func (m decimalMarks) read(text string) (Amount, error) {
 	return Amount(value), nil
 }
 
-// scientific parses an amount such as 1.0000E+02. It fails if the mantissa has too few digits to give the
-// hundredths, because the spreadsheet may then have rounded the amount.
+// scientific parses an amount such as 1.0000E+02. It fails unless the digits give the amount to two decimal places.
+// For example, 1.23E+03 fails, because a spreadsheet may have rounded it from 1234.56.
 func (m decimalMarks) scientific(text string) (Amount, error) {
 	mantissa, exponent, _ := strings.Cut(strings.ToUpper(text), "E")
 	_, digits, _ := strings.Cut(mantissa, m.decimal)

@@ -32,9 +32,9 @@ type Entry struct {
 	Kind   Kind
 	// At is in the provider's time zone.
 	At time.Time
-	// A merchant can choose the time zone of some exports. ExportOffset is how far that zone is ahead of the
-	// provider's, if the line has both times. ZoneUnknown means that the line has only one time and does not name
-	// its zone, so At may be in the merchant's zone.
+	// For some exports, the merchant chooses the time zone. If the line gives its time in both zones, ExportOffset is
+	// how far the merchant's zone is ahead of the provider's. ZoneUnknown means that the line gives one time without a
+	// zone, so At may really be in the merchant's zone.
 	ExportOffset time.Duration
 	ZoneUnknown  bool
 	// CardCountry is the ISO 3166 code of the country that issued the card, if the line has it.

@@ -83,9 +83,9 @@ type Format struct {
 	// case, without spaces and units. A file has this format if it has a column for each Required field.
 	Columns  map[Field][]string
 	Required []Field
-	// FreeText names the columns whose text may contain a separator that the provider does not quote. Times names
-	// the columns that hold dates. The reader finds the end of such a text by checking that the dates and amounts
-	// after it fall into their columns.
+	// FreeText names the columns that may contain an unquoted separator, such as a product name with a comma. Times
+	// names the columns that hold dates. To find where a free text ends, the reader checks that the cells after it fit
+	// their date and amount columns.
 	FreeText, Times []string
 	// Positions is used instead of Columns for a file without column names. It gives each field's column, counted
 	// from 1. IsFirstRecord recognizes such a file by its first record.

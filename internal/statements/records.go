@@ -107,9 +107,9 @@ func (r *records) end() error {
 	return io.EOF
 }
 
-// cut splits a line at the separators. In a WeChat Pay line every cell starts with a backtick, so a separator that
-// is not followed by a backtick is part of a product name. In the last cell, such a separator starts a note that
-// somebody added, which is dropped.
+// cut splits a line into cells. In a WeChat Pay line, every cell starts with a backtick. A separator without a
+// following backtick is therefore part of a product name, and does not split the cell. The exception is the last cell:
+// there, the text after such a separator is a note that somebody added, and is dropped.
 func (r *records) cut(text string) []string {
 	if !strings.HasPrefix(text, "`") {
 		return strings.Split(text, r.separator)

@@ -87,8 +87,8 @@ func (r Row) isTruncated() bool {
 }
 
 // joinFreeText repairs a row that has too many cells, because a free-text column contains unquoted separators. It
-// joins surplus cells back into that column. It picks how many by trying each count, and keeps the one that puts
-// the most dates and amounts into their own columns.
+// tries joining none, one, two or more of the following cells back into that column. It keeps the version in which the
+// most dates and amounts land in their own columns.
 func (l *layout) joinFreeText(cells []string) []string {
 	for at, name := range l.names {
 		surplus := len(cells) - len(l.names)

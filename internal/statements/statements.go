@@ -24,7 +24,7 @@ type Statement struct {
 	// Period is the range of days that the file states, if any.
 	Period  Period
 	Entries int
-	// Checked counts the file's own totals, all of which agree with its lines.
+	// Checked is how many of the totals that the file states were compared with its lines. All of them matched.
 	Checked int
 	// Verified means that those totals cover every entry.
 	Verified bool

@@ -18,16 +18,16 @@ type Tally struct {
 	counts  map[string]int
 	sums    map[string]Amount
 	checked int
-	// expected are totals that the file states before their entries, so they are checked later. expectedLine is the
-	// line that states them.
+	// expected holds totals that the file states ahead of the entries that they sum. They are checked once those
+	// entries have been read. expectedLine is the line that states the totals.
 	expected     []Total
 	expectedLine int
 	// titles are the column names of the totals in the next row.
 	titles []string
 }
 
-// Total is a total that a file states. Value is the sum of the entries with this Name or, if Count is set, their
-// number.
+// Total is a total that a file states. Name selects the sum in the Tally to compare it with. Value is an amount of
+// money or, if Count is set, a number of entries.
 type Total struct {
 	Name  string
 	Count bool

@@ -58,7 +58,8 @@ func readWorkbook(archive *zip.Reader, limits *budget) ([]part, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Look the main part up by its path, because some writers give it only the default content type.
+	// The loop above finds workbook.xml by its content type. Some programs do not declare that type, so also look the
+	// file up by its path.
 	if main := members["xl/workbook.xml"]; main != nil {
 		if err := checkDateSystem(main); err != nil {
 			return nil, err

@@ -41,7 +41,8 @@ func (d *document) ReadByte() (byte, error) {
 	return d.input.ReadByte()
 }
 
-// next returns io.EOF after the last token. RawToken keeps no stack, so nesting costs no memory.
+// next returns the next XML token, or io.EOF after the last one. It uses RawToken, which does not track the open
+// elements, so a deeply nested file takes no extra memory.
 func (d *document) next() (xml.Token, error) {
 	d.tokenSize = 0
 	token, err := d.decoder.RawToken()

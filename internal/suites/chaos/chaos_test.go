@@ -64,7 +64,7 @@ func TestSynchronousFailover(t *testing.T) {
 }
 
 // A failover to an asynchronous standby loses the last commits. Every invariant must still hold for the orders that
-// lost none. No order may stay paid twice without a case, or be refunded too much.
+// the loss did not affect. Even an affected order must not be refunded too much, or stay paid twice without a case.
 func TestAsynchronousFailover(t *testing.T) {
 	report := run(t, chaos.Options{Seed: 3, Duration: 10 * time.Second, Failover: chaos.Asynchronous})
 	require.Empty(t, report.Broken())

@@ -153,8 +153,8 @@ func (m *monkey) notifyAgain(ctx context.Context) {
 	if len(newest) == 0 {
 		return
 	}
-	// Use only trades that moved money. The order's first reference may belong to a payment page that nobody paid,
-	// which no provider would report as paid.
+	// An order can have several trades, such as an abandoned payment page and the payment that followed it. Pick one
+	// that moved money, because no real provider would report the abandoned one as paid.
 	bought := newest[number%len(newest)]
 	for _, t := range m.Simulator.Trades() {
 		if t.Provider == bought.provider && orderOf(t.OutTradeNo) == bought.orderID && len(t.Entries) > 0 {

@@ -31,8 +31,9 @@ var makeDueSQL = []string{
 	testenv.UpdateUnlockedSQL("payments.outbox", "due_at = now()", "due_at > now() AND delivered_at IS NULL AND withdrawn_at IS NULL"),
 }
 
-// endWindowsSQL ends the in-flight window of an attempt in doubt after 20 seconds, by backdating the attempt. A real
-// window lasts up to a day. 20 seconds is still several times the longest provider delay in a run.
+// endWindowsSQL shortens the in-flight window to 20 seconds, by backdating each attempt in doubt that was sent longer
+// ago. A real window lasts up to a day. 20 seconds is safe, because it is several times the longest provider delay in
+// a run.
 var endWindowsSQL = testenv.UpdateUnlockedSQL("payments.movements", "sent_at = sent_at - interval '25 hours'",
 	"status = 'in_doubt' AND sent_at BETWEEN now() - interval '1 hour' AND now() - interval '20 seconds'")
 

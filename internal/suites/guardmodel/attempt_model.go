@@ -20,7 +20,8 @@ type route struct {
 	recovers, transactional bool
 }
 
-// attemptState is a key's state, plus two facts that matter only to the request functions, such as open_request.
+// attemptState extends a key's state with hasEffects and locked. These two matter only to the SQL functions that
+// handle a whole request, such as open_request.
 type attemptState struct {
 	state
 

@@ -45,8 +45,9 @@ type attemptCase struct {
 	ending *ending
 }
 
-// listAttemptCases returns the cases to check. Each route claims the key from every initial state, with every request.
-// From three of those states, a successful claim is also followed by every ending.
+// listAttemptCases returns the cases to check. Most check only the claim, for every combination of route, initial
+// state and request. The others also try every way to end the attempt. They start from a key that is absent, in doubt,
+// or completed and expired.
 func listAttemptCases() (cases []attemptCase) {
 	states := initialStates()
 	for _, r := range []route{
@@ -129,8 +130,8 @@ func (c attemptCase) check(ctx context.Context, owner, app, other *pgx.Conn) err
 	return err
 }
 
-// install stores the state's row. If s.locked is set, the connection `other` also locks the key for request 1. It uses
-// a different lease length than the attempt under test.
+// install stores the state's row. If s.locked is set, the connection `other` also locks the key for request 1. That
+// lock has a different lease length than the attempt under test.
 func (s attemptState) install(ctx context.Context, owner, other *pgx.Conn) error {
 	if s.locked {
 		request := requestOf(0, 1)

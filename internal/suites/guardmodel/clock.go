@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// steppedClock installs a fake clock that a test can set. Otherwise the clock advances only by one microsecond per
+// steppedClock installs a fake clock that a test can set. By itself, the clock advances only by one microsecond per
 // reading. A test can therefore make a lease end at the exact moment when a claim reads the clock. The functions under
 // test differ from the real ones only in their clock and their lock timeout (see cloneStepped).
 const steppedClock = `

@@ -129,7 +129,8 @@ func (h *history) run(ctx context.Context, by client, size historySize, random *
 	return nil
 }
 
-// draw picks a random call. The passing of time is simulated by moving the timestamps in the key's row.
+// draw picks a random call. Two of the possible calls, endLease and expireKey, simulate the passing of time by
+// backdating the key's row.
 func (h *history) draw(random *rand.Rand, key int) call {
 	verbs := []verb{
 		claim, claim, claim, claim, claim, complete, complete, release, extend, abandon,

@@ -331,8 +331,8 @@ func (s *schedule) record(client int, started int64, done transaction, answers [
 
 // judge reads the key's final row, and checks that the model allows the whole history.
 func (s *schedule) judge(ctx context.Context) error {
-	// Compare the row's timestamps with a time one second into the current hour. The stepped clock advances only by
-	// microseconds, so all its readings were earlier.
+	// Read the row as of one second past the current hour. That is later than every reading of the fake clock so far,
+	// because a reading advances it by only a microsecond.
 	now := epoch.Add(time.Duration(s.hour)*time.Hour + time.Second)
 	left, err := readRow(ctx, s.observer, 0, &now)
 	if err != nil {
@@ -358,9 +358,9 @@ func (s *schedule) observe(ctx context.Context, sql string, arguments ...any) er
 
 func (s *schedule) note(i int, what string) { fmt.Fprintf(&s.log, "  session %d: %s\n", i, what) }
 
-// chooser enumerates a tree of choices depth first, with one path per run. The tree can differ between runs, because
-// two sessions that are unblocked together may continue in either order. So pick may be offered fewer choices than at
-// the same point of the previous run.
+// chooser enumerates all sequences of choices depth first, one sequence per run. Runs are not fully repeatable: two
+// sessions that are unblocked together may continue in either order. After the same earlier choices, pick may
+// therefore have fewer options than it had in the previous run.
 type chooser struct {
 	path  []choice
 	depth int

@@ -73,11 +73,15 @@ func TestOldSnapshot(t *testing.T) {
 	}
 }
 
-// TestSerializableReads documents a serialization failure that the guard cannot avoid. A replay, conflict, mismatch or
-// takeover reads the key through the index, and SERIALIZABLE records that read for the whole index page. The read
-// alone causes no failure. But the same transaction may also write to the index, through a takeover or a claim of
-// another key. It can then be the middle one in a chain of three dependent transactions, and one of the three must
-// retry.
+// TestSerializableReads documents a serialization failure that the guard cannot avoid under SERIALIZABLE.
+//
+// A replay, conflict, mismatch or takeover reads the key through the index, and PostgreSQL records that as a read of
+// the whole index page. This alone causes no failure. A failure needs three transactions on one index page:
+//   - A reads the page.
+//   - B reads the page and also writes to it, through a takeover or a claim of another key.
+//   - C writes to the page.
+//
+// One of the three must then retry. The test calls them reader, middle and writer.
 func TestSerializableReads(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -98,8 +102,9 @@ func TestSerializableReads(t *testing.T) {
 			d := newDesk(t, newTarget(t))
 			_, err := d.owner.Exec(t.Context(), `ALTER TABLE guard.idempotency_keys SET (fillfactor = 100)`)
 			require.NoError(t, err)
-			// Insert the claim with its lease already ended. Ending the lease with an update would leave a dead row
-			// version, whose space the takeover could reuse.
+			// The takeover must move the row to another page, so that it writes to the index. So insert the claim with
+			// its lease already ended. Ending the lease with an update would leave a dead row version, whose space the
+			// takeover could reuse.
 			_, err = d.owner.Exec(t.Context(), `INSERT INTO guard.idempotency_keys
 				(scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
 				VALUES ($1, 'dead', $2, $3, 1, now(), now(), now(), now() + interval '1 hour')`,

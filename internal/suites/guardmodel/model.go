@@ -43,8 +43,9 @@ type call struct {
 	fence    int64
 	response int
 	hour     int
-	// since is the hour at which the call began. A lease starts when the call reads the clock, not when its
-	// transaction ends. The call may read the clock in this hour, or later if it has to wait for a lock.
+	// since is the hour at which the call began. The model needs it because a lease starts when the call reads the
+	// clock, which can be hours before its transaction ends. The call reads the clock in this hour, or later if it has
+	// to wait for a lock.
 	since int
 }
 
@@ -202,9 +203,10 @@ func stepPurge(s state, a answer) []state {
 	return next
 }
 
-// atEachReading returns the possible next states of a call that reads the clock. The call may have read the current
-// hour or the hour at which it began, so change is applied once for each. If explained is false, the call's answer
-// violates the contract, and there is no next state.
+// atEachReading returns the possible next states after a call that reads the clock. The model does not know whether
+// the call read it in the current hour or in the hour when the call began, so it returns a state for each. change
+// computes that state. The caller passes false for explained if the call's answer violates the contract. There is then
+// no next state.
 func (c call) atEachReading(s state, explained bool, change func(next *state, now int)) []state {
 	if !explained {
 		return nil

@@ -57,8 +57,8 @@ func (o *overlap) close(ctx context.Context) {
 	}
 }
 
-// ownKeyPrograms returns the programs to run: a claim followed by its completion, and then each writing call alone. All
-// programs but the first two need a key that is already claimed.
+// ownKeyPrograms returns the sequences of calls that a session can run. The first claims a key and completes it. Each
+// of the others is a single call that writes. Those that do not begin with a claim need a key that is already claimed.
 func ownKeyPrograms() [][]verb {
 	return [][]verb{{claim, complete}, {claim}, {complete}, {release}, {extend}, {abandon}}
 }

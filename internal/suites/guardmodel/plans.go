@@ -49,8 +49,10 @@ func basicPrograms() []program {
 	}
 }
 
-// longPrograms returns claims that are followed by a second call: a completion in a separate transaction, or a
-// completion or a release in the same transaction.
+// longPrograms returns the programs with two calls:
+//   - a claim, and its completion in a second transaction
+//   - a claim and its completion in one transaction
+//   - a claim and its release in one transaction
 func longPrograms() []program {
 	return []program{
 		{{{do: claim, request: 1}}, {{do: complete, fence: ownFence, response: 12}}},

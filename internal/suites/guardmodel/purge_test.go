@@ -199,9 +199,9 @@ func TestPurgeCommitsBatches(t *testing.T) {
 	require.Equal(t, "2D000", guard.SQLState(err), "%v", err)
 }
 
-// TestPurgeDoesNotRestForWhatItWaited checks the pause that a purge makes after each batch. Time that the batch spent
-// waiting, for a table lock or while the machine slept, must not lengthen that pause. A long pause is harmful, because
-// no dead row in the database can be vacuumed during it.
+// After each batch, a purge pauses in proportion to the time that the batch took. That time can be long if the batch
+// waited for a table lock or the machine slept, so the pause must have a limit. A long pause is harmful, because no
+// dead row in the database can be vacuumed during it.
 func TestPurgeDoesNotRestForWhatItWaited(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))

@@ -60,8 +60,8 @@ type requestDB struct {
 
 // QueryRowInSet implements guard.SetQuerier.
 func (r requestDB) QueryRowInSet(ctx context.Context, set *postgres.SetStatement, sql string, args ...any) pgx.Row {
-	// Always tell the SQL function that it runs inside a transaction. Otherwise a late completion would claim the key
-	// again, under a fencing token that the model never sees.
+	// Outside a transaction, close_request may claim a key again if its completion comes too late. The model would
+	// never see the new fencing token. So always tell the SQL function that it runs inside a transaction.
 	sql = strings.Replace(sql, "'none'", "'open'", 1)
 	if r.via == viaRequest {
 		return r.QueryRow(ctx, sql, args...)

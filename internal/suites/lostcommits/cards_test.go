@@ -170,8 +170,9 @@ func TestLostConfirmInFlightIsBarred(t *testing.T) {
 	}
 }
 
-// The test makes a charge in doubt look an hour old. Its row would look like that if the charge had been resent
-// recently and the record of that resend had been lost. The resent request could still debit the card.
+// A charge in doubt was last sent an hour ago, according to its row. But a more recent resend may be among the lost
+// commits, and could still debit the card. So the order must refuse another charge until the first charge's
+// PaymentIntent is cancelled.
 func TestUnresolvedChargeHoldsItsOrderUntilItsIntentIsCancelled(t *testing.T) {
 	t.Parallel()
 	w, _ := newLaggingWorld(t)

@@ -63,7 +63,8 @@ func TestHarmlessCrashCostsNothing(t *testing.T) {
 	for _, w := range worlds {
 		w.await("(payments.get_recovery()).awaited IS NULL")
 	}
-	// The orders are paid with Alipay, so WeChat Pay gets queries only from recovery's lookups.
+	// Count recovery's lookups by the queries to WeChat Pay. Nothing else queries it, because the orders are paid with
+	// Alipay.
 	countLookups := func(w *world) int { return w.simulator.Requests()["wechat/query"] }
 	t.Logf("decided %s after the restart, with %d look-up calls", time.Since(returned), countLookups(worlds[0])+countLookups(worlds[1]))
 	stop()
@@ -155,8 +156,9 @@ func TestHarmlessCrashKeepsAnOpenWindow(t *testing.T) {
 	require.Equal(t, opened, w.ask("detected_at FROM payments.get_recovery()"))
 }
 
-// The lost charge is made after the payonce server's last periodic check-in, so the check-ins cannot reveal that a
-// restored snapshot lacks it. Only the server's receipt can: its in-memory record of that commit.
+// The charge is made after the server's last periodic check-in with the database. A restored snapshot therefore has
+// every check-in, but lacks the charge. The server can notice that loss only because it remembers the charge's commit
+// in memory (its "receipt").
 func TestNoCardIsChargedTwiceOnAnyStorage(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t)

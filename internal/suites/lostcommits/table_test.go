@@ -52,8 +52,8 @@ var situations = []situation{
 	{name: "cancellation; a charge follows", kept: "order", lost: "cancel", after: "charge pay"},
 }
 
-// TestLostCommits runs every situation with every payment method, with one loss of commits in the middle. The retries
-// come before any background work, and no operator acts.
+// TestLostCommits runs every situation with every payment method, and loses commits once in the middle. After the
+// loss, the shop retries its requests before any background work has run. No operator intervenes.
 func TestLostCommits(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -69,7 +69,8 @@ func TestChargeInAWindowSurvivesAnotherProvidersOutage(t *testing.T) {
 func TestPaymentCodeWaitsUntilQueriesCanShowALostDebit(t *testing.T) {
 	t.Parallel()
 	w, code := newWorld(t, pgtest.New(t)), method{"payment code", "alipay", `,"auth_code":"290000000000000001"`}
-	// Date the first loss in the future, so that it still counts as recent however slow the machine is.
+	// The charge must wait after a recent loss, and succeed after a loss that is a minute old. Date the recent loss an
+	// hour ahead, so that it stays recent however slow the machine is.
 	for _, step := range [][2]string{{"1 hour", "recovery_in_progress"}, {"-1 minute", ""}} {
 		_, err := w.db.Conn(t).Exec(t.Context(), "SELECT guard.mark_loss(now() + $1::text::interval)", step[0])
 		require.NoError(t, err)
@@ -79,9 +80,11 @@ func TestPaymentCodeWaitsUntilQueriesCanShowALostDebit(t *testing.T) {
 	require.Len(t, w.simulator.Ledger(), 1)
 }
 
-// A direct debit's record is lost, and Alipay reports the payment without our mark. Recovery cannot prove that the
-// payment is ours, so it does not restore the record. A new payment page then reuses the debit's reference. A retry of
-// the debit must not charge the buyer again under another reference.
+// A retry of a lost direct debit must not charge the buyer again under another reference. The situation is:
+//  1. The buyer is debited under the reference order1, and the record of that debit is lost.
+//  2. Alipay reports the payment without our mark. Recovery cannot prove that it is ours, and does not restore it.
+//  3. A new payment page for the order uses the reference order1 again.
+//  4. The shop retries the debit.
 func TestLostUnmarkedDebitIsNotRepeatedUnderAnotherReference(t *testing.T) {
 	t.Parallel()
 	for page, want := range map[method]int{
@@ -212,9 +215,10 @@ func readFlakyList(t *testing.T, entries int) {
 	w.inBackground(w.served.Recovery.Run)
 	w.inBackground(w.newServer().Recovery.Run)
 	w.await("listed @> '{alipay/,stripe/}' FROM payments.recovery_status()")
-	// Expect one call for each of the other program's payments, and none for the payment that payonce has recorded.
-	// Add one call for each page of the log, in which a payment takes two rows because of its fee. The last two calls
-	// list Stripe's events and PaymentIntents.
+	// Expect these successful calls:
+	//   - one query for each of the other program's payments, and none for the payment that payonce has recorded
+	//   - one call for each page of Alipay's log, which has 1000 rows a page and two rows (payment and fee) a payment
+	//   - two calls that list Stripe's events and PaymentIntents
 	pages := 2*(entries+1)/1000 + 1
 	require.EqualValues(t, entries+pages+2, calls.Load()-failures.Load())
 	require.GreaterOrEqual(t, failures.Load(), int64(entries/50))
@@ -295,8 +299,9 @@ func TestRejectedKeyHoldsOnlyItsMerchant(t *testing.T) {
 	require.Equal(t, before, w.countQueries())
 	require.Equal(t, "recovery_in_progress", w.sendAs(otherKey, http.MethodPost, "/v1/charges", "k3", card.body("order3")).Code)
 
-	// After a second loss, recovery reads the providers' lists from the time of the latest heartbeat. The exception is
-	// the other merchant's Stripe list. It was never read after the first loss, so it keeps its earlier start time.
+	// Lose commits a second time. Recovery then normally reads each provider's list only from the latest heartbeat
+	// onwards. But the Stripe list of the merchant "other" is still unread since the first loss, so it must keep its
+	// earlier start time.
 	w.openOldWindow("1 minute")
 	w.settle()
 	require.Equal(t, "other/stripe", w.ask(`string_agg(account || '/' || provider, ' ') FROM payments.recovery_lists

@@ -45,8 +45,8 @@ func readCPU(t *testing.T, servers ...*localpg.Cluster) (total time.Duration) {
 	return total
 }
 
-// autocommit is a fake transaction for payments.WarmUp. It lets each of the two statements commit, as in a real
-// charge.
+// autocommit is a fake transaction that runs each statement directly on a connection. payments.WarmUp runs the two
+// statements of a charge in it, so each commits separately, as in a real charge.
 type autocommit struct {
 	pgx.Tx
 

@@ -117,7 +117,7 @@ func TestCrashesAndMovesUnderTraffic(t *testing.T) {
 	require.Zero(t, healthy.countWebhooks("recovery_started"))
 }
 
-// requireBackgroundWork checks that order expiry, the reconciler and the purge still work, by giving each one job.
+// requireBackgroundWork gives one job each to order expiry, the reconciler and the purge, and checks that they do it.
 func (s *shop) requireBackgroundWork(to *testenv.Server) {
 	s.t.Helper()
 	s.insist(to, request{"/v1/orders", "expiring", `{"order_id":"expiring","amount":1000,"currency":"USD"}`})

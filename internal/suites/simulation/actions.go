@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// actionKinds lists the kinds of action. A kind's weight is its relative frequency, and each history picks it from the
-// listed weights.
+// actionKinds lists the kinds of action. For each kind, a history picks one of the listed weights at random. That
+// weight sets how often the action occurs in the history, relative to the other kinds.
 var actionKinds = []struct {
 	name    string
 	weights []int

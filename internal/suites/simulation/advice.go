@@ -45,8 +45,8 @@ func (w *world) checkAdvice(k task) string {
 func (w *world) findHarm(k task) string {
 	t, i := k.trade, w.findRefund(k.trade.order, k.amount)
 	isRefunded := t.Paid-t.Disputed > t.left()
-	// A paid_twice case is left out. It is about a second payment that was found in a statement. payonce has no charge
-	// for that payment, and so never learns of its refunds.
+	// Advice to refund a payment that is already fully refunded is harmful. A paid_twice case is excused: its payment
+	// is known only from a statement, so payonce has no charge for it and never learns of its refunds.
 	refundsTheRest := k.Kind != "paid_twice" && slices.Contains([]casetext.Action{
 		casetext.RefundExtra, casetext.RefundAtProvider, casetext.ComparePayments, casetext.DeliverOrRefund,
 	}, k.action)

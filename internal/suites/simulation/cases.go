@@ -73,12 +73,13 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 	case "earlier_payment":
 		return len(paid) > 0 && w.walletRules.OmitPassback && !w.lostAt.IsZero()
 	case "unverified_payment":
-		// If commits may have been lost, the case is justified even if one of two payments is already refunded. For a
-		// reopened case, the time of its first opening counts.
+		// An order with two payments justifies this case if commits may have been lost when the case was opened. That
+		// holds even if one payment has been refunded since. For a reopened case, use the time of its first opening.
 		first := cases[slices.IndexFunc(cases, func(other ledger.Case) bool { return other.Kind == c.Kind && other.Detail.TradeNo == c.Detail.TradeNo })]
 		return len(paid) > 0 && w.walletRules.OmitPassback || len(paid) > 1 && w.wasLossPossible(first.OpenedAt)
 	case "refunded_at_provider":
-		// WeChat Pay reports a payment as refunded once it has accepted a refund, which may still fail.
+		// A failed (Bounced) refund also justifies this case at WeChat Pay, which reports a payment as refunded as
+		// soon as it has accepted the refund.
 		return some(func(t *trade) bool {
 			return t.staffRefunded || t.reversed || (t.Refunded > 0 || t.Bounced && t.Provider == wechat) && !w.lostAt.IsZero()
 		})
@@ -86,8 +87,9 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		if c.Detail.Excess != 0 {
 			return w.isTrueExcess(c)
 		}
-		// The last condition covers a false alarm. If a refund has failed and payonce does not know yet, a bank
-		// transfer and a dashboard refund can seem to take the total above the payment.
+		// The last condition accepts a false alarm. A refund has failed without payonce knowing, and staff have made
+		// both a bank transfer and a dashboard refund. payonce still counts the failed refund, so the total seems to
+		// exceed the payment.
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
 			some(func(t *trade) bool { return slices.Contains(t.seemRepeated, c.Detail.Amount) }) ||
 			some(func(t *trade) bool { return t.repaidEarly || t.transferred > 0 && t.staffRefunded && t.Bounced })
@@ -118,9 +120,11 @@ func (t *trade) excess() int64 {
 	return max(t.transferred-t.Kept(), 0)
 }
 
-// isTrueExcess checks the excess that a case reports: what the buyer got back beyond the payment. A lost dispute
-// always returns the whole payment, so every repayment is excess. An open case must state the ledger's current excess.
-// If the case is closed, or payonce has missed a webhook, it may state the sum of any of the real repayments.
+// isTrueExcess reports whether a case states the right excess: the amount that the buyer got back beyond the payment.
+// For example, a payment of 50 is refunded by 20, and a lost dispute then returns all 50. The excess is 20.
+//
+// An open case must state the ledger's current excess. A case may be out of date if it is closed, or if payonce has
+// missed a webhook. It is then enough that the amount is the sum of some of the real repayments.
 func (w *world) isTrueExcess(c ledger.Case) bool {
 	t := w.findTrade(c.Detail.TradeNo)
 	if t == nil || !t.everLost {

@@ -123,8 +123,8 @@ type intent struct {
 	moved, overdue int
 	// movedOn lists the payments on which the intent's money has moved.
 	movedOn []*trade
-	// bounced means that one of the order's refunds failed at the provider, and this refund's money was not with the
-	// buyer afterwards. The failed refund may therefore have been this one.
+	// bounced means that this refund may have failed at the provider: some refund of its order failed, and afterwards
+	// the buyer did not have this refund's money.
 	bounced bool
 	// handedOver means that finance staff have replaced this refund in the provider's dashboard. transferred means that the
 	// operator has repaid it by bank transfer.
@@ -261,8 +261,8 @@ const keyTTL = 23 * time.Hour
 
 // canRetry reports whether the documentation lets the client send the intent again.
 func (i *intent) canRetry() bool {
-	// Do not retry a refund that staff have replaced in the dashboard. After a bank transfer, do not retry under a new
-	// key without a refund_id, because that would request a second refund.
+	// Do not retry a refund that staff have replaced in the dashboard. If they have repaid it by bank transfer, a
+	// retry needs the same key or a refund_id. Without either, it would request a second refund.
 	if i.handedOver || i.transferred && i.body["refund_id"] == nil && !i.last.wantsSameKey() {
 		return false
 	}

@@ -34,15 +34,18 @@ func (w *world) hasOverdueRefund(o *order) bool {
 	return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.op == opRefund && i.overdue > 0 })
 }
 
-// notPromisedAfterLoss matches the violations that docs/simulation.md allows after lost commits. They are unavoidable,
-// because no provider has a record of cancellations, responses, delivered webhooks or requests in flight. Three
-// guarantees remain: a second debit is refunded or gets a case, a retry never causes a second debit, and two Stripe
-// cards are never both debited.
+// notPromisedAfterLoss matches the violations that docs/simulation.md allows after lost commits. Recovery restores
+// only what the providers know. They have no record of cancelled orders, payonce's responses, delivered merchant
+// webhooks or requests in flight. These guarantees still hold:
+//   - A second debit is refunded or gets a case.
+//   - A retry never causes a second debit.
+//   - Two Stripe cards are never both debited.
 var notPromisedAfterLoss = regexp.MustCompile(
 	`^(confirmed_after_cancel|double_debit/(payment_code|bank_debit)|false_denial/charge|shop_state|refund_lost|false_case/(unknown_|paid_after_close))`)
 
-// promisedUnmarked matches the violations that still count when hasUnmarkedCollision is true. All others are
-// unavoidable then, because the other installation's payment looks exactly like our own payment whose webhook was lost.
+// Two installations may use the same Alipay reference while Alipay omits the mark (see hasUnmarkedCollision). The
+// other installation's payment then looks exactly like our own payment whose webhook was lost, so most violations are
+// excused. promisedUnmarked matches those that are not.
 var promisedUnmarked = regexp.MustCompile(`^foreign_payment_|/(wechat|stripe|2c2p)`)
 
 // touch notes that something happened to an order.

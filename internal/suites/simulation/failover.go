@@ -86,8 +86,9 @@ func (w *world) endRecovery() {
 	w.notef("verdict: %s", verdict)
 	w.count("verdict after a harmless failover:", string(verdict))
 	w.failover.ended, w.failover.endedAt, w.failover.harmless = true, clock.Now(), verdict == operator.Harmless
-	// payonce may mistake a refund made in the provider's dashboard for one of its own whose record was lost. That is
-	// excused, unless a webhook had reported the refund before the period that recovery checks.
+	// Recovery may take a refund that staff made in the provider's dashboard for a lost refund of payonce's own. It
+	// then wrongly concludes that commits were lost. Excuse that, unless a webhook had already told payonce of the
+	// refund before the period that recovery checks.
 	looksLost := verdict == operator.Adopted && slices.ContainsFunc(w.trades, func(t *trade) bool {
 		return t.staffRefunded && t.order.shop.installation == in && (!w.isReported(t) || !t.reportedAt.Before(since))
 	})

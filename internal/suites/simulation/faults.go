@@ -43,8 +43,8 @@ type trouble struct {
 	fault string
 	// The fault leaves the first `skip` calls alone, and then hits the next `times` calls.
 	skip, times int
-	// aimed means that skip and times also apply if the fault is one that pspsim injects. They then count every
-	// provider call, whether it is a charge, a query or anything else.
+	// aimed matters only for a fault that pspsim injects, which normally ignores skip and times. If aimed is set, they
+	// apply, and count the provider calls of all kinds.
 	aimed bool
 	// holds allows webhooks to be delayed.
 	holds bool

@@ -50,8 +50,8 @@ type history struct {
 	// stopAt is the signature of a violation, such as "double_refund/stripe". If that violation occurs, the history
 	// ends.
 	stopAt string
-	// ending is what the clients do after the faults stop. If the ending includes the progress check (checkProgress),
-	// the history also gets database faults.
+	// ending is what the clients do after the faults stop. With any ending but refundsRetried, the history also gets
+	// database faults, and ends with checkProgress.
 	ending ending
 	theme  theme
 }

@@ -37,9 +37,9 @@ func (w *world) checkDebit(t *trade) {
 func (w *world) checkMovement(t *trade, i *intent, by *request, overdue bool) {
 	isOtherPayment := !slices.Contains(i.movedOn, t)
 	i.movedOn = append(i.movedOn, t)
-	// After lost commits, a different payment may have become the one that pays the order, and the refund is made
-	// again on that payment. This is no duplicate. The first payment is owed back in full, so the earlier refund
-	// counts towards that.
+	// Suppose that payment A was refunded and commits were then lost, after which payment B came to pay the order. The
+	// refund is then made again, on B. That is no duplicate: A is now an extra payment that must be returned in full,
+	// and its refund counts towards that.
 	if i.op == opRefund && i.moved > 0 && isOtherPayment && !w.lostAt.IsZero() {
 		return
 	}
@@ -61,8 +61,8 @@ func (w *world) checkResponse(i *intent) {
 		for _, sent := range i.requests {
 			sent.denied = true
 		}
-		// A response of "no money moved" covers only the request's own attempts, and may be older than the operator's
-		// bank transfer. It is therefore still true if only that transfer moved the money.
+		// The operator may have repaid the buyer by bank transfer. If that is the only money that moved, "no money
+		// moved" is still true: the response is about the request's own attempts, and may be older than the transfer.
 		onlyTransferred := i.transferred && i.moved == i.overdue+1
 		if i.moved > i.overdue && !onlyTransferred && !w.refundedOnlyExtraPayment(i) {
 			w.violateOrderf(i.order, "false_denial/"+i.op+"/"+i.provider(), "%s got %s after its money had moved", i.name, i.last)
@@ -87,9 +87,9 @@ func (w *world) checkResponse(i *intent) {
 	}
 }
 
-// mayMeetBankDebit reports whether the last request is a direct debit, and payonce may have been unable to close a
-// Stripe payment page of the same order. The buyer could have started a bank debit on that page, so payonce is right
-// to block the request.
+// mayMeetBankDebit reports whether payonce was right to block a direct debit because of the order's Stripe payment
+// page. The buyer can start a bank debit on that page until payonce closes it. payonce may have failed to close it if
+// the last request made no provider call, or if a fault hit one of its calls.
 func (w *world) mayMeetBankDebit(i *intent) bool {
 	return i.method.direct && (i.requests[len(i.requests)-1].calls == 0 || w.metFault(i)) &&
 		slices.ContainsFunc(i.order.trades, func(t *trade) bool { return t.Provider == stripe && t.debit == nil })
@@ -164,9 +164,10 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	if t != nil {
 		final.Paying = &t.Payment
 		final.SucceededRefunds = queryAll[int64](o.shop.installation.db, succeededRefundsSQL, recorded.PaidChargeID)[0]
-		// The order's refund total includes bank transfers, which the provider does not know of, so subtract them.
-		// That total is also capped at the order's amount. If it has reached the cap, the subtraction may take off too
-		// much, so use at least the sum of the succeeded refunds.
+		// The order's refund total includes bank transfers, which the provider does not know of, so subtract them. The
+		// total is also capped at the order's amount. For example, with a price of 50, refunds of 40 and a transfer of
+		// 20, it is 50, and the subtraction would give 30. So at the cap, use at least the sum of the succeeded
+		// refunds.
 		if final.Refunded -= t.transferred; t.transferred > 0 && recorded.Refunded == price {
 			final.Refunded = max(final.Refunded, final.SucceededRefunds)
 		}
@@ -176,7 +177,9 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 		return found
 	}
 	returnedByStaff := t.Bounced && t.staffRefunded // after payonce's own refund had failed
-	// After lost commits, recovery may have found the extra payment first, and opened unverified_payment instead.
+	// If payonce returned the payment that pays the order, a case must report that. Normally it is
+	// refunded_at_provider. After lost commits, recovery may have found the extra payment first and opened
+	// unverified_payment instead.
 	reported := final.HasOpenCase("refunded_at_provider") || !w.lostAt.IsZero() && final.HasOpenCase("unverified_payment")
 	// Reversing a payment made by WeChat Pay payment code is a violation even if a case reports it. It is excused only
 	// if WeChat Pay applied the reversal late, or the order lost commits.
@@ -184,9 +187,10 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	if t.reversed && t.Refunded == t.Paid && o.view.confirmed && !returnedByStaff && !reported {
 		add("payment_returned/"+t.Provider, "payonce returned %s, which pays the order", t.name)
 	}
-	// A lost dispute resolves the order's refund_failed case, because the buyer has the money back. The dispute may
-	// later be won, with only a statement showing that. The open case "disputed" then takes the place of
-	// refund_failed, and tells the operator to repay.
+	// A failed refund normally needs an open refund_failed case. This is the exception:
+	//  1. A dispute is lost. That resolves the case, because the buyer has the money back.
+	//  2. The dispute is later won after all, and only a statement shows that.
+	//  3. An open "disputed" case then tells the operator to repay the buyer.
 	wonUnreported := t.everLost && !t.disputeLost && recorded.Disputed > 0 && final.HasOpenCase("disputed")
 	for _, i := range w.intents {
 		lacksCase := func(kinds ...string) bool {
@@ -297,8 +301,8 @@ func (w *world) checkBackoff() {
 		}
 		return false
 	}
-	// During recovery, payonce retries each required but unread provider list at least every 15 seconds. With several
-	// such lists, every 10-second round may have a call, so try shorter rounds too.
+	// Recovery has to read the providers' lists of payments, and retries an unread list at least every 15 seconds.
+	// With several unread lists, those retries can put a call into every 10-second round. So try shorter rounds too.
 	unread := queryAll[int](w.installations[0].db, "SELECT count(*) FROM payments.recovery_lists WHERE required AND NOT is_read")[0]
 	if !rests(10*time.Second) && (unread < 2 || !rests(15*time.Second/time.Duration(unread+2))) {
 		w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds", rounds)

@@ -85,8 +85,8 @@ type trade struct {
 	staffRefunded bool
 	// reversedLate means that the provider applied payonce's reversal only after its in-flight window.
 	reversedLate bool
-	// returnedByOperator means that the operator refunded the payment as an extra one, on a case's advice. That can
-	// happen if payonce does not know when the payment was made.
+	// returnedByOperator means that a case advised refunding this payment as an extra one, and the operator did so.
+	// payonce can give that advice if it does not know when the payment was made.
 	returnedByOperator bool
 }
 

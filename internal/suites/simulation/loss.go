@@ -104,9 +104,9 @@ func (w *world) crashHarmlessly(r *rand.Rand) {
 	}
 }
 
-// importAfterLoss imports the statements 34 days after a loss of commits, if that day falls within the wait. payonce
-// searches statements for lost payments for only 35 days, so importing after the wait could be too late. It returns
-// how much of the wait has passed.
+// importAfterLoss is called before the simulation skips ahead by the duration wait. payonce searches statements for
+// lost payments only for 35 days after a loss of commits. So if day 34 falls within the wait, importAfterLoss advances
+// to that day and imports the statements. It returns how much of the wait has passed.
 func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	start, in := clock.Now(), w.installations[0]
 	for _, p := range w.lost {
@@ -125,9 +125,9 @@ func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	return min(clock.Now().Sub(start), wait)
 }
 
-// refundedOnlyExtraPayment reports whether refund i went only to an extra payment of its order. That can happen after
-// lost commits, when a different payment has come to pay the order. The extra payment must be returned in full anyway,
-// so a response may correctly say that the order was not refunded.
+// refundedOnlyExtraPayment reports whether refund i went only to a payment that no longer pays its order. For example,
+// payment A was refunded, commits were lost, and payment B then came to pay the order. A must be returned in full
+// anyway, so a response may correctly say that the order was not refunded.
 func (w *world) refundedOnlyExtraPayment(i *intent) bool {
 	if i.op != opRefund || w.lostAt.IsZero() || !w.hasLostCommits(i.order) {
 		return false

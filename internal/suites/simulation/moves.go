@@ -181,8 +181,8 @@ func (w *world) perform(kind string) {
 	}
 }
 
-// needsBackup reports whether move n is the first move whose commits the path will lose, so that a backup must precede
-// it.
+// needsBackup reports whether a backup must be taken before move n. That is so if a later move of the path loses all
+// commits from move n onwards.
 func (p path) needsBackup(n int) bool {
 	return n == 0 && p.count(loseAll) > 0 || n+1 < len(p.moves) && p.moves[n+1].kind == loseLast
 }

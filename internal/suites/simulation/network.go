@@ -67,8 +67,8 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 	w.runAs(cause{shop: s, request: w.cause.request}, func() { response, err = servertest.Serve(w.pspHandler, r) }) //nolint:bodyclose // the caller closes it
 	disarm()
 	w.checkRetryAfter(s, r, response)
-	// In a recovery window, payonce does not queue refunds, so WeChat Pay may reject one with 429. Setting leased
-	// makes the progress check allow for the resulting delay.
+	// WeChat Pay responds 429 to refunds of one payment that come too close together. payonce normally queues them,
+	// but not in a recovery window. Set leased, so that checkProgress allows for the delay that a 429 causes.
 	w.leased = w.leased || w.hasRecovered() && response != nil && response.StatusCode == http.StatusTooManyRequests
 	if canCrash && w.strikes(crashAfter) {
 		w.crash()

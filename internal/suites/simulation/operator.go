@@ -139,10 +139,12 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 	}
 }
 
-// isSeparateRefund reports whether payonce treats a bank transfer as unrelated to refund i. If so, the shop must stop
-// retrying i. replacedID is the refund that payonce says the transfer replaced.
-// A refund that is still recorded as failed does not count as unrelated, because payonce should have linked the
-// transfer to it. The shop then keeps retrying, and a second payout counts as a violation.
+// isSeparateRefund is called after the operator has repaid refund i by bank transfer. It reports whether payonce
+// treats the transfer and the refund as unrelated, in which case the shop must stop retrying the refund. replacedID is
+// the refund to which payonce has linked the transfer.
+//
+// If the refund is still recorded as failed, payonce should have linked the transfer to it, so the result is false.
+// The shop then keeps retrying, and a second payout counts as a violation.
 func (w *world) isSeparateRefund(i *intent, replacedID string) bool {
 	id, hasID := i.body["refund_id"].(string)
 	return i.startedOver || hasID && id != replacedID && w.get(i.order.shop, "refunds", id).Status != "failed"

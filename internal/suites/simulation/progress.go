@@ -44,8 +44,8 @@ const rateLimitPause = 30 * time.Second
 // delays records the events that justify making a client wait.
 type delays struct {
 	firstFaultAt, rateLimitedAt time.Time
-	// leased means that clients may have to wait for the afterLease limit. It is set after a server's crash, a rate
-	// limit, or a database fault in background work.
+	// leased means that clients may have to wait until a lease has expired (see afterLease). It is set after a
+	// server's crash, a rate limit, or a database fault in background work.
 	leased bool
 	// databaseFailed means that a database call failed, so a server may hold results in memory that it has yet to
 	// write.
@@ -82,8 +82,8 @@ func (w *world) noteFault(fault string) {
 	}
 }
 
-// endLeftovers records that a server has no more results in memory that a database fault kept it from writing. The
-// server has either written them or died. If it died, the results are lost, and clients may have to wait longer.
+// A database fault can leave a server with results in memory that it has yet to write. Call endLeftovers once the
+// server has written them or has died. If it died, the results are lost, and clients may have to wait longer.
 func (w *world) endLeftovers(in *installation, died bool) {
 	for _, o := range w.orders {
 		if o.shop.installation == in && o.claimUnwritten {
@@ -192,8 +192,8 @@ func (w *world) canRefund(i *intent) bool {
 	return t != nil && t.Kept()-t.transferred >= i.amount && !t.EverDisputed && !t.staffRefunded && (t.Provider != stripe || !w.storedError)
 }
 
-// isRefundOwed reports whether payonce must send the refund without a retry from the client. It need not once the
-// buyer has been repaid by bank transfer: payonce then only queries the refund's status and reports a failure.
+// isRefundOwed reports whether payonce must send the refund even if the client never retries it. That duty ends once
+// the buyer has been repaid by bank transfer. payonce then only queries the refund's status and reports a failure.
 func (w *world) isRefundOwed(i *intent) bool {
 	return w.canRefund(i) && i.order.view.payment.transferred == 0 && i.wasAccepted() && !i.bounced && !i.order.view.failed[i.amount] && !w.suspectsLoss()
 }
@@ -253,8 +253,9 @@ func (w *world) watchReservation(i *intent) (check func()) {
 		shown.intent.method.provider == i.method.provider && shown.intent.method.name == i.method.name {
 		return func() {}
 	}
-	// A buyer changes the method only while the earlier offer can still be paid. A 2C2P trade cannot be closed, so it stays
-	// open after its page has expired. Such a trade can be paid only if the buyer has already taken a voucher.
+	// The request counts as a change of payment method only if the earlier offer can still be paid. 2C2P needs an
+	// extra condition, because its trades cannot be closed and so stay open after their page has expired. Such a trade
+	// can be paid only if the buyer has already taken a voucher.
 	t := cmp.Or(shown.opened, w.tradeBehind(shown.next))
 	if t == nil || !t.Payable || t.Provider == twoctwop && t.LinkExpired && !t.awaitsFunds() {
 		return func() {}

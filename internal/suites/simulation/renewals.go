@@ -105,8 +105,8 @@ func (w *world) checkReplacement(o *order, cases []ledger.Case) {
 	}
 }
 
-// buyerVisit is how long a charge that the buyer started stays safe from being closed by an off-session charge. The
-// value comes from docs/orders.md.
+// buyerVisit is the time that a buyer has to finish a payment that they started. Until it has passed, an off-session
+// charge such as a renewal must not close that payment. The value comes from docs/orders.md.
 const buyerVisit = time.Hour
 
 // mustWait reports whether charge i may correctly get charge_in_progress although no direct debit is in progress. That

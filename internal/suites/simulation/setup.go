@@ -21,8 +21,8 @@ const (
 
 	day = 24 * time.Hour
 
-	// Every order has the same price. If payonce mixes up two orders, its check of the amount then cannot hide the
-	// bug.
+	// Every order has the same price. With different prices, payonce's check of the amount would hide a bug that mixes
+	// up two orders.
 	price    = 5000
 	currency = "CNY"
 

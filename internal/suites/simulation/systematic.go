@@ -145,8 +145,8 @@ func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
 				}
 			}
 		}
-		// If a path ends in a second charge and gave no new injections, do not extend it. Most pairs of payment
-		// methods behave alike in later moves.
+		// To save time, do not extend a path that ends in a second charge and has revealed no new call to inject a
+		// fault into. Most pairs of payment methods behave alike in later moves.
 		isWorthExtending := p.count(opCharge) == 1 || len(injections) > 0 || !p.endsWith(opCharge)
 		if isWorthExtending && isNew(w.describeState(), p.losesWebhooks, p.count(waitDay), p.count(loseAll, loseLast), p.count(failOver)) {
 			for _, m := range w.listMoves(p, allowed) {
@@ -171,8 +171,8 @@ func countCalls(calls []call, matches func(call) bool) (n int) {
 	return n
 }
 
-// fact describes one order, movement or trade. describeSituation uses its detail only for calls to the fact's
-// provider.
+// fact describes the state of one order, movement or trade, for describeSituation. The field detail matters only for a
+// call to the fact's provider.
 type fact struct{ provider, text, detail string }
 
 const factsSQL = `

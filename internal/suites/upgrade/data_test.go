@@ -39,8 +39,8 @@ SELECT kind || ':' || CASE WHEN kind = 'recovery_started' THEN (to_jsonb(e) ->> 
   FROM payments.outbox AS e
  WHERE delivered_at IS NULL AND to_jsonb(e) ->> 'withdrawn_at' IS NULL AND order_id <> 'listed'`
 
-// columnsSince18 applies to dumps of schema 18 or later. Each key selects rows that the dump must contain. Its value
-// lists the columns of those rows that an upgrade must not change.
+// columnsSince18 lists data that an upgrade must not change, in dumps of schema 18 or later. Each map key is a table
+// with an optional WHERE clause, and the dump must contain such rows. The map value names the columns to compare.
 var columnsSince18 = map[string]string{
 	"guard.idempotency_keys WHERE has_effects":           "key, claim_token",
 	"payments.movements":                                 "movement_id, origin, request_state, key_hash, parameter_hash, subject, reason",

@@ -27,8 +27,9 @@ func TestWorkInDoubt(t *testing.T) {
 		failed := map[string]call{}
 		want, refundIDs := map[string]int64{}, map[string]string{}
 		for provider := range currencies {
-			// Only some releases wrongly record the refund as failed. From schema 12 on, it stays in doubt. The
-			// release with schema 3 cannot query refunds at 2C2P, so it never marks one as failed there.
+			// Releases before schema 12 can record a refund as failed although the provider applies it late. Later
+			// releases keep it in doubt. Skip 2C2P with schema 3: that release cannot query 2C2P's refunds, so it
+			// never records one as failed.
 			if late := "late" + provider; release.Schema < 12 && (provider != "2c2p" || release.Schema > 3) {
 				failed[late] = s.leaveFailedRefund(provider)
 				if provider == "2c2p" { // 2C2P learns the refund's reference only from the request itself, so resend that

@@ -57,7 +57,8 @@ func checkPromises(t *testing.T, release Release) {
 }
 
 // namesFile has one line for each public name: the schema versions of the releases that had it, a tab, and the name.
-// It lists all those releases, not only the first, because some names appear only with certain releases' data.
+// The first such release would not be enough. Some names appear only when the program runs on a certain release's
+// dump, so they cannot be expected with every later dump.
 const namesFile = "testdata/names.txt.gz"
 
 func readNames(t *testing.T) map[string][]string {

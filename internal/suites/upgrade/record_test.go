@@ -51,8 +51,8 @@ func TestRecordData(t *testing.T) {
 		SELECT payments.revoke_api_key(left(encode(sha256('sk_revoked'), 'hex'), 16));
 		SELECT payments.set_stock('tea', 100), payments.set_stock('rare', 1)`)
 	runCommand(t, r.db, r.program, "apikey", "create", "--merchant", "other", "--may", "read")
-	// Open a recovery window and end it, so that the dump has one with the verdict harmless. This must happen first:
-	// the charge that the test loses later would change the verdict of any window opened after that charge.
+	// The dump needs a recovery window that ended with the verdict "harmless", meaning that nothing was lost. Create
+	// it first, because the test later loses a charge on purpose, and no window after that would get this verdict.
 	runCommand(t, r.db, r.program, "recover", "--since", "1h")
 	runCommand(t, r.db, r.program, "recover", "--end", "--yes")
 	server := r.start()
@@ -410,8 +410,8 @@ func (r *recorder) crashWithWorkInFlight(server *testenv.Server) {
 	server.Kill()
 }
 
-// leaveBackgroundWork adds the states that a running server would soon change, so the server must be stopped. It also
-// adds states that only operators and the middleware create.
+// leaveBackgroundWork adds unfinished background work to the database. Stop the server first, or it would finish that
+// work. The function also adds rows that only operators and the middleware create.
 func (r *recorder) leaveBackgroundWork() {
 	marks := queryStrings(r.t, r.conn, `SELECT format('"mark": "%s", "trade_no": "t-%s", "paid_at": "now"', movement_id, order_id)
 		FROM payments.movements WHERE order_id IN ('lost', 'too-late') ORDER BY order_id`)

@@ -31,8 +31,8 @@ const (
 	scrapeWait = 5 * time.Second
 	// readTimeout limits one query. A result that is too late for one scrape serves the next.
 	readTimeout = time.Minute
-	// A result is cached for freshFor, or for freshTimes times as long as its query took if that is longer. A slow
-	// query on a large table therefore runs only a small fraction of the time.
+	// A result is cached for at least freshFor. A slow query's result is cached for freshTimes times the query's
+	// duration: a query that took 3 seconds runs at most once a minute. That limits the load on a large table.
 	freshFor   = 15 * time.Second
 	freshTimes = 20
 )

@@ -190,8 +190,8 @@ func TestAProvisionalWindowIsNotSettled(t *testing.T) {
 	require.Empty(t, checkAfter("SELECT payments.add_recovery(detected_at, since) FROM payments.recoveries"))
 }
 
-// Neither order's confirmation was delivered, and only the order that was paid twice lost commits. The loss excuses
-// that order's missing webhook. The double payment and the other order's missing webhook remain violations.
+// Order 1 was paid twice and lost commits. Order 2 lost none. Neither order's confirmation webhook was delivered. The
+// loss excuses only order 1's missing webhook. Its double payment and order 2's missing webhook remain violations.
 func TestLostCommitsExcuseOneOrderAndNoDoublePayment(t *testing.T) {
 	t.Parallel()
 	e := inventEvidence(t, pgtest.New(t).Conn(t), openCaseSQL("oversold", paidTwice, "A"), "")

@@ -71,7 +71,8 @@ type storedOrder struct {
 }
 
 // databaseSQL selects the fields of a Database. It expects an order_closed webhook for every order that was ever
-// closed, because a closed order can still become paid by a payment that was made before the cancel.
+// closed, even if the order is paid in the end. That happens when payonce learns late of a payment that was made
+// before the order was cancelled.
 const databaseSQL = `
 WITH succeeded AS (
     SELECT order_id, m.kind, m.amount, m.trade_no, coalesce(m.retry_of, m.movement_id) AS id,

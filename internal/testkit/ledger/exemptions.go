@@ -19,8 +19,8 @@ type Exemption struct {
 	Detail  string `json:"detail"`
 }
 
-// These are the rules for exemptions. payonce's own records are not enough for an exemption: each rule also needs a
-// fact from the providers, or from the run's own record of its faults.
+// These are the rules under which the checker accepts a violation. It does not take payonce's word for the cause. Each
+// rule also needs a fact from the providers, or from the test's log of the faults that it injected.
 const (
 	// ruleCase accepts an excess payment that has not been refunded, if an open case names it.
 	ruleCase = "excess payment with a case"
@@ -30,15 +30,17 @@ const (
 	// ruleOutage accepts an unverified_payment case if the database crashed or failed over during the charge. payonce
 	// then cannot rule out that it has lost the record of a refund of that payment.
 	ruleOutage = "charge across a database outage"
-	// ruleRefundFailed accepts one refund_failed webhook per attempt of a refund, if an attempt is recorded as failed
-	// or the provider declined a refund of the order.
-	// A retry can also reopen a failed attempt, which is then no longer recorded as failed. Its webhook is accepted if
-	// its refund_failed case exists and the client saw a request end without a final response.
+	// ruleRefundFailed accepts the refund_failed webhooks of a refund in two situations:
+	//   - An attempt is recorded as failed, or the provider declined a refund of the order. Each attempt may then have
+	//     one webhook.
+	//   - A retry reopened the failed attempt, so it is no longer recorded as failed. Each webhook then needs a
+	//     refund_failed case, and a request that the client saw end without a final response.
 	ruleRefundFailed = "webhook about a failed refund"
-	// rulePendingFailed accepts a refund that got 201 with the status pending but was never paid, if the merchant got
-	// its refund_failed webhook. The failure also needs a cause: the provider declined a refund of the order, or the
-	// database crashed or failed over before that webhook. An outage counts because the reconciler does not send a
-	// queued refund after a possible loss of commits.
+	// rulePendingFailed accepts a refund that got 201 with the status pending, but was never paid. The merchant must
+	// have got its refund_failed webhook, and the failure must have one of these causes:
+	//   - The provider declined a refund of the order.
+	//   - The database crashed or failed over before that webhook. Commits may then have been lost, so the reconciler
+	//     does not send a queued refund.
 	rulePendingFailed = "pending refund failed later"
 	// ruleLostCommits accepts a violation in an order that was active while commits were lost. It never covers money
 	// that moved twice.
