@@ -1,7 +1,7 @@
 package doctor
 
-// Translation holds the texts of a finding in another language. Title replaces Finding.What, but lacks the names and
-// numbers that are specific to one database.
+// Translation holds the texts of a finding in another language. Title is a general version of Finding.What, without
+// the names and numbers that were found in this database.
 type Translation struct{ Title, Why, Do string }
 
 // InChinese translates a finding for the console. It returns nil for findings about providers: the console does not

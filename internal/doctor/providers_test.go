@@ -30,7 +30,8 @@ func asked(t *testing.T, ahead time.Duration, change func(map[string]string)) ma
 	return found
 }
 
-// unclaimedKey is the key of a Stripe sandbox that nobody has claimed.
+// unclaimedKey is the API key of an anonymous Stripe sandbox, which nobody has yet added to a Stripe account with
+// `stripe sandbox claim`.
 const unclaimedKey = "rkcs_test_1"
 
 // askAccount checks all providers against a simulator of the given account, and returns the findings by provider. It

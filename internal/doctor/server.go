@@ -64,8 +64,8 @@ func checkCrashSafety(ctx context.Context, p *target) ([]Finding, error) {
 }
 
 // commitSettings lists every value of synchronous_commit that a payonce server could get in this database, and where
-// it is set. These are the role and database settings, plus this session's value if that comes from elsewhere, such as
-// postgresql.conf.
+// it is set. It lists the values from ALTER ROLE and ALTER DATABASE. It adds this session's value if that has another
+// source, such as postgresql.conf.
 const commitSettings = `
 SELECT s.setting, 'here, by ' || s.source
   FROM pg_catalog.pg_settings AS s

@@ -125,8 +125,9 @@ SELECT c.oid::regclass::text
                 OR has_any_column_privilege('payonce_app', c.oid, 'SELECT, INSERT, UPDATE, REFERENCES')
        END`
 
-// wrongRights lists the functions on which payonce_app wrongly has or lacks EXECUTE. It must not have it on internal
-// functions, triggers or functions for operators ($1). It must have it on all others, and on the internal ones in $2.
+// wrongRights lists the functions whose EXECUTE privilege is wrong. The role payonce_app must be able to call every
+// function except internal functions, triggers and the functions for operators ($1). $2 names the few internal
+// functions that it must be able to call.
 const wrongRights = `
 SELECT p.oid::regprocedure::text
   FROM pg_proc AS p
@@ -354,8 +355,9 @@ func badVariables(body string) []string {
 	return bad
 }
 
-// needlessIndexes lists the indexes that another index of the same table makes redundant. An index is redundant if it
-// is not unique and the other index starts with its columns, or if it starts with the columns of a unique index.
+// needlessIndexes lists the indexes that another index of the same table makes redundant. There are two kinds. An
+// index on (a) that is not unique is redundant next to an index on (a, b). An index on (a, b) is redundant next to a
+// unique index on (a).
 const needlessIndexes = `
 SELECT i.indexrelid::regclass::text
   FROM pg_index AS i
@@ -410,8 +412,9 @@ func TestIndexesOutliveTheOperatingSystem(t *testing.T) {
 	require.Equal(t, []string{"guard.of_words_pkey"}, rows(t, conn, languageIndexes))
 }
 
-// complaints lists the errors and warnings of plpgsql_check. Functions that exist only for servers of an earlier
-// release must keep their unused parameters, so their extra and performance warnings are ignored.
+// complaints lists the errors and warnings of plpgsql_check. Some functions exist only for payonce servers of an
+// earlier release, and must keep parameters that they do not use. For those functions, plpgsql_check's categories
+// "extra" and "performance" are ignored.
 const complaints = `
 SELECT concat_ws(': ', p.oid::regprocedure, c.lineno, c.level, c.message, c.detail, c.hint)
   FROM pg_proc AS p

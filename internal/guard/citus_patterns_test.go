@@ -77,8 +77,9 @@ func TestSQLAvoidsWhatCitusRefuses(t *testing.T) {
 		name, _, _ := strings.Cut(function, "(")
 		assert.Equal(t, allowed[name], findRefusedPatterns(body, readers), name)
 	}
-	// Citus runs these functions on the workers, and compiles them there before each worker's local tables exist. So
-	// they must not declare a variable with the row type of such a table.
+	// Some tables, such as payments.recoveries, exist separately on each Citus worker. Citus compiles the functions
+	// below on a worker before those tables exist there. So the functions must not declare a variable with the row
+	// type of such a table.
 	for function, body := range bodies(t, conn, ` AND has_function_privilege('payonce_app', p.oid, 'EXECUTE')
 		AND ('p_node' = ANY (p.proargnames) OR p.proargnames[1] = 'p_merchant')`) {
 		assert.NotRegexp(t, `\bv_\w+ +(payments\.(recoveries|recovery_lists|servers|installation|reference_lookups)|guard\.continuity)\b`, body, function)

@@ -170,7 +170,8 @@ func TestCitusTakesEachStatementThatWrites(t *testing.T) {
 		 WHERE c.relnamespace = 'guard'::regnamespace AND NOT g.tgisinternal`), "nor in a default or a trigger")
 
 	for statement, fault := range map[string]string{
-		// The first example is realistic: with it in guard.complete, no key could be completed on Citus.
+		// The first example is a realistic mistake. If guard.complete contained it, no key could be completed on
+		// Citus.
 		"UPDATE guard.idempotency_keys AS k SET expires_at = k.expires_at + (v_now - k.locked_at)":             "timestamptz_pl_interval on a column",
 		"UPDATE guard.idempotency_keys AS k SET expires_at = v_now + (k.expires_at - k.locked_at)":             "timestamptz_pl_interval on a column",
 		"UPDATE guard.idempotency_keys AS k SET key = 'k' WHERE k.locked_at::text = ''":                        "a cast by way of text on a column",

@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// largeTable fills the key table beyond the size up to which guard.stats counts exactly. Of every 100 keys, one is
-// held, one is in doubt, one is expired, and the rest are completed.
+// largeTable inserts so many keys that guard.stats estimates its counts. Of every 100 keys, one is held, one is in
+// doubt, one is expired, and the rest are completed.
 const largeTable = `
 INSERT INTO guard.idempotency_keys (scope, key, request_path, request_hash, fence, response_status, response_headers,
     response_body, locked_at, lease_until, completed_at, created_at, expires_at)

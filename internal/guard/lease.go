@@ -15,7 +15,8 @@ const (
 	callWithin = 2 * time.Second
 	// endWithin is how long Lease.End keeps retrying. It allows for a restart or failover of the database.
 	endWithin = 10 * time.Second
-	// leasePart is how many times a lease is extended within its own length: every 20 seconds for a lease of 60.
+	// leasePart sets how often a lease is extended: after each third of its length, so every 20 seconds for a lease of
+	// 60.
 	leasePart = 3
 )
 

@@ -84,9 +84,11 @@ func TestWithoutText(t *testing.T) {
 
 var called = regexp.MustCompile(`([a-zA-Z_][\w.]*)\s*\(`)
 
-// These patterns check the functions of the hot path (see TestHotFunctionsKeepTheRules). The one named forbidden
-// matches what they must not contain. An EXCEPTION block costs a subtransaction. Sequences, advisory locks and
-// settings can outlive the transaction or tie it to one session. Dynamic SQL would escape these checks.
+// These patterns check the SQL functions of the hot path (see TestHotFunctionsKeepTheRules). The pattern forbidden
+// matches what those functions must not contain:
+//   - An EXCEPTION block, which costs a subtransaction.
+//   - Sequences, advisory locks and settings, which can outlive the transaction or tie it to one session.
+//   - Dynamic SQL, which these checks cannot inspect.
 var (
 	raises    = regexp.MustCompile(`(?i)\bRAISE\s+EXCEPTION\b`)
 	forbidden = regexp.MustCompile(`(?i)\bEXCEPTION\b|\b(?:nextval|currval|setval|lastval)\b|advisory|\bset_config\b` +

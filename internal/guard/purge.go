@@ -54,8 +54,8 @@ func purgeOnce(ctx context.Context, pool *pgxpool.Pool) error {
 	if scheduled {
 		return nil
 	}
-	// The purge procedure stops before the role's statement_timeout, even if expired keys remain. So if a call takes
-	// at least half of that timeout, the loop below calls it again.
+	// The purge procedure stops before the role's statement_timeout, even if expired keys remain. A call that took at
+	// least half of that timeout may have stopped for this reason, so the loop below repeats it.
 	var limit float64
 	if err := pool.QueryRow(ctx, limitSQL).Scan(&limit); err != nil {
 		return fmt.Errorf("read statement_timeout: %w", err)

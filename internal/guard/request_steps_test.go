@@ -2,8 +2,8 @@ package guard_test
 
 import "testing"
 
-// TestRequestFunctions covers what TestAttempts in package guardmodel does not, such as attempts with a stale fencing
-// token, claim tokens, and a request that matches only by its previous hash.
+// TestRequestFunctions covers the cases that TestAttempts in package guardmodel leaves out. Examples are a stale
+// fencing token, the token for cancel_request, and a retry that matches the stored key only by p_previous_hash.
 func TestRequestFunctions(t *testing.T) {
 	t.Parallel()
 	const (

@@ -38,9 +38,9 @@ func TestSQLStateRegistry(t *testing.T) {
 			case ourCode.MatchString(code):
 				raised[code] = true
 			default:
-				// A few standard codes are allowed too. 57P03 makes a payonce server of an older version respond "try
-				// again".
-				// 42883 is the code that a caller also gets from an older guard that lacks a function.
+				// A few standard codes are allowed too. 57P03 (cannot_connect_now) makes a payonce server respond "try
+				// again". 42883 (undefined_function) reports a guard that is too old, just as PostgreSQL does when a
+				// function is missing.
 				require.Contains(t, []string{"insufficient_privilege", "duplicate_schema", "lock_not_available", "57P03", "42883"}, code, "raised by %s", text)
 			}
 		}

@@ -86,8 +86,8 @@ func (e *entrant) openDurably() string {
 		e.key, []byte(e.body), e.lease)
 }
 
-// overtake lets session a claim the key and stall. Once a's lease has expired, session b claims the same key. Both
-// transactions stay open.
+// overtake claims one key in two sessions: first in a, and then, after a's lease has expired, in b. Both transactions
+// stay open.
 func overtake(t *testing.T, a, b *entrant) {
 	t.Helper()
 	a.lease, b.lease = 0.01, 0.01

@@ -9,9 +9,9 @@ import (
 const (
 	// maxBacklog limits the expected wait for the database. While the wait is longer, new work is refused.
 	maxBacklog = 250 * time.Millisecond
-	// firstStepsInBacklog is how many requests under AdmitFirstStep, such as order creations, may run concurrently
-	// while the database is falling behind. If it were zero, clients that charge directly could starve the clients
-	// that create an order first.
+	// firstStepsInBacklog is how many first steps (see AdmitFirstStep), such as order creations, may run concurrently
+	// while the database is falling behind. It is not zero, because clients that create an order first would then be
+	// starved by clients that charge in a single request.
 	firstStepsInBacklog = 16
 )
 

@@ -24,7 +24,7 @@ const (
 	RetryChanged Retry = "changed_request"
 	// RetryNewKey means that this key will always get the same response, so another try needs a new key.
 	RetryNewKey Retry = "new_key"
-	// RetryNever means that the request can never succeed.
+	// RetryNever means that the client should not retry. The problem's code says what to do instead.
 	RetryNever Retry = "never"
 )
 

@@ -27,8 +27,8 @@ func (e *localError) Unwrap() error { return e.english }
 // error, including a wrapped cause, keeps its original text.
 func (l Language) Explain(err error) string {
 	var local *localError
-	// If another error wraps the translatable one, return the untranslated text, so that the
-	// wrapper's part is not lost.
+	// If another error wraps the translatable one, translate nothing. A translation would drop the text that the outer
+	// error added.
 	if !errors.As(err, &local) || local.Error() != err.Error() {
 		return err.Error()
 	}

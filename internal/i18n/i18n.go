@@ -65,8 +65,8 @@ func substitute(text string, placeholders *regexp.Regexp, value func(placeholder
 	return said.String()
 }
 
-// Sentence is like Format, but capitalizes the first letter if the text begins with {provider}. The words that stand
-// in for an unknown provider's name are in lower case.
+// Sentence is like Format, but capitalizes the first letter if the text begins with {provider}. That is needed because
+// an unknown provider is described in lower-case words instead of by a name.
 func (l Locale) Sentence(text Text, facts Facts) string {
 	said := l.Format(text, facts)
 	if !strings.HasPrefix(text[l.Language], "{provider}") {

@@ -64,7 +64,7 @@ func readFile(path string) ([]entry, error) {
 			documents = append(documents, entry{line: root.Line, value: root})
 		}
 	}
-	// An empty file is refused, because an editor may still be writing it.
+	// An empty file is refused, because it may be empty only while a text editor is saving it.
 	empty := errors.New("line 1: the file lists no merchants; if that is intended, write merchants: {}")
 	if len(documents) == 0 {
 		return nil, empty

@@ -24,8 +24,8 @@ type prefixUse struct{ merchant, prefix string }
 // prefixes lists, for each provider account, the merchants that use it and their reference prefixes.
 type prefixes map[accountID][]prefixUse
 
-// add records that a merchant uses an account. It fails if this merchant's prefix starts with that of another merchant
-// on the account, or the reverse. The two merchants could then send the same reference.
+// add records that a merchant uses an account. Two merchants on one account could send the same reference if one's
+// prefix starts with the other's, as with "shop" and "shop2". add returns an error in that case.
 func (p prefixes) add(account accountID, use prefixUse) error {
 	for _, other := range p[account] {
 		if n := min(len(use.prefix), len(other.prefix)); strings.EqualFold(use.prefix[:n], other.prefix[:n]) {

@@ -8,7 +8,7 @@ import (
 )
 
 // FinestCurrency has four decimals, the most that ISO 4217 gives a currency. So an amount in any currency can be
-// written as a whole number of its minor units.
+// written without rounding in the minor units of FinestCurrency.
 const FinestCurrency = "CLF"
 
 // AmountRange filters by face value, whatever the currency: a minimum of 10 matches both 10.00 EUR and 10 JPY. Both

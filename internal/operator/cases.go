@@ -25,7 +25,8 @@ type Case struct {
 	Provider string `json:"provider,omitempty"`
 	// RespondBy is the deadline, such as that of a dispute, or nil.
 	RespondBy *time.Time `json:"due_at"`
-	// ResolvedAt is nil while the case is open. ResolvedBy and Reason are also nil if a refund resolved it.
+	// ResolvedAt is nil while the case is open. ResolvedBy and Reason are nil while it is open, and if a refund
+	// resolved it.
 	ResolvedAt *time.Time `json:"resolved_at"`
 	ResolvedBy *string    `json:"resolved_by"`
 	Reason     *string    `json:"reason"`
@@ -151,8 +152,8 @@ const ExtraQueued = "queued"
 // RefundExtra queues a refund of the extra payment that a case reports. An extra payment is one that its order did not
 // accept, such as a second payment.
 //
-// Pass as returned the value of c.State.Returned that the operator saw. If that amount has changed since, the
-// operator's view is out of date, and nothing is refunded.
+// The parameter returned is c.State.Returned as the operator saw it: how much of the order's accepted payment was
+// refunded, being refunded or disputed. If that amount has changed since, nothing is refunded.
 func (d *Desk) RefundExtra(ctx context.Context, c Case, returned int64, actor string) (outcome, refundID string, err error) {
 	err = d.db.QueryRow(ctx, `
 		SELECT r ->> 'outcome', coalesce(r ->> 'refund_id', '')

@@ -29,7 +29,8 @@ func (s *Sum) Add(other Sum) {
 type Summary struct {
 	Sum
 
-	// Day is the index of the time span, among those passed to Desk.Summaries, in which they started.
+	// Day identifies the time span in which they started. It lies between bounds[Day] and bounds[Day+1] of
+	// Desk.Summaries.
 	Day      int    `json:"day"`
 	Kind     string `json:"kind"`
 	Provider string `json:"provider"`
@@ -46,8 +47,9 @@ type Summaries struct {
 	Rows []Summary `json:"rows"`
 }
 
-// Summaries counts the charges and refunds that started in each span between two neighboring bounds. The bounds must be
-// ascending multiples of 15 minutes. An empty merchant means all merchants.
+// Summaries counts charges and refunds by the time span in which they started. bounds holds the limits of the spans,
+// such as eight midnights for seven days. They must be ascending, and each must fall on a quarter of an hour. An empty
+// merchant means all merchants.
 func (d *Desk) Summaries(ctx context.Context, merchant string, bounds []time.Time) (Summaries, error) {
 	var found Summaries
 	if !d.payments {

@@ -37,8 +37,9 @@ func countPages(t *testing.T, conn *pgx.Conn, now time.Time) map[string]int {
 func TestFiguresAndSearchReadFewPages(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	// measure spreads the orders over one day and counts the pages read. The summaries have one row per period and
-	// status. Both runs have enough orders to fill every period, so their summaries are equally large.
+	// measure spreads the given number of orders over one day, and counts the database pages that the queries read.
+	// The summaries have one row per quarter of an hour and status. Even the smaller run has orders in every quarter
+	// of an hour, so both runs have equally large summaries.
 	measure := func(orders int) map[string]int {
 		conn := pgtest.New(t).Conn(t)
 		addHistory(t, conn, now, 24*time.Hour/time.Duration(orders), 1, orders)

@@ -33,7 +33,7 @@ type Query struct {
 	Limit int
 }
 
-// The states by which orders, payments and refunds, and cases can be listed.
+// These are the values of Query.State for each list.
 var (
 	OrderStates   = []string{"pending", "processing", "paid", "partially_refunded", "refunded", "closed", StateDisputed}
 	PaymentStates = []string{"processing", "pending", "succeeded", "failed", "in_doubt", StateDisputed}

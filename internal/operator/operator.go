@@ -70,8 +70,8 @@ type Filter struct {
 const keyColumns = `k.scope, k.key, k.state, k.request_path, k.fence, k.response_status, k.created_at, k.lease_until,
        k.completed_at, k.expires_at, pg_catalog.clock_timestamp() - k.created_at`
 
-// Keys lists keys, newest first. The in_doubt filter omits keys whose payment has a known outcome, even if their client has
-// no response yet.
+// Keys lists keys, newest first. With the state in_doubt, it omits a key whose charge or refund has a known outcome,
+// even if no response is stored for that key yet.
 func (d *Desk) Keys(ctx context.Context, f Filter) ([]Key, error) {
 	undecided := ""
 	if d.payments && f.State == "in_doubt" {
@@ -274,7 +274,7 @@ type Movement struct {
 	Reason string `json:"reason,omitempty"`
 	// Subject is what the buyer pays for. It is empty for a refund.
 	Subject string `json:"subject,omitempty"`
-	// Debiting says that a pending charge waits for a debit in progress, and not for its buyer.
+	// Debiting means that the charge is pending because a debit is in progress. The buyer has nothing more to do.
 	Debiting bool `json:"debiting,omitempty"`
 	// Submitted says that a pending charge awaits the money of a voucher, a bank transfer or a bank debit.
 	Submitted bool `json:"submitted,omitempty"`

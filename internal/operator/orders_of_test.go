@@ -9,8 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// notified applies two Stripe webhooks: one for a known order and one for an unknown order. Their keys are Stripe's
-// event IDs, so the order cannot be read from the key.
+// notified applies two Stripe webhooks: one for a known order and one for an unknown order. Their idempotency keys
+// hold Stripe's event IDs, so the order ID cannot be read from the key.
 const notified = `
 SELECT payments.start_charge('shop', 'Key-1', 'POST /v1/charges', sha256('x'), 'Órder\1', 'ch_01a2939da68b7905b38e47c4c18737a7',
 			'stripe', 1234, 'CNY', 'Órder\1', 'stem', true);
@@ -28,8 +28,8 @@ INSERT INTO payments.cases (merchant, kind, order_id, event_key, detail, opened_
 SELECT '', 'second_payment', 'order-' || i, 'webhook:stripe:evt_many' || i, '{}', now() FROM generate_series(1, 50000) AS i;
 ANALYZE payments.journal, payments.cases`
 
-// The order of a webhook is found without reading the whole journal. For a recent
-// webhook, that works even after its key is gone.
+// Given a provider webhook's idempotency key, Desk.Key finds its order without reading the whole journal. For a recent
+// webhook, that works even after the key has been deleted.
 func TestOrdersOfNotification(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

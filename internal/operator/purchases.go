@@ -15,7 +15,8 @@ type Purchase struct {
 	// Dispute is "open", "lost" or "won", or "reported" if the dispute is known only from a statement. It is empty if
 	// there is no dispute.
 	Dispute string `json:"dispute,omitempty"`
-	// Metadata merges the metadata of the order, the charge and the refund. For the same key, the later of these wins.
+	// Metadata merges the metadata of the order, the charge and the refund. A refund's value overrides the charge's,
+	// and a charge's value overrides the order's.
 	Metadata map[string]string `json:"metadata,omitempty"`
 	// ChargeRefunded is how much of the row's charge has been refunded.
 	ChargeRefunded int64 `json:"-"`

@@ -31,7 +31,8 @@ type RecoveryWindow struct {
 	DetectedAt time.Time `json:"detected_at"`
 	// Since is the time from which commits may be lost.
 	Since time.Time `json:"since"`
-	// EndsAfter is the earliest time at which the window ends by itself. It is nil until a server has seen the window.
+	// EndsAfter is the earliest time at which the window ends automatically. It is nil until a payonce server has
+	// noticed the window and set this time.
 	EndsAfter *time.Time  `json:"ends_after"`
 	EndedAt   *time.Time  `json:"ended_at"`
 	Verdict   LossVerdict `json:"verdict"`
@@ -41,8 +42,8 @@ type RecoveryWindow struct {
 	Listed  []string `json:"listed"`
 	Checked int64    `json:"checked"`
 	Waiting int64    `json:"waiting"`
-	// Outstanding is the work that could not be done yet. It may remain after the window has ended. Recovery then
-	// continues only for the accounts and orders concerned.
+	// Outstanding is the recovery work that could not be done yet, for example because a provider is down. If the
+	// window ends first, recovery continues only for the accounts and orders that this work concerns.
 	Outstanding []Outstanding `json:"outstanding"`
 }
 
@@ -121,8 +122,8 @@ func (d *Desk) ListWaitingOrders(ctx context.Context) (orders []string, err erro
 var errStandby = errors.New("this database is a standby: promote it first, or connect to the primary")
 
 // GetRecovery returns the latest recovery window, or nil if there is none. It first checks for a loss of commits that
-// no server has detected yet. Right after a crash it waits for the few seconds in which the servers can prove that
-// nothing was lost.
+// no payonce server has detected yet. Right after a crash, the servers have a few seconds to prove that nothing was
+// lost, and GetRecovery waits for that result.
 func (d *Desk) GetRecovery(ctx context.Context) (window *RecoveryWindow, err error) {
 	if !d.payments {
 		return nil, ErrNoPayments
@@ -236,8 +237,9 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	return report, wrapError("list what was recovered", err)
 }
 
-// FindUnrecorded returns the payment or refund that a provider's event reports. The bool is true if it may be ours but
-// the database has not recorded it as succeeded. Merchant is empty if nothing proves which merchant it belongs to.
+// FindUnrecorded returns the payment or refund that a provider's event reports. The bool is true if it looks lost: it
+// may be ours, and the database has not recorded it as succeeded. The field Merchant is empty unless the merchant is
+// known for certain.
 func (d *Desk) FindUnrecorded(ctx context.Context, account, provider, prefix string, n psp.Notification) (RecoveredMovement, bool, error) {
 	found := RecoveredMovement{Kind: "charge", Provider: provider, Number: n.Number, Amount: n.Money.Amount, Currency: n.Money.Currency}
 	if (n.Event == psp.EventRefundPartial || n.Event == psp.EventRefundFull) && n.RefundID != "" {

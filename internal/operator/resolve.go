@@ -27,12 +27,12 @@ const (
 var (
 	ErrNeedsVerdict  = errors.New("the key started a charge or refund: say --moved or --refused, the response follows from it")
 	ErrNeedsResponse = errors.New("the key started no charge or refund: give the response with --status and --body-file")
-	// ErrSuperseded means that another request or a provider webhook decided first.
+	// ErrSuperseded means that another request or a provider webhook settled the key before the operator could.
 	ErrSuperseded = errors.New("nothing was recorded: somebody else has just taken this key over, or a webhook says otherwise; look at the key again")
 )
 
-// errUnrecorded means that the database did not confirm the resolution, so it may or may not be stored. The operator's
-// takeover holds a lease on the key, so the key's state is clear only once that lease has expired.
+// errUnrecorded means that the database did not confirm the resolution, so it may or may not be stored. If it is not,
+// the key looks busy until the lease that the operator took has expired. That is why the text says to wait.
 var errUnrecorded = errors.New("the database did not respond, so nobody knows whether this was recorded; look at the key again in a minute")
 
 // Resolution is what an operator says happened to a key's request. Set Verdict if the request was a charge or refund,

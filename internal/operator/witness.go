@@ -7,8 +7,8 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// awaitWitness gives up after three seconds, because a running server checks in with the database every second. Giving
-// up is safe: if no server is checking in, any crash opens a recovery window anyway.
+// awaitWitness polls for at most three seconds, which is enough because a running payonce server writes a heartbeat
+// every second. Giving up is safe: if no server is writing heartbeats, any crash opens a recovery window anyway.
 const (
 	witnessPolls    = 30
 	witnessInterval = 100 * time.Millisecond
@@ -18,8 +18,9 @@ const (
 // no provider knows of, such as recording a repayment. If a crash lost such a change unnoticed, a case would ask the
 // operator to pay the same money again.
 //
-// A server notices only the loss of its own commits. So awaitWitness waits for a server's next heartbeat (a check-in).
-// A crash that loses the operator's commits then also loses that heartbeat, and a recovery window opens.
+// A payonce server notices only the loss of its own commits. So awaitWitness waits until a server has committed its
+// next heartbeat. A crash that loses the operator's commits also loses that later heartbeat. The server notices this,
+// and a recovery window opens.
 func (d *Desk) awaitWitness(ctx context.Context) error {
 	var since *time.Time
 	for range witnessPolls {

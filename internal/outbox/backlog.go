@@ -10,8 +10,8 @@ import (
 
 const (
 	backlogPage = 500
-	// backlogRest is the minimum pause between two passes over a merchant's backlog. It delays little: if an outage
-	// begins and ends within one pause, the events that failed in it still have a short backoff.
+	// backlogRest is the minimum pause between two passes over a merchant's failed events. The pause delays little.
+	// Events that first fail during it have a backoff that is still short, so they are retried soon anyway.
 	backlogRest = 10 * time.Second
 
 	advanceSQL = `SELECT payments.advance_backlog(p_merchant => $1::text, p_after => $2::timestamptz, p_limit => $3::int)`
@@ -45,8 +45,8 @@ func (p *backlogPasses) end(merchant string, began time.Time) {
 	p.restsUntil[merchant] = now.Add(max(backlogRest, restFactor*now.Sub(began)))
 }
 
-// advanceBacklog does nothing unless the given delivery succeeded. A success shows that the merchant's endpoint is up,
-// so the merchant's failed events are made due without waiting for their backoff.
+// advanceBacklog makes a merchant's failed events due without waiting for their backoff. It does so only after a
+// successful delivery, which shows that the merchant's endpoint is up again.
 func (s *Sender) advanceBacklog(ctx context.Context, result recordParams) error {
 	if !result.Delivered || !s.passes.begin(result.Merchant) {
 		return nil

@@ -85,8 +85,8 @@ func TestBacklogKeepsEachOrderInSequence(t *testing.T) {
 	require.Zero(t, overtaken)
 }
 
-// Events that were claimed together have the same due_at, which is the page cursor. So a page must include all of
-// them, even if that exceeds its limit.
+// The page cursor is due_at, and events that were claimed together have the same due_at. So a page must not end in the
+// middle of such a group, even if the page then exceeds its limit.
 func TestBacklogIsAdvancedByPages(t *testing.T) {
 	t.Parallel()
 	s := newShops(t)
@@ -108,8 +108,8 @@ func TestBacklogIsAdvancedByPages(t *testing.T) {
 	require.Equal(t, []int{4, 4, 1}, pages)
 }
 
-// The endpoint always rejects one event, but accepts a new event every five minutes for five hours. The rejected event
-// gets nine early retries, and after that only its hourly ones.
+// For five hours, the endpoint rejects one event and accepts a new one every five minutes. Each success could trigger
+// an early retry of the rejected event. That must happen only nine times; afterwards the event is retried hourly.
 func TestRejectedEventIsNotRetriedAtEverySuccess(t *testing.T) {
 	t.Parallel()
 	s := newShops(t)

@@ -32,8 +32,8 @@ type openedCase struct {
 	Chinese casetext.Advice `json:"zh"`
 }
 
-// mayChange is appended to advice that cannot be undone, such as repaying the buyer or freeing stock. A person may
-// read the webhook days later, when the advice is out of date.
+// mayChange is appended when the advised action cannot be undone, such as repaying the buyer or freeing stock. A
+// person may read the webhook days later, when the advice is out of date.
 var mayChange = i18n.Text{" Read this case in payonce again before you act: its advice changes with the order.", "操作前请在 payonce 中重新查看本事项：处理办法会随订单状态变化。"}
 
 // addAdvice builds the payload of a caseOpened event. To the case's stored facts it adds, in both languages, what

@@ -23,8 +23,8 @@ type Page struct {
 	HasMore bool   `json:"has_more"`
 }
 
-// encodeCursor encodes a feed position with a checksum that also covers the merchant. Without it, a damaged cursor or
-// another merchant's cursor would silently skip events.
+// encodeCursor encodes a feed position, and adds a checksum of the position and the merchant. Without the checksum, a
+// damaged cursor or another merchant's cursor would silently skip events.
 func encodeCursor(merchant string, position int64) string {
 	text := strconv.FormatInt(position, 36) + "_"
 	return fmt.Sprintf("%s%08x", text, crc32.ChecksumIEEE([]byte(text+merchant)))

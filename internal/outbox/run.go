@@ -8,8 +8,8 @@ import (
 
 const (
 	// The limit of concurrent requests to a merchant's endpoint starts at minWorkers. It grows up to maxWorkers while
-	// events are waiting and the endpoint keeps up. A request stops counting against the limit after slowAfter, so
-	// that orders on which the endpoint hangs do not delay the others.
+	// events are waiting and the endpoint keeps up. A request that takes longer than slowAfter stops counting against
+	// the limit. So an endpoint that hangs on some orders' events still gets the events of other orders.
 	minWorkers = 20
 	maxWorkers = 256
 	slowAfter  = time.Second

@@ -51,8 +51,8 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 	// The first call may have claimed the key although its response was lost. Such a claim would block the key until
 	// its lease ends, so it is withdrawn later in two situations:
 	//   - The retries failed too.
-	//   - A retry got a conflict. That may be a conflict with our own claim, because SQL recognizes our claim only if
-	//     it started a new attempt.
+	//   - A retry found the key held, possibly by our own first call. If that call took over an existing attempt
+	//     instead of starting one, SQL cannot tell that the claim is ours.
 	if postgres.IsRetryable(err) || err == nil && row.guard.Result().Outcome == guard.Conflict {
 		s.withdrawLater(claim)
 	}

@@ -54,9 +54,8 @@ func (s *Service) logResult(ctx context.Context, m Movement, operation string, r
 	return result
 }
 
-// checkFirst handles the outcomes query_first and close_first, with which SQL asks for an existing attempt to be
-// queried or closed before a new one starts. It makes that provider call, records the result, and returns the updated
-// attempt.
+// checkFirst queries or closes an existing attempt at its provider, records the result, and returns the updated
+// attempt. SQL asks for this before it starts a new attempt, by returning the outcome query_first or close_first.
 func (s *Service) checkFirst(ctx context.Context, asked Result) (report, Movement, error) {
 	ctx = context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))

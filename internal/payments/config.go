@@ -56,8 +56,8 @@ type Config struct {
 
 	// LookUp queries the providers about an order whose commits may be lost. price is zero if it is unknown.
 	//
-	// A CLI command leaves LookUp nil, because it may lack some of the servers' provider accounts. Its look-up would
-	// record the order as checked without having queried those accounts.
+	// A CLI command leaves LookUp nil, because the command may be configured with fewer provider accounts than the
+	// servers. It would then record the order as checked although some accounts were never queried.
 	LookUp func(ctx context.Context, merchant, orderID string, price money.Money) error
 	// Witness, if set, is told of each committed write, so that it can detect a later loss of commits.
 	Witness Witness

@@ -45,8 +45,8 @@ var twoctwopEvents = map[string]string{
 
 // stripeEvents is like events, for Stripe. Each Stripe event has its own ID, so the same refund may be reported twice.
 //
-// The adapter reports a failed PaymentIntent as "waiting". The test applies the stronger event "failed", to show that
-// the order would end in the same state even then.
+// When a PaymentIntent fails, the real adapter reports only that the charge is still waiting. This test reports it as
+// "failed", to show that even then the order ends in the same state.
 var stripeEvents = map[string]string{
 	"answer":     `SELECT test.answer($1)`,
 	"paid":       `SELECT test.notify('stripe', 'webhook:stripe:evt_' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,

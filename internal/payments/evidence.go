@@ -178,7 +178,7 @@ func (r report) evidence(m Movement) *evidence {
 	return e
 }
 
-// classify converts the adapter's verdict to the fields result and conclusive of the SQL type payments.evidence.
+// classify converts the adapter's verdict to two fields of the SQL type payments.evidence: "result" and "conclusive".
 func (r report) classify(m Movement) (result string, conclusive bool) {
 	switch r.Verdict {
 	case psp.Succeeded:

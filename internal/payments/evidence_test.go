@@ -40,8 +40,8 @@ func TestEvidenceStays(t *testing.T) {
 	require.EqualValues(t, 1, removed.RowsAffected(), "one that nobody charged may go")
 }
 
-// An attempt that a webhook has resolved stays due until the reconciler has stored its key's response. The operator's
-// list of attempts in doubt must omit it even so.
+// After a webhook has resolved an attempt, the reconciler still has to store the response for the attempt's key.
+// Although that work is pending, the operator's list of attempts in doubt must omit the attempt.
 func TestWhatANotificationDecidedIsNotInDoubt(t *testing.T) {
 	t.Parallel()
 	owner := pgtest.New(t).Conn(t)

@@ -22,17 +22,17 @@ type Result struct {
 	Code string
 	// Invalid is a field of the request that the provider can never accept. It is set only with Released.
 	Invalid *psp.FieldError
-	// Recovered means that this request took over an earlier request's attempt, and finished it without sending it to
-	// the provider again.
+	// Recovered means that this request took over an attempt that an earlier request had started, and finished the
+	// attempt without resending it to the provider.
 	Recovered bool
 
 	// inUse means that another payment has the reference, so the charge must be tried under a new reference. spent
 	// means that the provider accepts no further request under the reference. Both are set only with Released.
 	inUse, spent bool
-	// fallback names other parameters for the charge under the new reference (see psp.Result.Fallback). It applies
-	// only with inUse.
+	// fallback is set if the provider rejected the adapter's preferred parameters. It names the parameters to use
+	// under the new reference (see psp.Result.Fallback). It applies only with inUse.
 	fallback string
-	// err is set if the provider failed a refund, and the database then did not confirm that the failure was stored.
+	// err is set if a refund failed at the provider, and the database did not confirm that it stored the failure.
 	// RefundOrder returns it, so that the client retries instead of waiting for a webhook that may never come.
 	err error
 }
@@ -49,9 +49,10 @@ func (a *attempt) finish(ctx context.Context, r *report) Result {
 	a.log.ErrorContext(ctx, "could not store a payment's outcome; will keep trying", "error", err)
 	result = Result{Outcome: LeftInDoubt, Movement: a.movement, RetryAfter: time.Second}
 	if a.movement.Kind == Refund && r != nil && !a.inFlight && (r.Verdict == psp.Transient || r.Verdict == psp.Terminal) {
-		// The refund has failed, and the database may have stored that without confirming it. If so, SQL assumes that
-		// the client has seen the failure, so it opens no case and may send no webhook. A client that got 504 might
-		// wait for that webhook forever. Return an error instead, which makes the client retry.
+		// The refund has failed, and the database may have stored the failure although we got no confirmation. SQL
+		// then assumes that our response tells the client, so it opens no case and may send no webhook. If we
+		// responded 504, the client might wait for that webhook forever. So return an error, which makes the client
+		// retry.
 		result.err = err
 	} else {
 		later.unattended = true
@@ -67,9 +68,9 @@ func (a *attempt) finish(ctx context.Context, r *report) Result {
 // caller makes a database call, and decides how often to try it.
 type caller func(ctx context.Context, call func(context.Context) error) error
 
-// conclude passes a provider's report to SQL. To save a round trip, it also passes the response for the status that the
-// report is expected to lead to. If SQL decides on another status, conclude builds the response for that status and
-// calls again.
+// conclude passes a provider's report to SQL. To save a round trip, it guesses the attempt's new status from the
+// report, and passes the response for that status in the same call. If SQL decides on another status, conclude builds
+// the right response and calls again.
 func (a *attempt) conclude(ctx context.Context, r *report, try caller) (Result, error) {
 	var e *evidence
 	if r != nil {
@@ -145,8 +146,8 @@ func (a *attempt) store(ctx context.Context, e *evidence, try caller) (Result, e
 	return result, nil
 }
 
-// endOf returns the metrics label for a finished attempt. That is the attempt's status if its key has a stored
-// response, or if it has no key. Otherwise the label says what happened to the key.
+// endOf returns the metrics label for a finished attempt. Normally that is the attempt's status. If the attempt has a
+// key and no response was stored for it, the label says what happened to the key, such as "taken_over".
 func endOf(outcome guard.Outcome, status Status) string {
 	switch outcome {
 	case guard.Completed, guard.Replay, "":

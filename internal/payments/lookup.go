@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// LookupTime limits how long a request waits for a look-up: the queries to the providers about its order after the
-// database may have lost commits. Package recovery finishes a slower look-up in the background.
+// LookupTime limits how long a request waits for a look-up. A look-up queries the providers about an order after the
+// database may have lost commits. If it takes longer, package recovery finishes it in the background.
 const LookupTime = 2 * time.Second
 
 const (
@@ -97,9 +97,10 @@ func (s *Service) QueryStatus(ctx context.Context, m Movement) psp.Result {
 
 // StopDebit tries to close a direct debit at its provider. The debit need not have a database row.
 //
-// If the error is nil, the result shows one of three states: the debit has succeeded, is in progress, or can never
-// move money. In the first two, the caller must record the debit. In the third, if m is stored as failed, StopDebit
-// records that its reference is used up, so that no retry reuses it.
+// If the error is nil, the result is one of these:
+//   - The debit has succeeded or is in progress. The caller must record it.
+//   - The debit can never move money. If m is stored as failed, StopDebit records that no retry may reuse its
+//     reference.
 func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.Result, error) {
 	closed := s.closeCharge(ctx, m, "closed").Result
 	switch {

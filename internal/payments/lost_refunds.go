@@ -21,8 +21,8 @@ const (
 // applyListedRefunds runs before a refund if the database may have lost earlier refunds of the same payment. It
 // records the refunds that the provider lists, and returns the value for start_refund's parameter p_listed.
 //
-// That value is empty if the list may be incomplete. One reason is that a refund request whose row was lost may still
-// be on its way to the provider. inFlight is how much longer such a request can arrive.
+// It returns "" if the list may be incomplete. For example, the request for a lost refund may still be on its way to
+// the provider. inFlight is how much longer such a request can take to arrive.
 func (s *Service) applyListedRefunds(ctx context.Context, request RefundRequest, charge Movement, inFlight time.Duration) (listed string, err error) {
 	ctx = context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))
@@ -49,7 +49,8 @@ func (s *Service) applyListedRefunds(ctx context.Context, request RefundRequest,
 	return s.applyRefunds(ctx, charge, refunds, listed)
 }
 
-// applyRefunds records the given refunds. It returns its argument listed if all were recorded, and otherwise "".
+// applyRefunds records the given refunds. If all were recorded, it returns the parameter listed unchanged. Otherwise
+// it returns "".
 func (s *Service) applyRefunds(ctx context.Context, charge Movement, refunds []psp.Notification, listed string) (string, error) {
 	effect, err := s.ApplyNotification(ctx, charge.Account, charge.Provider, psp.Notification{Event: psp.EventOther, More: refunds})
 	if err != nil || !effect.Acknowledged() {
@@ -58,9 +59,11 @@ func (s *Service) applyRefunds(ctx context.Context, charge Movement, refunds []p
 	return listed, nil
 }
 
-// findLostRetries looks for retries of the requested refund that the database has lost, at a provider that cannot list
-// refunds. It follows all later attempts. If it stopped at the next attempt and that had failed, the client could get
-// 402 for a refund that a still later attempt has paid.
+// findLostRetries asks the provider whether the requested refund was already retried, in attempts that the database
+// has lost. It is for providers that cannot list refunds.
+//
+// It does not stop at the first lost attempt. Attempt 2 may have failed and attempt 3 succeeded, and the client must
+// not get 402 for a refund that was paid.
 func (s *Service) findLostRetries(ctx context.Context, request RefundRequest, charge Movement) (refunds []psp.Notification, responded bool, err error) {
 	if request.RefundID == "" { // A retry names its refund.
 		return nil, true, nil
@@ -90,8 +93,8 @@ func SearchAttempts(
 ) (refunds []psp.Notification, responded bool) {
 	m, charge := refund, refund.Parent
 	m.TradeNo = ""
-	// The search goes on to the next attempt only if this one has used up its reference. Assume that for the stored
-	// attempt, because the provider's status query may not report it.
+	// A later attempt can exist only if the attempt before it used up its reference, which spent records. For the
+	// attempt that is in the database, assume that it did, because a status query may not say so.
 	spent := refund.Number != ""
 	if spent {
 		attempts = append([][]string{{refund.Number}}, attempts...)

@@ -37,8 +37,10 @@ func (s Status) DisputeOutcome() string {
 	return map[Status]string{Pending: "open", Succeeded: "lost", Failed: "won"}[s]
 }
 
-// origin says who started a movement. The constants below are only those values that the Go code treats specially:
-// payonce's own refund of an extra payment, a row from before schema 9, and a repayment that an operator recorded.
+// origin says who started a movement. Only the values that the Go code treats specially have constants:
+//   - automatic is payonce's own refund of an extra payment.
+//   - legacy is a row from before schema 9.
+//   - manual is a repayment that an operator recorded.
 type origin string
 
 const (
@@ -67,7 +69,7 @@ type Movement struct {
 	FailureMessage string
 	CreatedAt      time.Time
 	UpdatedAt      time.Time
-	// Debiting says that a pending charge waits for a debit in progress, not for its buyer.
+	// Debiting means that the charge is pending because a debit is in progress. The buyer has nothing more to do.
 	Debiting bool
 	// Submitted says that a pending charge awaits the money of a voucher, a bank transfer or a bank debit.
 	Submitted bool
@@ -149,8 +151,8 @@ func (m Movement) refund(reason string) psp.RefundRequest {
 	return request
 }
 
-// movesMoney reports whether our request alone can move the money, without an action by the buyer. Rows from before
-// schema 9 (legacy) did not record this, so it returns true for them, which is the safe assumption.
+// movesMoney reports whether our request alone can move the money, without an action by the buyer. For a row from
+// before schema 9 that is unknown, so movesMoney returns true to be safe.
 func (m Movement) movesMoney() bool { return m.direct || m.origin == legacy }
 
 // anticipate sets the state that a provider's result usually leads to, so that the response can be built before SQL decides.

@@ -11,8 +11,8 @@ import (
 // Effect is what a provider webhook did.
 type Effect string
 
-// The effects of payments.apply_webhook. A webhook is acknowledged only after one of the first four. After any other
-// effect, the provider resends it.
+// These are the results of payments.apply_webhook. Applied, Duplicate, Recorded and Foreign acknowledge the webhook.
+// After any other result, the provider resends it.
 const (
 	Applied   Effect = "applied"
 	Duplicate Effect = "duplicate"

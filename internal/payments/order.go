@@ -23,8 +23,8 @@ type OrderRequest struct {
 	OrderID string
 	Money   money.Money
 	Items   []OrderItem
-	// ExpiresAt is when the order closes unless it is paid. If it is zero, the order has no expiry
-	// until a charge starts, and each new charge then sets one from Policy.Checkout.
+	// ExpiresAt is when the order closes unless it is paid. If it is zero, the order does not expire before its first
+	// charge. Each new charge then sets the expiry from Policy.Checkout.
 	ExpiresAt time.Time
 	Metadata  map[string]string
 }

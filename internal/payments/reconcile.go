@@ -23,8 +23,11 @@ import (
 type Inquiry struct {
 	// Movement is the attempt after the provider's report was applied.
 	Movement Movement
-	// Outcome is Completed or Replay if the attempt's key has a stored response. It is Released if no money moved, and
-	// LeftInDoubt if that is still unknown. It is empty if there was no key to complete.
+	// Outcome says what happened to the attempt's key:
+	//   - Completed or Replay: it has a stored response.
+	//   - Released: no money moved.
+	//   - LeftInDoubt: it is still unknown whether money moved.
+	//   - empty: there was no key to complete.
 	Outcome guard.Outcome
 }
 
@@ -184,11 +187,12 @@ func (s *Service) Expire(ctx context.Context, workers int) (int, error) {
 	return int(closed.Load()), failed
 }
 
-// SettleCases resolves the cases about an unknown payment whose charge has since been stored, for example by recovery.
+// SettleCases resolves each case that reports an unknown payment, once that payment's charge has been stored, for
+// example by recovery.
 //
-// On Citus, checking a case of the shared account reads from all workers. So while one worker is down, the call fails
-// on the healthy workers too. SettleCases uses its own citus.Layout, so that those failures do not make other
-// background work skip the healthy workers.
+// On Citus, a worker reads from all other workers to check a case of the shared account. So while one worker is down,
+// the call fails on the healthy workers too. A citus.Layout skips workers on which calls fail, so SettleCases uses a
+// separate one. Otherwise all background work would skip the healthy workers.
 func (s *Service) SettleCases(ctx context.Context) error {
 	_, err := citus.Collect(ctx, s.caseLayout, func(ctx context.Context, node string) ([]int, error) {
 		return nil, s.db.QueryRow(ctx, settleCasesSQL, node).Scan(new(int))

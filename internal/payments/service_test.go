@@ -196,8 +196,9 @@ func (*recorder) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
 	return psp.Result{Verdict: psp.NotFound, Code: "10000"}
 }
 
-// The provider replays a stored error, although the database knows of no earlier request under that reference. An
-// earlier request must have been lost and may have moved money, so the refund stays in doubt.
+// The provider responds to a refund with an error that it stored for an earlier request under the same reference. The
+// database knows of no such request, so it must have lost one. That request may have moved money, so the refund stays
+// in doubt.
 func TestAReplayedErrorOfAnUnrecordedRequestIsInDoubt(t *testing.T) {
 	t.Parallel()
 	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultConfig())

@@ -48,8 +48,9 @@ func capture(body io.Reader, expected, limit int64) (read []byte, whole bool, er
 	return buffer.Bytes(), int64(buffer.Len()) <= limit, nil
 }
 
-// isTruncated reports whether a response was cut off. It is for a response with no length and no chunks, which ends
-// when its connection closes. There, truncation can be detected only in JSON or compressed content.
+// isTruncated reports whether a response was cut off. A response with neither a length nor chunks ends when its
+// connection closes, so a broken connection looks like a normal end. isTruncated checks only such responses, and can
+// tell only if the content is JSON or compressed.
 func isTruncated(response *http.Response, body []byte) bool {
 	if response.ContentLength >= 0 || len(response.TransferEncoding) > 0 || len(body) == 0 {
 		return false

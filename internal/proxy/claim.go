@@ -12,12 +12,12 @@ import (
 // lockWait is a little longer than the lock_timeout of the SQL function guard.open_request.
 const lockWait = 400 * time.Millisecond
 
-// claim claims the attempt's key. If the database's response is lost, the claim may have been made anyway, so it is
-// cancelled in the background. Otherwise a retry would find the key in doubt although nothing ran.
+// claim claims the attempt's key. If the database's response is lost, the claim may have been stored although the
+// request is never forwarded. A retry would later find that key in doubt, so the claim is cancelled in the background.
 func (p *Proxy) claim(ctx context.Context, attempt *guard.Attempt) (guard.Result, error) {
 	result, err := attempt.Open(ctx, p.claims.For(attempt.Key))
-	// A claim gives up quickly if it has to wait for a lock, such as a migration's, so retry it. Stop when the next
-	// wait could run past the deadline, because a call that hits the deadline has an unknown result.
+	// The SQL call fails quickly if it has to wait for a lock, such as a migration's, so retry it. Stop when the next
+	// try could run past the deadline. After a timeout, we would not know whether the key was claimed.
 	for deadline, _ := ctx.Deadline(); postgres.IsLockTimeout(err) && time.Until(deadline) > lockWait; {
 		result, err = attempt.Open(ctx, p.claims.For(attempt.Key))
 	}

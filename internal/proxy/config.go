@@ -96,7 +96,8 @@ type Rule struct {
 	// UpstreamIdempotent declares that the upstream de-duplicates keys itself, so a request in doubt may be sent
 	// again.
 	UpstreamIdempotent bool `yaml:"upstream_idempotent"`
-	// Ends overrides the action for an upstream result: a status ("500"), a class ("5xx"), "cut" or "timeout".
+	// Ends overrides what happens to the key after each result of the upstream. Its keys are a status ("500"), a
+	// status class ("5xx"), "cut" for a broken connection, or "timeout".
 	Ends map[string]Action `yaml:"ends"`
 }
 
@@ -181,8 +182,8 @@ func parse(text []byte) (Config, error) {
 	if err := strict.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
 		return Config{}, errors.New("read the routes file: it has more than one YAML document")
 	}
-	// The strict pass has ruled out unknown settings. Decode again on top of the defaults, so that each route inherits
-	// them.
+	// The decoding above only checked for unknown settings. Decode again, this time on top of the defaults, so that
+	// omitted settings keep their default values.
 	var lines struct {
 		Defaults yaml.Node   `yaml:"defaults"`
 		Routes   []yaml.Node `yaml:"routes"`

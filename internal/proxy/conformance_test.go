@@ -20,7 +20,7 @@ type step struct {
 	header http.Header
 	// raw, if set, is written to the socket as the whole request. KEY in it is replaced with the case's name.
 	raw string
-	// done means that the client stops sending after raw.
+	// done makes the client close its sending half of the connection after it has written raw.
 	done bool
 
 	// background sends the request without waiting. A later step with collect

@@ -130,9 +130,9 @@ func (x *exchange) handleResponse(response *http.Response) error {
 	}
 	restoreBody(response, body, whole)
 	if !whole {
-		// The response is too large to buffer, so the rest is streamed to the client. Marking its length as unknown
-		// makes ReverseProxy flush each part immediately. If the upstream breaks off, the client then has everything
-		// that arrived. The Content-Length header is still sent.
+		// The response is too large to buffer, so the rest is streamed to the client. A ContentLength of -1 makes
+		// ReverseProxy flush each part immediately, so the client gets all that arrived even if the upstream breaks
+		// off. This does not remove the Content-Length header.
 		response.ContentLength = -1
 		x.timer.Stop()
 		context.AfterFunc(x.r.Context(), func() { x.stop(x.r.Context().Err()) })
@@ -151,7 +151,7 @@ func (x *exchange) store(response *http.Response, body []byte, whole bool) error
 	}
 	result, err := x.complete(stored)
 	if err != nil {
-		// The response is still valid, so the client gets it.
+		// The database failed, but the upstream has done the work. So the client still gets the upstream's response.
 		x.log(slog.LevelError, "could not store the response yet, will retry; until then its key is in doubt", err)
 		x.info.Outcome = "not_stored"
 		return nil

@@ -73,8 +73,8 @@ func (r *Rule) canonical(body []byte) ([]byte, error) {
 	return canonical, nil
 }
 
-// errNoField makes fingerprint compare the raw body. Otherwise all bodies that lack the selected fields would have the
-// same fingerprint.
+// errNoField means that a body has none of the selected fields. The method fingerprint then hashes the raw body,
+// because otherwise all such bodies would count as the same request.
 var errNoField = errors.New("the body has none of the fingerprint_fields")
 
 // selectFields returns a JSON object that maps each pointer to its value. A missing field is left out, so that it

@@ -36,7 +36,8 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 			return claim, err
 		}
 		// The key may have been stored by an earlier version of the proxy, which hashed the body without decompressing
-		// it. Try that hash too. This is a separate call, because downstreamKey must use the hash that matched.
+		// it. So claim again with that hash. One call could try both hashes, but downstreamKey needs attempt.Hash to
+		// be the one that matched.
 		attempt.Hash = rule.fingerprint(r, body)
 		return p.claim(bounded, attempt)
 	})
@@ -50,8 +51,8 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 		respondWithoutClaim(w, r, claim)
 		return
 	}
-	// In the metrics, a request that finds its key in doubt counts as a claim that takes the key over and ends
-	// immediately.
+	// The outcome is Claimed or InDoubt. The metrics count both as a claim. InDoubt counts as a takeover of the key
+	// that ends immediately.
 	p.metrics.Claim(metrics.Proxied, string(guard.Claimed))
 	if claim.Recovered {
 		p.metrics.TakeOver(metrics.Proxied, metrics.Request)

@@ -313,8 +313,8 @@ func (s *setup) operate(name, what string) {
 	case "complete":
 		_, err = guard.Complete(ctx, s.owner, holder, guard.Response{Status: 201, Body: []byte("found out")})
 	case "outlast":
-		// This is longer than the lease of /short, so only an extension can
-		// keep the key held.
+		// Sleep for longer than the lease of the route /short. The key is still held afterwards only if the proxy has
+		// extended the lease.
 		time.Sleep(4 * time.Second)
 	case "lapse":
 		_, err = s.owner.Exec(ctx, `UPDATE guard.idempotency_keys SET lease_until = clock_timestamp() WHERE key = $1`, name)

@@ -43,8 +43,9 @@ type end struct {
 	action  Action
 }
 
-// ends lists the default action for each upstream status, and the first match applies. The action depends on whether
-// the work may have been done, so some statuses differ from the rest of their class.
+// ends lists the default action for each upstream status, and the first match applies. Some statuses come before their
+// class because they say something else about the work. For example, 429 means that it was not done, and 408 that it
+// may have been.
 var ends = []end{
 	{"307", is(http.StatusTemporaryRedirect), Release},
 	{"308", is(http.StatusPermanentRedirect), Release},

@@ -32,7 +32,7 @@ const downMigration = "---- create above / drop below ----"
 
 // Options adapt the generated SQL file to its database.
 type Options struct {
-	// Schema is another name for the schema guard, for a database in which that name is taken.
+	// Schema is the name under which the guard's schema is installed, if the default name "guard" is taken.
 	Schema string
 	// Role is the role that is granted the rights that a service needs. It must already exist. If Role is empty,
 	// the role payonce_app is created and used.

@@ -93,8 +93,8 @@ func TestInstallInsideAMigration(t *testing.T) {
 	require.Equal(t, dump(t, migrated(t)), dump(t, db))
 }
 
-// Privileges from ALTER DEFAULT PRIVILEGES do not apply to the guard's objects,
-// but privileges that were granted explicitly are kept.
+// The install removes the privileges that ALTER DEFAULT PRIVILEGES would give other roles on the guard's objects. It
+// keeps privileges that were granted explicitly.
 func TestDefaultPrivilegesOpenNothing(t *testing.T) {
 	t.Parallel()
 	reader := newOwner(t).name

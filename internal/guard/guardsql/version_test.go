@@ -18,8 +18,8 @@ var lastRelease = struct {
 	checksum                    string
 }{26, 14, "66b3f63138146e95"}
 
-// If the guard's SQL has changed since the last release, its version must be raised. Otherwise a package of that
-// release could install its old SQL over the new one.
+// If the guard's SQL has changed since the last release, sql.GuardVersion must be raised. Otherwise the old and the
+// new SQL would have the same version, and a client package of that release could install the old SQL over the new.
 func TestChangedSQLHasANewVersion(t *testing.T) {
 	t.Parallel()
 	require.GreaterOrEqual(t, lastRelease.schemaVersion, upgrade.Releases[len(upgrade.Releases)-1].Schema, "update lastRelease")

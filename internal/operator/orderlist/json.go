@@ -57,9 +57,9 @@ func (c *collector) readDocument(document any, isOneOfMany bool, n int) error {
 	return c.readItem(document, n)
 }
 
-// findLists returns the arrays in a wrapper object, such as {"data": {"orders": […]}}. If onlyOrders is set, it
-// returns only arrays named "orders". That is for JSON Lines, where the object may be an order with arrays of its own,
-// such as tags.
+// findLists returns the arrays in a wrapper object, such as {"data": {"orders": […]}}. In JSON Lines, the object may
+// instead be a single order that has arrays such as tags. For that format the caller sets onlyOrders, and only arrays
+// named "orders" are returned.
 func findLists(object map[string]any, onlyOrders bool) (lists [][]any) {
 	for _, name := range slices.Sorted(maps.Keys(object)) {
 		switch value := object[name].(type) {
@@ -90,8 +90,8 @@ func (c *collector) readItem(item any, n int) error {
 	return nil
 }
 
-// addValue collects the order IDs in a JSON value: the value itself if isID is true, and every nested member whose
-// name is a known name for an order ID.
+// addValue collects the order IDs in a JSON value. A string or number counts as an ID only if isID is true. Within an
+// object, the members with a name from orderColumns hold IDs.
 func (c *collector) addValue(value any, isID bool) (found bool) {
 	switch value := value.(type) {
 	case string:

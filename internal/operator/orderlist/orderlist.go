@@ -100,8 +100,8 @@ func (c *collector) add(cells ...string) []string {
 	return slices.Compact(readings)
 }
 
-// addCell adds the readings of a cell that should hold one ID, and warns if there are several. It reports whether
-// there was at least one.
+// addCell adds every ID that a cell may stand for. The cell should hold one ID, so addCell warns if it finds several.
+// It reports whether it found any.
 func (c *collector) addCell(cell string) bool {
 	readings := c.add(cell)
 	if len(readings) > 1 {

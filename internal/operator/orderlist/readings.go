@@ -59,7 +59,8 @@ func isAlphanumeric(r rune) bool {
 	return !isForeign(r) && (unicode.IsLetter(r) || unicode.IsDigit(r))
 }
 
-// unquoteCell removes the marks that exports add so that spreadsheets keep a number as text: ="1", `1, '1 or a tab.
+// unquoteCell removes the characters that exports add so that spreadsheets keep a number as text. The number 123 may
+// be written as ="123", as `123, as '123, or next to a tab.
 func unquoteCell(cell string) string {
 	cell = strings.TrimSpace(cell)
 	for _, quotes := range [][2]string{{`="`, `"`}, {"'", "'"}, {"`", ""}} {

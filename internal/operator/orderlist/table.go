@@ -120,8 +120,9 @@ func isSummaryHeader(row []string) bool {
 	return len(row) > 2 && strings.HasPrefix(row[0], "总") && !strings.ContainsAny(strings.Join(row, ""), digits)
 }
 
-// listShiftedCells returns the cells that may hold a column's value when the row has more or fewer cells than its
-// header; surplus is the difference. An unquoted separator may have split any cell in two, including the ID.
+// listShiftedCells handles a row that has more or fewer cells than the header; surplus is the difference. The ID may
+// then be in a neighboring column, so it returns every cell to which the ID may have moved. It also returns adjacent
+// cells joined together, in case an unquoted separator has split the ID itself.
 func listShiftedCells(row []string, column, surplus int, separator rune) (cells []string) {
 	window := row[min(len(row), max(0, column+min(0, surplus))):min(len(row), column+max(0, surplus)+1)]
 	for i, joined := range window {

@@ -150,8 +150,10 @@ func Next(v i18n.Locale, order operator.Order) string {
 }
 
 // isRefundImpossible reports whether the provider has permanently refused the order's latest refund, so that the buyer
-// must be repaid in another way. It returns false if that refund has a case, open or resolved, because the case gives
-// the advice. A failed refund has no case if the client learned of the failure from its response.
+// must be repaid in another way.
+//
+// It returns false if that refund has a case, open or resolved, because the case already tells the operator what to
+// do. There is no case if the API response itself reported the failure to the client.
 func isRefundImpossible(order operator.Order) bool {
 	if len(order.Refunds) == 0 {
 		return false

@@ -18,8 +18,8 @@ type pool struct {
 	filling  atomic.Bool
 }
 
-// poll looks for due attempts at the providers whose pools are not being filled already. If it finds any, it starts to
-// fill those pools.
+// poll checks whether any attempts are due, and if so runs fill for each provider's pool in the background. It skips
+// the providers for which fill is still running.
 func (r *Reconciler) poll(ctx context.Context, pools map[string]*pool, running *sync.WaitGroup) {
 	providers := r.service.Providers() // a reload of the merchants may add one
 	for _, name := range providers {

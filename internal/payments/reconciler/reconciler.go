@@ -77,8 +77,9 @@ func (r *Reconciler) recoverLost(ctx context.Context) {
 	}
 }
 
-// finishLeftovers retries this server's unconfirmed writes. It runs before any attempt is taken over, because a
-// takeover would make those writes stale and lose their results.
+// finishLeftovers retries the results that this server could not store during a database outage. It must run before
+// the reconciler claims any attempt. A new claim changes the fencing token, and the database would then refuse those
+// results.
 func (r *Reconciler) finishLeftovers(ctx context.Context) {
 	if err := r.service.FinishLeftovers(ctx); err != nil && ctx.Err() == nil {
 		r.log.WarnContext(ctx, "could not finish interrupted requests, will retry", "error", err)

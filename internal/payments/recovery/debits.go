@@ -18,9 +18,10 @@ import (
 const isChargeLostSQL = `SELECT payments.is_charge_lost(p_charge_id => $1::text, p_order_id => $2::text, p_account => $3::text,
        p_prefix => $4::text, p_detected_at => $5::timestamptz)`
 
-// stopLostDebits closes the account's direct debits that have no database row. If a debit is already paid or in
-// progress, it records the debit instead. Waiting for such a debit would block the whole account, and some take a day,
-// because the cardholder must be notified first. A recorded debit blocks only its own order.
+// stopLostDebits closes the account's direct debits that have no database row.
+//
+// A debit that is already paid or in progress cannot be closed, so it is recorded. It then blocks only its own order.
+// Waiting for it to finish would block the whole account, for up to a day if the cardholder must be notified first.
 func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list eventList, since time.Time) error {
 	debits, err := list.debits.ListDebits(ctx, since)
 	if err != nil {
@@ -67,19 +68,19 @@ func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list e
 	return nil
 }
 
-// mayHaveLostResend reports whether this unpaid direct debit may have been sent again by a request whose commits were
-// lost. That is impossible for a pending charge, because those are never resent.
+// mayHaveLostResend reports whether this unpaid direct debit may have been resent to the provider, and the database
+// has lost the record of that. It is false for a pending charge, because those are never resent.
 func (o *orderSearch) mayHaveLostResend(m payments.Movement) bool {
 	lostAt := o.plan.Window.DetectedAt
 	return !o.dryRun && lostAt != nil && !m.CreatedAt.After(*lostAt) && m.Trade().Direct && m.Status != payments.Pending
 }
 
-// stopLostResend handles a charge for which mayHaveLostResend is true. It returns true once it is certain that no such
-// resend can still take effect.
+// stopLostResend handles a direct debit that may have been resent without a record (see mayHaveLostResend). It returns
+// true once it is certain that no such resend can still take effect.
 //
-// A failed charge is closed at the provider. An unresolved charge is only queried, because closing it before the
-// provider has tried it would look like a decline. If the query finds nothing, the look-up is repeated later, until
-// the reconciler has marked the charge as failed and it can be closed.
+// A failed charge is closed at the provider. An unresolved charge is only queried: if it were closed before the
+// provider had processed it, the result would look like a decline. If the query finds nothing, the look-up is repeated
+// later. In the end the reconciler marks the charge as failed, and it can then be closed.
 func (o *orderSearch) stopLostResend(ctx context.Context, m payments.Movement) bool {
 	if m.Status != payments.Failed {
 		verdict := o.query(ctx, m, false)

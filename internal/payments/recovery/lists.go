@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// listMargin is how long before the loss the reading of an event list starts. It allows for clocks that differ,
-	// and for earlier events whose webhooks arrived late and were then lost.
+	// An event list is read from listMargin before the loss of commits. The margin allows for clocks that differ. It
+	// also covers an earlier event whose webhook arrived late, and was therefore among the lost commits.
 	listMargin = 10 * time.Minute
 	// listLease is how long a server's claim to read an event list lasts without renewal. If that server dies, another
 	// takes over after this time.
@@ -45,11 +45,11 @@ type eventList struct {
 	account, provider string
 	// debits is nil if the provider cannot list its direct debits.
 	debits psp.DebitLister
-	// required means that only this list can reveal the account's lost payments. That is so if the provider's
-	// references cannot be derived from an order ID, so that there is nothing to query by.
+	// required means that only this list can reveal the account's lost payments. At such a provider, references cannot
+	// be derived from an order ID, so recovery cannot query for them.
 	required bool
-	// lag is how long after a loss the list may still lack events. The list must be read once more after that time,
-	// which is called the final reading.
+	// lag is how long the provider may take to add an event to the list. The list must be read once more when that
+	// much time has passed since the loss. This is called the final reading.
 	lag time.Duration
 }
 
@@ -206,10 +206,11 @@ func (r *Recovery) readList(ctx context.Context, list eventList, since time.Time
 	return r.applyEvents(ctx, list, events)
 }
 
-// applyEvents applies a list's events in order, with one exception: a payment that payonce refunded automatically.
-// Such a payment was an extra one, and must not be mistaken for the payment of its order. So it is applied last, after
-// the order's real payment has been looked up and recorded. Its refund is applied just before it, so that it cannot
-// trigger an order confirmation.
+// applyEvents applies a list's events in order, except those of an extra payment that payonce refunded automatically.
+//
+// Suppose that payment A paid an order, and payment B was extra and was refunded. If B were recorded first, it would
+// become the order's payment. So B is applied last, after A has been looked up and recorded. B's refund is applied
+// just before B, so that B cannot make payonce tell the merchant that the order is paid.
 func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp.Notification) error {
 	installation, err := r.service.InstallationID(ctx)
 	if err != nil {
@@ -246,9 +247,11 @@ func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp
 	return nil
 }
 
-// applyListed applies one event of a list, normally as if it were a webhook. The exception is a payment without our
-// mark on an account without a reference prefix, which most likely belongs to another program. It is applied like a
-// query result, so it opens a case only if it was made in the period whose commits were lost.
+// applyListed applies one event of a list, normally as if it were a webhook.
+//
+// One kind of payment most likely belongs to another program: it lacks our mark, and the account has no reference
+// prefix to recognize it by. Such a payment is applied like the result of a status query. It then opens a case only if
+// it was made in the period whose commits were lost.
 func (r *Recovery) applyListed(ctx context.Context, list eventList, n psp.Notification) error {
 	if n.Event != psp.EventPaid || n.Mark.ChargeID != "" || n.More != nil || r.service.NumberPrefixes()[list.account] != "" {
 		return r.applyFound(ctx, list.account, list.provider, n)

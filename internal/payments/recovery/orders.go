@@ -154,15 +154,17 @@ func (r *Recovery) lookUp(ctx context.Context, order orderLookup) (Lookup, error
 		return search.Lookup, nil
 	}
 
-	// The first payment that is recorded pays the order. So if there are several, put one that was not refunded first.
+	// The first payment that is recorded becomes the order's payment. So record the refunded payments last.
 	slices.SortFunc(search.Payments, func(a, b FoundPayment) int {
 		rank := map[bool]int{true: 1}
 		return cmp.Or(rank[a.report.Refunded]-rank[b.report.Refunded], a.report.PaidAt.Compare(b.report.PaidAt), cmp.Compare(a.Provider, b.Provider))
 	})
 	for _, found := range search.Payments {
-		// If the payment was refunded, wait for the provider's event list, which has each refund's own ID. A status
-		// query reports only the refunded total, so the merchant would be told of it under a new refund ID. Do not
-		// wait if the reading of a list started this look-up, because two lists could then wait for each other.
+		// If the payment was refunded, wait for the provider's event list, which has each refund's original ID. A
+		// status query reports only the refunded total, so the merchant would be told of the refund under a new ID.
+		//
+		// order.except is set if the reader of an event list started this look-up. Do not wait then, because the
+		// readers of two lists could wait for each other.
 		if list, ok := r.findEventList(found.charge.Account, found.Provider); ok && found.report.Refunded && order.except == "" {
 			r.awaitList(asking, search.plan.Window, list)
 		}

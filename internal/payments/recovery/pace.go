@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// requestShare sets the rate limit for the queries that clients' requests wait for, as a multiple of the limit for
-	// background queries. A look-up queries three references. So a background limit of 30 queries a second lets
-	// requests look up 40 orders a second.
+	// Look-ups that a client's request waits for may send requestShare times as many queries a second as background
+	// work. For example, a background limit of 30 gives them 120 queries a second. At three queries per order, that is
+	// 40 orders a second.
 	requestShare = 4
 	// hangsFor is how long the look-ups of clients' requests skip a provider after a call to it has timed out. The
 	// skipped provider is queried in the background instead.
@@ -43,8 +43,8 @@ func (p *pacer) isHanging() bool {
 	return hungAt != nil && time.Since(*hungAt) < hangsFor
 }
 
-// observe notes the result of a call that started at began. A response clears the hanging state. A call that timed out
-// after more than half of payments.LookupTime sets it.
+// observe records whether the provider hangs, given the result of a call that started at began. The provider counts as
+// hanging if the call timed out after waiting more than half of payments.LookupTime. Any response ends that.
 func (p *pacer) observe(ctx context.Context, began time.Time, responded bool) {
 	if responded {
 		p.hungAt.Store(nil)

@@ -51,8 +51,8 @@ type Recovery struct {
 	log     *slog.Logger
 	listLag *time.Duration // nil: each provider's own
 
-	// windowSeenAt is when this server last saw an open recovery window. A window does not count once it is narrowed,
-	// which means that it applies only to the accounts and orders that could not be checked.
+	// windowSeenAt is when this server last saw an open recovery window. It ignores a narrowed window, which is one
+	// that applies only to the accounts and orders that could not be checked.
 	windowSeenAt atomic.Pointer[time.Time]
 }
 
@@ -133,8 +133,9 @@ func (r *Recovery) Run(ctx context.Context) {
 }
 
 func (r *Recovery) startWork(ctx context.Context, jobs *jobs) error {
-	// Check in first, so that any loss is detected before r.track writes a heartbeat. The time of the last surviving
-	// heartbeat counts as the start of a loss, so a newer heartbeat would hide the lost period.
+	// Check in first, so that any loss is detected before r.track writes a heartbeat. Commits count as possibly lost
+	// from the newest heartbeat in the database onward. A heartbeat written before the detection would therefore hide
+	// the lost period.
 	if r.witness != nil {
 		if err := r.witness.CheckInIfOverdue(ctx); err != nil {
 			return err

@@ -100,8 +100,9 @@ func (r *Recovery) lookUpReference(ctx context.Context, line referenceLookup) (b
 	return true, r.applyFound(ctx, line.Account, line.Provider, refund)
 }
 
-// deriveMark builds a mark for a payment that the provider reported without one. It returns the zero Mark unless the
-// line's reference is one that this installation derives, which proves that the payment is ours.
+// deriveMark builds a mark for a payment that the provider reported without one. It does so only if DeriveReference
+// can produce the line's reference for this installation, which proves that the payment is ours. Otherwise it returns
+// the zero Mark.
 func (r *Recovery) deriveMark(ctx context.Context, line referenceLookup) (psp.Mark, error) {
 	prefix := r.service.NumberPrefixes()[line.Account]
 	orderID := r.service.Adapter(line.Account, line.Provider).Numbers("").GuessOrderID(prefix, line.Number)

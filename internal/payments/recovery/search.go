@@ -46,9 +46,9 @@ func (o *orderSearch) run(ctx context.Context, installation string) {
 		lost := lost
 		lost.Provider = name
 		group.Go(func() error {
-			// In an order's first look-up, skip a hanging provider if a request or the reconciler is waiting for the
-			// result. Later look-ups do query that provider, because they exist only to check what the first one left
-			// unchecked.
+			// If a request or the reconciler is waiting for an order's first look-up, skip a provider that hangs. The
+			// provider is recorded as unchecked. Later look-ups never skip it, because their only purpose is to query
+			// the unchecked providers.
 			skipped := name == o.except || o.isAwaited() && o.plan.Unchecked == nil && o.pacerOf(account, name).isHanging()
 			if skipped || !allHold(func() bool { return o.queryKnown(ctx, name) }, func() bool { return o.searchLost(ctx, installation, lost) }) ||
 				o.mayLag(lost, began) {
@@ -79,9 +79,9 @@ func allHold(checks ...func() bool) bool {
 	return !failed.Load()
 }
 
-// mayLag reports whether the search began too early to trust its "no payment". Right after the loss, a provider's
-// status queries may not show a completed payment yet (psp.Policy.QueryLag). The provider must then be queried again
-// later.
+// mayLag reports whether the search found no payment, but began too soon after the loss to be sure that there is none.
+// A provider's status queries may take psp.Policy.QueryLag to show a completed payment. If mayLag returns true, the
+// provider must be queried again later.
 func (o *orderSearch) mayLag(lost payments.Movement, began time.Time) bool {
 	provider, configured := o.service.Provider(lost.Account, lost.Provider)
 	if !configured || o.dryRun || o.plan.Window.DetectedAt == nil {

@@ -22,10 +22,12 @@ const (
 	// unresponsive connection must not use all of it.
 	checkInTime = 3 * time.Second
 	// overdueAfter is how long a check-in stays valid. After that, the server must check in again before it claims a
-	// key. It is shorter than any restore takes, and longer than the pause between check-ins.
+	// key. Any database restore takes longer than this, so the server checks in after it. Regular check-ins come more
+	// often than this, so requests normally need not wait for one.
 	overdueAfter = 3 * time.Second
-	// keptReceipts is how many receipts a server keeps. Only the newest are needed: if the newer writes survived a
-	// crash, so did the older ones. The number is far above that of concurrent writes, whose commit order is unknown.
+	// keptReceipts is how many of its latest writes a server remembers. Older ones are not needed: if a write survived
+	// a crash, so did all that committed before it. Concurrent writes commit in an unknown order, so the number is far
+	// larger than the number of writes that can run at once.
 	keptReceipts = 8192
 
 	checkInSQL = `SELECT c.state, c.beat_at
@@ -72,9 +74,9 @@ func (w *Witness) Note(receipt payments.Receipt) {
 	w.noted++
 }
 
-// CheckInIfOverdue implements payments.Witness. It covers a restore from a copy that was taken after a clean shutdown.
-// Such a database cannot detect the loss itself. Behind a connection pooler, the server does not even have to
-// reconnect, so the only sign is a gap in its check-ins.
+// CheckInIfOverdue implements payments.Witness. It is needed when the database is restored from a copy that was taken
+// after a clean shutdown, because the database cannot detect that loss itself. Behind a connection pooler, the payonce
+// server does not even lose its connections. Its only clue is that its last check-in is overdue.
 func (w *Witness) CheckInIfOverdue(ctx context.Context) error {
 	if until := w.inContactUntil.Load(); !w.regular.Load() || until != nil && time.Now().Before(*until) {
 		return nil

@@ -133,12 +133,11 @@ func (c *certificates) ensureLoaded(ctx context.Context, number string) error {
 	return nil
 }
 
-// check verifies a downloaded certificate, whose SN must be number. It accepts a certificate that has the same key as
-// the configured one. Any other must have the same name as the configured one, and its issuer must be signed directly
-// by a root.
-//
-// Both conditions are needed, because the same roots also cover every merchant's certificate. If longer chains were
-// allowed, a merchant could use its own certificate to sign one with Alipay's name.
+// check verifies a downloaded certificate, whose SN must be number. A certificate with the same key as the configured
+// one is accepted. One with a new key must meet two conditions:
+//   - It has the same name as the configured one, because Alipay's roots also cover every merchant's certificate.
+//   - Its issuer is signed directly by a root. With longer chains, a merchant could use its own certificate to sign
+//     one in Alipay's name.
 func (c *certificates) check(chain []*x509.Certificate, number string, now time.Time) error {
 	switch {
 	case len(chain) == 0 || !isRSA(chain[0]) || certificateSN(chain[0]) != number:
@@ -187,8 +186,8 @@ func (c *certificates) ensureLoadedForWebhook(ctx context.Context, notifications
 	return c.ensureLoaded(ctx, notificationsNumber)
 }
 
-// certificateError reports that a response's certificate is unavailable. It does not wrap the download's
-// error, because an ErrUnsent from the download would make the charge look unsent.
+// certificateError reports that the certificate for verifying a response could not be downloaded. It does not wrap the
+// download's error. That error may be ErrUnsent, which would wrongly suggest that the charge itself was not sent.
 type certificateError string
 
 func (e certificateError) Error() string { return string(e) }

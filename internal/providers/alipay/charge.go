@@ -51,8 +51,9 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (resul
 	return result.Blame(blamedField(result.Code, request))
 }
 
-// queryAfterRejection queries a trade after a rejection that an earlier payment could have caused, such as
-// "already paid" or "payment code used up". The caller uses the passback metadata to decide whose payment it is.
+// queryAfterRejection queries a trade after a rejection that an earlier payment could have caused, such as "already
+// paid" or "payment code used up". If it finds a payment, the result's Mark tells the caller whether that payment is
+// ours.
 func (p *Provider) queryAfterRejection(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
 	status := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
 	if status.Verdict == psp.NotFound {
@@ -126,8 +127,8 @@ func (p *Provider) pay(ctx context.Context, trade sdk.Trade, request psp.ChargeR
 	if response.Code != sdk.CodeSuccess {
 		return result
 	}
-	// A successful response is confirmed by a query, because the debit can still be rolled back. Only a
-	// trade_status says that the trade is paid (opendocs.alipay.com/open/00f7ns).
+	// Alipay may still roll the debit back after a successful response, so query the trade. Only the query's
+	// trade_status proves that it is paid (opendocs.alipay.com/open/00f7ns).
 	if reported := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money}); reported.Verdict != psp.InDoubt && reported.Verdict != psp.NotFound {
 		reported.Mark = cmp.Or(reported.Mark, request.Mark) // this request made the debit, so the payment is ours
 		return reported

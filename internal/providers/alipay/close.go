@@ -10,12 +10,12 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Close implements psp.Provider. It queries the trade first, because the trade under our reference may belong to
-// another system, and because a cancel would refund a trade that has been paid.
+// Close implements psp.Provider. It queries the trade first, because the trade may be paid already, or may belong to
+// another system that used the same reference.
 //
-// Alipay has two calls that end a trade: close and cancel. A close never moves money, whereas a cancel that Alipay
-// applies late refunds any payment made in the meantime. Close therefore cancels only a payment-code trade, and only
-// if Alipay does not know the trade or refuses to close it.
+// Alipay has two calls that end a trade. alipay.trade.close never moves money. alipay.trade.cancel refunds the trade
+// if the buyer has paid by the time it arrives. So the cancel call is a last resort. It is used only for a
+// payment-code trade that Alipay does not know or refuses to close.
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	status := p.Query(ctx, trade)
 	if (status.Verdict != psp.Pending && status.Verdict != psp.NotFound) || isForeign(status.Mark, trade.Mark) {
@@ -73,8 +73,10 @@ func (p *Provider) closeTrade(ctx context.Context, trade psp.Trade) (result psp.
 }
 
 // cancelTrade cancels a payment-code trade: Alipay closes the trade, or refunds it if the buyer has just paid
-// (opendocs.alipay.com/open/00f7nv). The call also succeeds for a trade that Alipay does not know. The result is then
-// only NotFound, because Alipay does not promise to reject a debit that is still in flight.
+// (opendocs.alipay.com/open/00f7nv).
+//
+// The call also succeeds for a trade that Alipay does not know. But the debit may still be on its way, and Alipay does
+// not promise to reject it. So the result in that case is NotFound, which is not a final failure.
 func (p *Provider) cancelTrade(ctx context.Context, trade psp.Trade) (result psp.Result) {
 	ctx, call := watchCall(ctx)
 	defer call.annotate(&result)
@@ -116,8 +118,9 @@ func parseMark(passback string) psp.Mark {
 	return mark
 }
 
-// isForeign reports whether passback metadata belongs to another system. It compares the last eight digits of the two
-// charge IDs. Those digits are a hash of the installation's reference prefix, the merchant and the order ID.
+// isForeign reports whether a trade's mark shows that it belongs to another system or order. It compares the last
+// eight digits of the two charge IDs. Those digits are a hash of the installation ID, the reference prefix, the
+// merchant and the order ID.
 func isForeign(reported, ours psp.Mark) bool {
 	const ownerDigits = 8
 	return !strings.HasSuffix(ours.ChargeID, reported.ChargeID[max(0, len(reported.ChargeID)-ownerDigits):])

@@ -35,12 +35,13 @@ const (
 	halfFen = 0.005
 )
 
-// logEntry is a change of balance that names a trade, and perhaps one of its refunds.
+// logEntry is an entry of the account log, which lists each change of the balance. number is the reference of its
+// trade. refundID is set if the entry is a refund that has a reference.
 type logEntry struct{ number, refundID string }
 
-// ListEvents implements psp.EventLister by reading Alipay's account log. The log is filtered by booking time, so it
-// includes new refunds of old trades. Each entry is confirmed by a query, because the log has no passback metadata and
-// also lists fees and transfers.
+// ListEvents implements psp.EventLister by reading Alipay's account log. The log is filtered by when the money moved,
+// so it includes a new refund of an old trade. Each entry's trade is then queried, because the log lacks our mark, and
+// because some entries are only fees or transfers.
 func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
 	// Some events report only a trade's refunded total, without a refund ID. They are applied last, so that they add
 	// only the amount that the refunds with an ID do not cover.
@@ -79,8 +80,8 @@ func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(p
 func (p *Provider) ListLag() time.Duration { return queryLag }
 
 // readAccountLog lists the distinct entries of the period [from, to), oldest first. It skips payments that the caller
-// has already recorded. A fully refunded payment is never skipped: its refund may have no refund number, and then only
-// a query of the payment reveals the refund.
+// has already recorded, unless the log shows that they were fully refunded. Such a refund may have no reference, and
+// can then be found only by querying its payment.
 func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]logEntry, error) {
 	var items []sdk.AccountLogItem
 	for page := 1; len(items) == (page-1)*logPageSize; page++ {
@@ -131,8 +132,8 @@ func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]lo
 // reference matches a valid merchant reference (out_trade_no). Alipay rejects a query for any other text.
 var reference = regexp.MustCompile(`^[\w-]{1,64}$`)
 
-// confirmEntry queries the trade of an account log entry and builds its event. A fully refunded payment is reported
-// as a refund, so that it does not confirm an order.
+// confirmEntry queries the trade of an account log entry and builds its event. For a fully refunded payment it builds
+// a refund event, because a payment event would tell the merchant to fulfill the order.
 func (p *Provider) confirmEntry(ctx context.Context, entry logEntry) (psp.Notification, error) {
 	ctx, cancel := context.WithTimeout(ctx, logCallTime)
 	defer cancel()

@@ -26,8 +26,9 @@ const (
 // setExpiry sets the trade's time limit and returns the time until which the buyer can pay.
 //
 // Links and QR codes get an absolute time_expire, because no API call can close a link or code that was never opened.
-// With the other methods, a resent request must be identical to the first, so the limit cannot be computed from the
-// current time. They get the order's own expiry or a relative timeout_express.
+//
+// The methods "create" and "pay" get the order's own expiry or a relative timeout_express. Their limit must not depend
+// on the current time, because a resent request must be identical to the first.
 func (p *Provider) setExpiry(trade *sdk.Trade, request psp.ChargeRequest) time.Time {
 	now, method := clock.Now(), methodOf(request)
 	longest, timeout := latest, request.Fields[fieldTimeout]
@@ -82,9 +83,10 @@ func payableUntil(request psp.ChargeRequest, now time.Time, longest time.Duratio
 	return last
 }
 
-// linkExpired reports whether the trade's QR code or link can no longer be opened. trade.ExpiresAt is normally the
-// link's expiry, as Charge returned it. If the result of Charge was lost, it can be the order's expiry instead. A link
-// lasts at least shortestLink even if its order expires sooner, so that much time must have passed too.
+// linkExpired reports whether the trade's QR code or link can no longer be opened.
+//
+// trade.ExpiresAt is normally the link's expiry. If the result of Charge was lost, it may be the order's expiry, which
+// can be too early: every link lasts at least shortestLink. So the charge must also be older than shortestLink.
 func linkExpired(trade psp.Trade) bool {
 	if trade.ExpiresAt.IsZero() {
 		return clock.Now().Sub(trade.StartedAt) >= qrCodeTTL+psp.CloseGrace

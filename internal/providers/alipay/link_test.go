@@ -113,9 +113,11 @@ func TestLinkFields(t *testing.T) {
 	}
 }
 
-// A link that was never opened cannot be closed, and without an expiry it could be paid for days. Every link and QR
-// code is therefore sent with an absolute expiry. The method "create" gets no absolute expiry if its order has none,
-// so that a resent request is identical to the first.
+// A link that was never opened cannot be closed, and without an expiry it could be paid for days. So every link and QR
+// code is sent with an absolute expiry.
+//
+// The method "create" gets an absolute expiry only if its order has one. An expiry computed from the current time
+// would make a resent request differ from the first.
 func TestEachOrderEnds(t *testing.T) {
 	t.Parallel()
 	g := newGateway(t, map[string]string{

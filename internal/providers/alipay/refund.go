@@ -35,8 +35,8 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) (resul
 	if response.FundChange == "Y" {
 		return psp.Result{Verdict: psp.Succeeded, TradeNo: response.TradeNo, Code: string(response.Code), Paid: request.Money}
 	}
-	// This call moved no money: the out_request_no was refunded earlier, or the refund is still in progress.
-	// The query shows which.
+	// This call moved no money. Either an earlier call has already made this refund, or the refund is still in
+	// progress. The query shows which.
 	reported := p.QueryRefund(ctx, request)
 	if reported.Verdict == psp.NotFound {
 		reported.Verdict, reported.Message = psp.InDoubt, "Alipay took the refund and has not made it yet"
@@ -66,8 +66,8 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) (
 	return result
 }
 
-// findRefund queries a refund and returns its amount in Paid. It accepts a response with an amount but no
-// status, which is enough if a webhook or the account log has already shown that the refund was made.
+// findRefund queries a refund and returns its amount in Paid. Use it only for a refund that a webhook or the account
+// log has already reported. Unlike QueryRefund, it counts a response with an amount but no status as a success.
 func (p *Provider) findRefund(ctx context.Context, number, refundID string) psp.Result {
 	response, err := send[sdk.TradeFastPayRefundQueryRsp](ctx, p, sdk.TradeFastPayRefundQuery{OutTradeNo: number, OutRequestNo: refundID})
 	if result, failed := failure(asking, err, response, func() sdk.Error { return response.Error }); failed {

@@ -48,8 +48,8 @@ var billCodes = map[string]error{
 	"UNKNOWN_ERROR":                 psp.ErrStatementBusy,
 }
 
-// codeNoSuchBills is returned until the merchant has signed up for a payment product and received a payment
-// through it.
+// codeNoSuchBills is Alipay's error for an account that has no bills yet. Bills begin once the merchant has signed up
+// for a payment product and received a payment through it.
 const codeNoSuchBills = "TYPE_NOT_SUPPORTED"
 
 // normalizeBillCode converts a sub_code to its documented spelling. Alipay sends isp.bill_not_exist, for

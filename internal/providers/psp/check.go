@@ -35,8 +35,8 @@ type Trouble struct {
 	// Do describes the fix and where to make it in the provider's console. If it is empty, the kind's default
 	// advice applies.
 	Do string
-	// Affects is set if the problem breaks exactly one Function. It is zero if the problem breaks all of them, or
-	// breaks something for which there is no Function.
+	// Affects names the Function that the problem breaks, such as Charging. It is zero if the problem breaks
+	// everything, or something that has no Function constant.
 	Affects Function
 	// Code and RequestID are the provider's, if it responded.
 	Code, RequestID string

@@ -42,8 +42,8 @@ func IsAddress(text string) bool {
 // NewClient returns an adapter's HTTP client, which is a copy of base, or of http.DefaultClient if base is nil. The
 // client limits response sizes, and adds ErrUnsent to the error of a request that was certainly not sent.
 //
-// It follows no redirects, for two reasons. If the next host were unreachable, a request that was sent would be
-// reported as unsent. A request's content should also not go to another host.
+// It follows no redirects, because a request's content should not go to another host. Also, if the redirect's target
+// were unreachable, the request would be reported as unsent although the first host received it.
 func NewClient(base *http.Client) *http.Client {
 	if base == nil {
 		base = http.DefaultClient
@@ -75,9 +75,9 @@ var errConnectTimeout = errors.New("the connection attempt timed out")
 
 type unsentMarker struct{ next http.RoundTripper }
 
-// RoundTrip marks a request as unsent only if the attempt to connect failed and the request never had a
-// connection. Any other request may have been sent. The connect timeout does not apply to a transport that
-// does not report its connection attempts.
+// RoundTrip adds ErrUnsent to an error only if connecting failed and the request never had a connection. Any other
+// request may have been sent. RoundTrip also applies the connect timeout, provided that the next transport reports its
+// connection attempts through httptrace.
 func (m unsentMarker) RoundTrip(request *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(request.Context())
 	timeout, _ := ctx.Value(connectTimeoutKey{}).(time.Duration)

@@ -16,17 +16,17 @@ type Numbers struct {
 	// cannot use the plain order ID, for example for an order's second charge.
 	Separator string
 	// DerivedDebits gives every direct debit a derived reference instead of the order ID. It is for a provider that
-	// returns passback metadata only for paid trades. There, payonce could not tell its own unpaid debit from another
-	// system's debit with the same order ID, and might reverse the wrong one.
+	// returns our mark only once a trade is paid. With the order ID as its reference, our unpaid debit would look like
+	// another system's debit for the same order ID, and payonce might reverse the wrong one.
 	DerivedDebits bool
 }
 
 // suffixLength is how many characters the SQL function payments.derive_reference appends to a reference's stem.
 const suffixLength = 6
 
-// For returns two values. first is the preferred reference for an order's first charge, and is empty if the provider
-// does not accept the order ID. stem is the base from which all other references are derived. Both start with
-// prefix, which separates systems that share a provider account.
+// For returns the references to use for an order. first is the reference for its first charge: prefix plus the order
+// ID. It is empty if the provider would not accept that text. stem is the start of all derived references, and also
+// begins with prefix. The prefix separates systems that share a provider account.
 func (n Numbers) For(prefix, orderID, chargeID string) (first, stem string) {
 	if n.Max == 0 {
 		return chargeID, ""

@@ -16,9 +16,9 @@ type Policy struct {
 	// ChargeWindow and RefundWindow are the in-flight windows. During this time, a direct debit or a refund with an
 	// unknown result may still take effect, and "not found" proves nothing.
 	ChargeWindow, RefundWindow time.Duration
-	// LostRefundWait is how long a refund request may take to reach the provider. It matters after the database has
-	// lost commits, when a refund may be in flight although its row is gone. It can be shorter than RefundWindow,
-	// which must also cover a provider that completes a failed request later.
+	// LostRefundWait is how long a refund request may take to reach the provider. After the database has lost commits,
+	// a refund whose row is gone may be in flight for this long. RefundWindow can be longer, because it also allows
+	// for a provider that responds with an error and completes the refund later.
 	LostRefundWait time.Duration
 	// ResendCharge and ResendRefund say that the provider de-duplicates a request by its
 	// reference, so that it may be sent again within the window.
@@ -26,8 +26,9 @@ type Policy struct {
 	// CancelAfter is the age at which the reconciler calls Close for a direct debit whose
 	// result is still unknown. Zero: never.
 	CancelAfter time.Duration
-	// QueryLag is how long a status query may miss a completed direct debit. For this long after the database has lost
-	// commits, no direct debit is sent for an order that seems unpaid.
+	// QueryLag is how long it may take until a status query shows a completed direct debit. After the database has
+	// lost commits, an order may therefore seem unpaid although it is paid. So payonce waits this long before it sends
+	// a direct debit for such an order.
 	QueryLag time.Duration
 	// BankDebits says that a buyer can use a payment page to start a bank debit, whose money takes days to arrive. No
 	// direct debit is sent for an order with such a page until the provider has confirmed that the page is closed.
@@ -44,10 +45,11 @@ type Policy struct {
 	// QueriesPerSecond limits each server's background calls to one account, such as those of the reconciler and of
 	// recovery. Zero means that the provider publishes no limit, so a default applies.
 	QueriesPerSecond int
-	// Currencies lists every currency that the provider accepts. It is left empty if the provider accepts many.
+	// Currencies is set for a provider that accepts only a few currencies, and lists them. Recovery skips the provider
+	// when it searches for a lost payment in any other currency. If it is empty, no currency is ruled out.
 	Currencies []string
-	// ReferenceMethods is for a provider whose reference format depends on the payment method. It names one method for
-	// each format other than the default, so that recovery can search for a lost charge in every format.
+	// ReferenceMethods is for a provider whose reference format depends on the payment method. Recovery must search
+	// for a lost charge in every format. It always tries the default format, and also that of each method listed here.
 	ReferenceMethods []string
 }
 

@@ -16,8 +16,9 @@ type EventLister interface {
 	ListLag() time.Duration
 }
 
-// DebitLister is a Provider that creates an object for each direct debit before it can move money. Closing
-// that object stops a debit whose request is still in flight.
+// DebitLister is a Provider that makes a direct debit in two calls: the first creates an object, such as Stripe's
+// PaymentIntent, and the second moves the money. Closing the object stops a debit whose second call is still in
+// flight.
 type DebitLister interface {
 	// ListDebits returns the direct debits created since a time, oldest first. It includes only those that have
 	// passback metadata and are paid or can still be paid. Unlike the event list, this list must not lag.

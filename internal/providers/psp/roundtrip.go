@@ -18,8 +18,8 @@ type Verifiable interface {
 type RoundTrip struct {
 	// Live means that real money may move. It is false only if the settings are certainly those of a sandbox.
 	Live bool
-	// Paid is the test charge that gets paid. Its currency is empty if no default suits all accounts. Unpaid has the
-	// method and fields of a second test charge, which nobody pays.
+	// Paid is the test charge that gets paid. Its currency is empty if the user must choose one. Unpaid has the method
+	// and fields of a second test charge, which nobody pays.
 	Paid, Unpaid ChargeRequest
 	// NeedsShop means that the Paid charge returns no QR code or link, so only the shop's own app or page can complete
 	// it.
@@ -32,8 +32,8 @@ type RoundTrip struct {
 	WebhookAdvice string
 	// Advice says what to change after a charge or refund was rejected with one of these codes.
 	Advice map[string]string
-	// NoClose and NoRefundWebhook explain why the close step or the refund webhook step does not apply to the provider.
-	// NoStatement explains why this account cannot download a statement.
+	// Each of these is set if a step of the test does not apply, and gives the reason. NoClose is for closing a
+	// charge, NoRefundWebhook for receiving a refund's webhook, and NoStatement for downloading a statement.
 	NoClose, NoRefundWebhook, NoStatement string
 	// DoubtfulList is set if this account's event list may fail or miss a payment despite correct settings. It gives
 	// the reason.
@@ -50,7 +50,7 @@ type RoundTrip struct {
 type PaymentCodeTest struct {
 	// Field is the request field that takes the code.
 	Field string
-	// ReversalWait is how long after a payment the provider accepts its reversal.
+	// ReversalWait is how long to wait after a payment before sending its reversal.
 	ReversalWait time.Duration
 }
 
@@ -86,7 +86,8 @@ var (
 			return p.Payment, at.After(p.From.Add(-2*MaxSkew)) && at.Before(p.Until.Add(2*MaxSkew))
 		},
 	}
-	// AssumeNotFound matters because only "not found" can resolve an in-doubt request that never reached the provider.
+	// AssumeNotFound checks the response to a query for an unknown reference. If a request in doubt never reached the
+	// provider, only a "not found" can resolve it.
 	AssumeNotFound = Assumption{
 		Name: "unknown reference", Claim: `a query for an unused reference returns an authentic "not found"`,
 		Test: func(ctx context.Context, provider Provider, _ RefundedPayment) (Result, bool) {

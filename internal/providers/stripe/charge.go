@@ -53,10 +53,10 @@ const repeatTime = time.Hour
 
 // createOrFind creates the intent or Checkout Session that the buyer pays on a page.
 //
-// An idempotency key can be unusable: Stripe has stored a 500 for it, it was used with other parameters, or a hanging
-// request holds it. In each case an earlier request may have created the object, so createOrFind searches for the
-// object before it tries the next key. If it still creates a duplicate, the buyer receives only one of the two, so the
-// other moves no money.
+// An idempotency key is unusable if Stripe has stored a 500 for it, if it was used with other parameters, or if a
+// hanging request holds it. In each case an earlier request may have created the object. So createOrFind searches for
+// the object before it tries the charge's next key. A duplicate is still possible, but does no harm: the buyer is
+// given only one of the two objects to pay.
 func (p *Provider) createOrFind(
 	ctx context.Context, request psp.ChargeRequest, create func(key *string) (psp.Result, error),
 ) psp.Result {
@@ -123,8 +123,9 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 		next := limitOf(intent.PaymentIntent).other()
 		p.prefersAllowedTypes.Store(next == allowedTypes)
 		if request.Fallback == "" {
-			// The confirmation token does not match the intent's cardLimit, and no money has moved. An intent's
-			// cardLimit cannot be changed, so ask the caller for a new charge with the other cardLimit.
+			// Stripe rejected the confirmation token because the intent restricts itself to cards with the wrong one
+			// of two parameters (see cardLimit). No money has moved. The intent cannot be changed, so ask the caller
+			// for a new charge that uses the other parameter.
 			result.Verdict, result.Invalid, result.Repeated, result.Fallback = psp.Transient, nil, true, string(next)
 			return result
 		}
@@ -135,8 +136,8 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 	if !result.Replayed && result.Code != codeIdempotency {
 		return result
 	}
-	// The idempotency key is used up, but the first request under it may still complete. Cancelling the intent prevents
-	// that.
+	// An earlier confirm call has used this idempotency key, and may still take effect. Read the intent. If no payment
+	// was attempted on it yet, cancel it, so that the earlier call can no longer charge the card.
 	trade := tradeOf(request)
 	trade.TradeNo = intent.ID
 	current := p.Query(ctx, trade)
@@ -161,12 +162,12 @@ const (
 	describeTime = 5 * time.Second
 )
 
-// describe adds the request's details to the intent, for the receipt, the dashboard and Stripe's fraud rules. They are
-// not part of the create call, because recovery must repeat that call with identical parameters and knows only the
-// psp.Trade.
+// describe adds the request's details to the intent, for the receipt, the dashboard and Stripe's fraud rules. The
+// create call cannot include them: recovery must repeat that call with identical parameters, and does not have these
+// details.
 //
-// If the call fails and had only a description to set, the payment goes ahead. If it had a customer, receipt email or
-// shipping address, describe returns the failure, and the charge stops before any money moves.
+// If describe fails to set only a description, it returns nil, and the payment goes ahead. If it fails to set a
+// customer, receipt email or shipping address, it returns the failure, and the charge stops before any money moves.
 func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRequest) *psp.Result {
 	params := sdk.PaymentIntentUpdateParams{
 		Description: optional(cut(request.Subject, maxDescription)), ReceiptEmail: receiptEmail(request.Fields),

@@ -285,8 +285,8 @@ func TestNothingRepeatsItself(t *testing.T) {
 	require.Equal(t, []string{creates, confirms}, s.calls())
 }
 
-// If Stripe has stored a server error under an idempotency key, the charge continues with its
-// next key. No other failure has that effect.
+// If Stripe has stored a server error under an idempotency key, the adapter retries the charge under a new key. After
+// any other failure it keeps the key.
 func TestKeptFailures(t *testing.T) {
 	t.Parallel()
 	failure := problem(http.StatusInternalServerError, "api_error", "")
@@ -409,8 +409,8 @@ func TestCloseIntents(t *testing.T) {
 	}
 }
 
-// If a charge is closed before its first request arrives, that request finds a cancelled
-// intent and is rejected, so the charge cannot be paid later.
+// Close may run before the charge's first request has reached Stripe. It then creates the intent and cancels it. The
+// late request finds the cancelled intent and is rejected, so no money moves.
 func TestClosedBeforeItBegan(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
@@ -434,8 +434,8 @@ func TestChargeAfterAQueryFoundNothing(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 1)
 }
 
-// Once Stripe may have forgotten the idempotency key, repeating the create call would make a
-// second intent. The query reads the whole list of intents since the charge began instead.
+// Query normally finds an intent by repeating its create call. For an old charge, Stripe may have forgotten the
+// idempotency key, so that call would make a second intent. Query must then search the list of intents.
 func TestQueryAfterTheKeyIsForgotten(t *testing.T) {
 	t.Parallel()
 	old := trade("order-1", 1000)

@@ -40,7 +40,7 @@ var statuses = map[int]verdicts{
 
 // codes lists the error codes whose meaning overrides that of the HTTP status (docs.stripe.com/error-codes).
 var codes = map[sdk.ErrorCode]verdicts{
-	// Another request holds the key or the object.
+	// Another request is using the same idempotency key or Stripe object.
 	sdk.ErrorCodeIdempotencyKeyInUse: {},
 	sdk.ErrorCodeLockTimeout:         {refund: psp.Transient},
 
@@ -100,8 +100,8 @@ func classifyResponse(op operation, problem *sdk.Error) psp.Result {
 	if problem.HTTPStatusCode >= http.StatusInternalServerError {
 		result.Err = fmt.Errorf("stripe: status %d for request %s", problem.HTTPStatusCode, problem.RequestID)
 		result.Replayed = op != querying && replayed(problem.LastResponse)
-		// Only a replayed response proves that Stripe has stored the error. Until one arrives, a retry under the
-		// same idempotency key may succeed.
+		// If Stripe has stored the error, the idempotency key is used up (Spent). Only a replayed response proves
+		// that. Until then, a retry under the same key may succeed.
 		result.Spent = result.Replayed
 		return result
 	}
@@ -118,8 +118,8 @@ func classifyResponse(op operation, problem *sdk.Error) psp.Result {
 	case querying:
 		return result
 	}
-	// Stripe may have stored this error under the idempotency key. If so, every request with that key gets the same
-	// error.
+	// Stripe may have stored a rejection under the idempotency key, and would replay it to every retry. So treat the
+	// key as used up (Spent).
 	result.Spent = byStatus == rejected
 	result.Ended = result.Verdict == psp.Terminal && (problem.Type == sdk.ErrorTypeCard || replayed(problem.LastResponse))
 	if op == charging {

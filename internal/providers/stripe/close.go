@@ -10,9 +10,8 @@ import (
 
 const cancelled = "the payment intent was cancelled unpaid"
 
-// Close implements psp.Provider. It reads the payment's state first, because a cancel would
-// also stop a bank debit that the buyer submitted in time
-// (docs.stripe.com/payments/paymentintents/lifecycle).
+// Close implements psp.Provider. It reads the payment's state before it cancels anything. The buyer may already have
+// submitted a bank debit, which a cancel would stop (docs.stripe.com/payments/paymentintents/lifecycle).
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	current := p.Query(ctx, trade)
 	switch {

@@ -13,8 +13,8 @@ import (
 
 var _ psp.DebitLister = (*Provider)(nil)
 
-// ListDebits implements psp.DebitLister. This works because a card charge's intent is created before the
-// confirm call that moves the money.
+// ListDebits implements psp.DebitLister by listing intents. A card charge creates its intent before the confirm call
+// moves the money, so a debit whose confirm call is still in flight is listed too.
 func (p *Provider) ListDebits(ctx context.Context, since time.Time) ([]psp.Trade, error) {
 	ctx = startReading(ctx)
 	created := &sdk.RangeQueryParams{GreaterThanOrEqual: max(1, since.Unix())}

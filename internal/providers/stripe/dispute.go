@@ -62,9 +62,8 @@ func (p *Provider) parseDispute(ctx context.Context, ignored psp.Notification, e
 	return n, err
 }
 
-// classifyDispute maps a dispute to an event. A prevented dispute is classified by
-// its balance transactions, because its status does not say whether Stripe blocked it
-// or repaid the buyer.
+// classifyDispute maps a dispute to an event. The status "prevented" can mean that Stripe blocked the dispute or that
+// it repaid the buyer. For that status, the dispute's balance transactions decide.
 func classifyDispute(dispute *sdk.Dispute) psp.Event {
 	moved := func(sign int) bool {
 		return slices.ContainsFunc(dispute.BalanceTransactions, func(t *sdk.BalanceTransaction) bool {

@@ -91,8 +91,8 @@ func intentParams(trade psp.Trade) (*sdk.PaymentIntentCreateParams, error) {
 	}, err
 }
 
-// open creates the intent of a card charge. If the intent exists, the same idempotency key makes Stripe replay its
-// first response. That response is stale, so open then reads the intent again.
+// open creates the intent of a card charge. If an earlier call has created it, Stripe replays that call's response.
+// The response may be out of date, so open then reads the intent again.
 //
 // The argument limit applies only to a new intent. All other parameters depend only on the psp.Trade, so that recovery
 // can repeat the call after a lost response.

@@ -23,10 +23,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// seen is a transport that records the result of each request. stripe-mock's
-// only example of a payment intent is already declined and belongs to no order,
-// so seen rewrites each created or retrieved intent into an unattempted one of
-// order-1.
+// seen is a transport that records the result of each request. It also edits the payment intents in stripe-mock's
+// responses. stripe-mock always returns a declined intent without our metadata, and the adapter needs a fresh intent
+// that belongs to order-1.
 type seen struct {
 	next  http.Transport // not shared, so that no connection to the port's previous server is reused
 	mu    sync.Mutex

@@ -139,9 +139,9 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 	// A bank debit succeeds days after the buyer submitted it. Only Stripe's charge object has the submission time, so
 	// that object is fetched. If the fetch fails, the payment is normally reported without a time.
 	//
-	// The exception is a payment that saved its payment method. The merchant webhook order_confirmation names a saved
-	// method only if it is a card, and only the charge object shows that. For such a payment, a temporary failure is
-	// returned as an error, so that Stripe redelivers the webhook.
+	// If the payment saved its payment method, the charge object is essential. Only it shows whether the method is a
+	// card, and the merchant webhook order_confirmation names a saved method only if it is. So a temporary failure of
+	// the fetch is then returned as an error, and Stripe redelivers the webhook.
 	if !allowsOnlyCards(&intent) {
 		n.PaidAt = time.Time{}
 		if !psp.IsRecorded(ctx, number) {
@@ -168,8 +168,9 @@ func eventTime(event sdk.Event) time.Time {
 // parseUnpaidIntent handles an event about an intent that has not been paid. A cancelled intent closes its charge. Any
 // other status may be out of date, so at most it makes payonce query the charge.
 //
-// Two kinds of cancelled intent also lead to a query instead. An attempt from schema version 3 may have continued with
-// another intent. For a declined off-session intent, the event lacks the decline's code and advice.
+// A cancelled intent leads to a query, and does not close its charge, in two cases:
+//   - The charge is from schema version 3, and so may have continued with another intent.
+//   - An off-session payment was declined. The event lacks the decline's code and advice.
 func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	var intent sdk.PaymentIntent
 	if err := json.Unmarshal(object, &intent); err != nil {
@@ -207,8 +208,8 @@ func (p *Provider) ownerOf(ctx context.Context, of *sdk.PaymentIntent, reported 
 	if err != nil {
 		return false, lookupError("payment intent "+of.ID, err)
 	}
-	// Include the payment's details, because this event may be the first report of the payment, and the payment time
-	// decides whether it pays a cancelled order.
+	// Include the payment's details, because this event may be the first that payonce learns of the payment. PaidAt
+	// matters if the order was cancelled: it shows whether the buyer paid before the cancellation.
 	reported.TradeNo, reported.PaidAt, reported.SavedMethod = intent.id, intent.paidAt, intent.savedMethod
 	reported.Number, reported.Mark, ours = readOwner(intent.metadata)
 	return ours, nil

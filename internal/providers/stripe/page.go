@@ -47,8 +47,8 @@ func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.
 // report that Stripe enforces this limit.
 const maxProductName = 250
 
-// productNames returns each product name that the charge's session may have been created with. Earlier versions of
-// payonce truncated the name at maxDescription.
+// productNames returns the product names to try when creating a session. The first is for a new session. The second is
+// cut at maxDescription, as by earlier versions of payonce, so that a retry matches a session that they created.
 func productNames(request psp.ChargeRequest) []string {
 	name := cmp.Or(request.Subject, request.Mark.OrderID)
 	return slices.Compact([]string{cut(name, maxProductName), cut(name, maxDescription)})

@@ -191,8 +191,7 @@ func TestUnknownCustomer(t *testing.T) {
 	require.Empty(t, simulator.Ledger())
 }
 
-// The confirmation token that Stripe.js creates from the shop's form pays exactly
-// once, when payonce confirms it.
+// Stripe.js creates a confirmation token from the shop's form. The token pays one order, and cannot pay a second.
 func TestConfirmationToken(t *testing.T) {
 	t.Parallel()
 	provider, simulator, server := setup(t, nil)

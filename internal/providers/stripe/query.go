@@ -84,8 +84,8 @@ func creationRange(trade psp.Trade) *sdk.RangeQueryParams {
 	return created
 }
 
-// belongsTo reports whether an intent's metadata names the charge. If the metadata has no charge ID, only the order ID
-// is compared. Such an intent is from schema version 3, in which an attempt could reuse an earlier attempt's intent.
+// belongsTo reports whether an intent's metadata names the charge. An intent from schema version 3 has no charge ID in
+// its metadata, so only its order ID is compared. In that version, several attempts of an order could share an intent.
 func belongsTo(trade psp.Trade, intent *sdk.PaymentIntent) bool {
 	if trade.Mark.OrderID == "" && !isLegacyReference(trade.Number) { // a look-up by Stripe's ID; the caller checks the metadata
 		return true
@@ -94,9 +94,8 @@ func belongsTo(trade psp.Trade, intent *sdk.PaymentIntent) bool {
 	return intent.Metadata[metaOrder] == ours[metaOrder] && (intent.Metadata[metaCharge] == "" || intent.Metadata[metaCharge] == ours[metaCharge])
 }
 
-// resolveIntent returns an intent's outcome. A decline is final only once the intent is
-// cancelled, because after 3-D Secure the buyer's browser holds the client_secret and
-// could confirm the intent again.
+// resolveIntent returns an intent's outcome. It cancels a declined intent, to make the decline final. Otherwise a
+// browser that received the client_secret for 3-D Secure could still pay the intent.
 func (p *Provider) resolveIntent(ctx context.Context, intent *sdk.PaymentIntent) psp.Result {
 	result := classifyIntent(intent)
 	if result.Verdict == psp.Terminal && intent.Status != sdk.PaymentIntentStatusCanceled {

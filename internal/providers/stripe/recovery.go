@@ -79,9 +79,9 @@ func (p *Provider) listObjects(ctx context.Context, created *sdk.RangeQueryParam
 	})
 }
 
-// parseListed parses an event from Stripe's list. It skips an invalid event, which as a webhook would get 400. One
-// such event must not stop recovery, because card payments are held until the whole list has been read. The skipped
-// event's money still appears in the statement.
+// parseListed parses an event from Stripe's list, and skips it if it is invalid. Returning an error would stop
+// recovery, and card payments are held until the whole list has been read. Any money that the skipped event moved
+// still appears in the statement.
 func (p *Provider) parseListed(ctx context.Context, event *sdk.Event) (psp.Notification, error) {
 	if event == nil {
 		return psp.Notification{Event: psp.EventOther}, nil

@@ -56,9 +56,11 @@ func (p *Provider) resolveRefundError(ctx context.Context, request psp.RefundReq
 	return failure
 }
 
-// refundParams builds a refund's parameters. The idempotency key includes the order ID's length. Without it, two
-// refunds could get the same key, because order IDs and refund IDs may contain slashes. The key and parameters must
-// never change, because a retry must match what an earlier version of payonce sent.
+// refundParams builds a refund's parameters. They and the idempotency key must never change, because a retry must
+// match what an earlier version of payonce sent.
+//
+// The key includes the order ID's length, because IDs may contain slashes. Otherwise refund "c" of order "a/b" and
+// refund "b/c" of order "a" would get the same key.
 func refundParams(request psp.RefundRequest, amount int64) *sdk.RefundCreateParams {
 	step := fmt.Sprintf("payonce-refund/1/%d/%s/%s", len(request.Trade.Mark.OrderID), request.Trade.Mark.OrderID, request.RefundID)
 	metadata := map[string]string{metaOrder: request.Trade.Mark.OrderID, metaRefund: request.RefundID}

@@ -98,8 +98,9 @@ func reportRefund(n psp.Notification, refund *sdk.Refund) (psp.Notification, err
 	case sdk.RefundStatusSucceeded:
 		n.Event = psp.EventRefundPartial
 	case sdk.RefundStatusPending, sdk.RefundStatusRequiresAction:
-		// A pending refund gets a de-duplication key of its own. An earlier version of payonce ignored such events but
-		// may have stored their usual key, which would make this event look like a duplicate.
+		// Use a separate de-duplication key for a pending refund. An earlier version of payonce ignored these events,
+		// but may have recorded them as seen under the usual key. With that key, this event would be dropped as a
+		// duplicate.
 		n.Event, n.Key = psp.EventRefundPending, "webhook:stripe:"+refund.ID+":pending"
 	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
 		n.Event, n.Code = psp.EventRefundFailed, cmp.Or(string(refund.FailureReason), string(refund.Status))

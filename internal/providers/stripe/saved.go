@@ -78,9 +78,10 @@ func isPassingError(problem *sdk.Error) bool {
 
 // explainRefusal adds Stripe's advice or the invalid request field to the result of a failed confirm call.
 //
-// Stripe rejects some requests without naming a code or a parameter. No bank was involved in such a rejection, so if
-// the buyer is present, the result blames a request field. It blames setup_future_usage if the error message mentions
-// that field. This happens when the confirmation token came from Stripe Elements with a different setupFutureUsage.
+// Stripe rejects some requests without naming a code or a parameter. That is no decline by a bank, so if the buyer is
+// present, the result reports a request field as invalid. Normally that is the token or the payment method. It is
+// setup_future_usage if the error message mentions it, as when Stripe Elements made the token with another
+// setupFutureUsage.
 func explainRefusal(result psp.Result, err error, fields map[string]string) psp.Result {
 	var problem *sdk.Error
 	if !errors.As(err, &problem) {
@@ -98,10 +99,11 @@ func explainRefusal(result psp.Result, err error, fields map[string]string) psp.
 	return result.Blame(fieldMethod)
 }
 
-// addAdvice adds Stripe's advice to a decline (docs.stripe.com/declines/card#retrying-issuer-declines). For an
-// off-session charge, it also sets NeedsBuyer unless the card may be retried. A retry needs a temporary decline code
-// (isPassing), and advice that is absent or try_again_later. An on-session charge never gets NeedsBuyer, because its
-// buyer can simply enter another card.
+// addAdvice adds Stripe's advice to a decline (docs.stripe.com/declines/card#retrying-issuer-declines).
+//
+// An off-session charge may be retried with the same card only if the decline is temporary (isPassing), and the advice
+// is empty or try_again_later. Otherwise addAdvice sets NeedsBuyer. An on-session charge never gets NeedsBuyer,
+// because its buyer can simply enter another card.
 func addAdvice(result psp.Result, advice string, offSession, isPassing bool) psp.Result {
 	if result.Verdict != psp.Terminal {
 		return result
@@ -126,9 +128,9 @@ func readAdvice(response *sdk.APIResponse) string {
 	return cmp.Or(body.Error.Advice, body.LastError.Advice)
 }
 
-// restoreDecline adds the reason why a cancelled off-session intent was declined. payonce cancels a declined intent,
-// which clears the intent's last error. If payonce crashes before it stores the decline, only the intent's expanded
-// charge object still says whether the card may be tried again.
+// restoreDecline adds the reason why a cancelled off-session intent was declined. It is needed if payonce cancelled a
+// declined intent, and crashed before it stored the decline. Cancelling clears the intent's last error, so the reason
+// is read from the intent's expanded charge object.
 func restoreDecline(result psp.Result, intent *sdk.PaymentIntent) psp.Result {
 	charge := intent.LatestCharge
 	if !wasOffSession(intent) || charge == nil || charge.Status != sdk.ChargeStatusFailed || charge.Outcome == nil {

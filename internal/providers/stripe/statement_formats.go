@@ -110,8 +110,8 @@ func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally)
 		e.RefundNo, e.RefundTradeNo = cmp.Or(e.RefundNo, source), source
 		fallthrough
 	case statements.Payment, statements.Dispute, statements.DisputeWon:
-		// payonce stores the IDs of payment intents, not those of their charges. If the file lacks the
-		// IDs that payonce stores, the import has to look them up.
+		// payonce stores a payment's intent ID (pi_…), not Stripe's charge ID (ch_…). If the file has no ID that
+		// payonce stores, set MissingColumns, so that the import has to look the IDs up.
 		if !r.Has(statements.TradeField) && !e.HasMark || e.Kind == statements.Refund && e.RefundNo == "" {
 			e.MissingColumns = errNoIntentID
 		}
@@ -124,8 +124,8 @@ func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally)
 		}
 	}
 	e.ZoneUnknown = !r.HasColumn("created_utc") // the file does not say which time zone the column "created" is in
-	// If several reports list the same transaction, the entry with the highest Detail counts as the most exact. Each
-	// kind of information in the file sets one bit, and the most important kind sets the highest.
+	// Detail ranks entries when several reports list the same transaction: the highest counts as the most exact. Each
+	// item below sets one bit if this file has it. The first is the most important, and sets the highest bit.
 	e.Detail = 1
 	for _, present := range []bool{!e.ZoneUnknown, r.Has(statements.PaidField), e.HasMark, r.Has(statements.TradeField), r.Has(statements.TaxField)} {
 		if e.Detail *= 2; present {

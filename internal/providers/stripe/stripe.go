@@ -66,8 +66,8 @@ type Provider struct {
 	// unclaimed means that the key belongs to a sandbox that Stripe's CLI created. Until somebody claims that sandbox,
 	// it has no dashboard in which the key can be edited.
 	unclaimed bool
-	// prefersAllowedTypes makes chooseLimit pick allowedTypes for a confirmation token. It is true if the last token
-	// that did not match its intent was used with namedTypes.
+	// prefersAllowedTypes makes chooseLimit pick allowedTypes for a confirmation token. It is set when Stripe rejects
+	// a token on an intent with namedTypes, and cleared when Stripe rejects one on an intent with allowedTypes.
 	prefersAllowedTypes atomic.Bool
 }
 

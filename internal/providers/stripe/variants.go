@@ -52,9 +52,9 @@ func (limit cardLimit) other() cardLimit {
 	return namedTypes
 }
 
-// chooseLimit picks the cardLimit for a new intent. It starts with namedTypes, so that a page with an older Stripe.js
-// works on the first try. Once Stripe has rejected a confirmation token, it assumes that the merchant's next tokens
-// come from the same kind of page.
+// chooseLimit picks the cardLimit for a new intent. The default is namedTypes, so that a page with an older Stripe.js
+// works on the first try. After Stripe has rejected a confirmation token for the wrong cardLimit, later tokens get the
+// other one, because they probably come from the same page.
 func (p *Provider) chooseLimit(request psp.ChargeRequest) cardLimit {
 	switch {
 	case request.Fallback != "":

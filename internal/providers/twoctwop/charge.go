@@ -184,8 +184,8 @@ func (p *Provider) tokenRequest(request psp.ChargeRequest, amount string) jwt.Ma
 	return claims
 }
 
-// resolveUsedInvoice looks up an invoice that 2C2P says exists. If the invoice has no payment, its invoiceNo
-// was used with other parameters, and the retry needs a new invoiceNo.
+// resolveUsedInvoice queries an invoice after 2C2P has rejected its invoiceNo as already used. If the invoice has no
+// payment, an earlier request must have used the invoiceNo with other parameters. The result then asks for a new one.
 func (p *Provider) resolveUsedInvoice(ctx context.Context, request psp.ChargeRequest, rejection message) psp.Result {
 	result := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
 	if result.Verdict == psp.NotFound || result.Verdict == psp.Terminal {

@@ -288,9 +288,10 @@ func TestRefundedPaymentWasPaid(t *testing.T) {
 	require.Equal(t, sgd(1000), asked.Paid)
 }
 
-// Some codes say that the buyer paid, but not as requested. The adapter then reports a success whose amount never
-// equals the order's, so that the caller opens a case. If 2C2P gives the order's amount or an unreadable one, the
-// adapter reports zero. A late payment counts as a normal payment (FF-51 in docs/reference/fault-patterns.md).
+// Some codes say that the buyer paid, but not as requested, such as too little. The caller must then open a case,
+// which it does if the paid amount differs from the order's. So if 2C2P gives the order's own amount, or an unreadable
+// one, the adapter reports zero. A late payment (5017) counts as a normal payment (FF-51 in
+// docs/reference/fault-patterns.md).
 func TestQueryOfAPaymentThatIsNotAsAsked(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -310,8 +311,9 @@ func TestQueryOfAPaymentThatIsNotAsAsked(t *testing.T) {
 	}
 }
 
-// If 2C2P still does not know a payment's outcome after an hour, Close reports a payment of amount zero, which opens a
-// case. If the query itself is rejected or its response is unreadable, the charge just stays in doubt.
+// 2C2P may still report a payment's outcome as unknown after an hour. A person must then decide, so Close reports a
+// payment of zero, which makes the caller open a case. A query that is rejected or unreadable only leaves the charge
+// in doubt.
 func TestUnclearPaymentIsForAPersonInTheEnd(t *testing.T) {
 	t.Parallel()
 	old := trade("order1", 1000)

@@ -54,9 +54,12 @@ var blamedFields = map[string]string{"9009": "amount", "9010": "currency", "9058
 // lowBalance lists the codes that reject a refund until the merchant's balance suffices.
 var lowBalance = []string{"46", "48"}
 
-// outcomes holds a code's meaning in three places: token for a payment token response, payment for a status query or
-// webhook, and refund for the response to a refund or void. Where 2C2P does not document the code, the field is left
-// unset, which means psp.InDoubt.
+// outcomes holds what a code means in each kind of response:
+//   - token: the response to a payment token request.
+//   - payment: a status query's response or a webhook.
+//   - refund: the response to a refund or void.
+//
+// A field that is not set means psp.InDoubt. That is used where 2C2P does not document the code.
 type outcomes struct{ token, payment, refund psp.Verdict }
 
 // codes classifies the response codes. An unlisted code is in doubt.

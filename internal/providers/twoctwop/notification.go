@@ -20,8 +20,8 @@ import (
 // refund. An authentic webhook is accepted whatever its code, because 2C2P may never send it again.
 //
 // The buyer may try several times to pay one invoice, and each try has its own tranRef. A successful payment has the
-// de-duplication key webhook:2c2p:{invoiceNo}:{tranRef}. Other events append their response code, so that the payment
-// is not dropped as a duplicate of an earlier pending event.
+// de-duplication key webhook:2c2p:{invoiceNo}:{tranRef}. The keys of other events also end with their response code.
+// Otherwise a "pending" webhook would make the later "paid" webhook look like a duplicate.
 func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []byte) (psp.Notification, error) {
 	if sealed, ok := bytes.CutPrefix(body, []byte(refundNotification)); ok {
 		return p.refundEvent(ctx, string(sealed))
@@ -105,8 +105,8 @@ func eventOf(code string) psp.Event {
 // refundNotification is the prefix of a refund webhook's body (payment-maintenance-refund-guide).
 const refundNotification = "notifyResponse="
 
-// refundEvent reports the final state of an asynchronous refund. The refund is identified by its reference,
-// or else by a look-up in the invoice's list of refunds.
+// refundEvent reports the final state of an asynchronous refund. If the webhook lacks our reference for the refund, it
+// looks the reference up in the invoice's list of refunds.
 func (p *Provider) refundEvent(ctx context.Context, sealed string) (psp.Notification, error) {
 	token, err := url.QueryUnescape(sealed)
 	if err != nil {

@@ -19,8 +19,9 @@ const timeLayout = "20060102150405"
 // unclearLimit is how long 2C2P may report an unknown result before a case is opened.
 const unclearLimit = time.Hour
 
-// inquire queries a payment. A response that reports the payment's state must be signed and name our invoice. "Not
-// found" is exempt: 2C2P leaves invoiceNo null in that response, and payonce does not treat it as proof by itself.
+// inquire queries a payment. A response that reports the payment's state must be signed and name our invoice. A "not
+// found" is accepted without either, because 2C2P leaves its invoiceNo null. That is safe, because payonce never
+// treats "not found" alone as proof.
 func (p *Provider) inquire(ctx context.Context, invoiceNo string) (message, error) {
 	response, err := p.call(ctx, p.inquiryURL, jwt.MapClaims{"merchantID": p.merchantID, "invoiceNo": invoiceNo, "locale": "en"})
 	if unsigned := (*errUnsigned)(nil); errors.As(err, &unsigned) && unsigned.code == codeNotFound {
@@ -57,8 +58,10 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 		result.Verdict, result.TradeNo = psp.Pending, "" // the next card gets another tranRef
 	case payment.RespCode == codePending:
 		// If a payment is still pending after its page has expired, the buyer chose to pay elsewhere, such as at a
-		// counter. A charge that is stored as submitted has no ExpiresAt. The page must therefore count as expired
-		// without ExpiresAt too, so that later queries give the same result.
+		// counter. The charge then counts as submitted.
+		//
+		// Storing it as submitted clears its ExpiresAt, and later queries must still give the same result. So the
+		// second call checks that the page also counts as expired without ExpiresAt.
 		result.Submitted = pageExpired(trade) && pageExpired(psp.Trade{StartedAt: trade.StartedAt, SentAt: trade.SentAt})
 	}
 	return result
@@ -80,8 +83,8 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	return result
 }
 
-// pageExpired reports whether all payment tokens of the charge have expired. Even if ExpiresAt has passed, tokenTTL
-// must have passed too, because 2C2P may have rejected our expiry and applied its default.
+// pageExpired reports whether all payment tokens of the charge have expired. ExpiresAt alone does not prove that,
+// because 2C2P may have rejected our expiry and applied its default. So the charge must also be older than tokenTTL.
 func pageExpired(trade psp.Trade) bool {
 	passed := func(at time.Time) bool { return !clock.Now().Before(at.Add(psp.CloseGrace)) }
 	if !trade.ExpiresAt.IsZero() && passed(trade.ExpiresAt) {
@@ -100,8 +103,9 @@ func (p *Provider) paymentTime(payment message) time.Time {
 	return at.UTC()
 }
 
-// reportMismatch reports a success with an amount that differs from the order's, so that the caller opens a case. If
-// 2C2P gives the order's own amount or no readable amount, the reported amount is zero.
+// reportMismatch builds the result for a payment that a person must review. The caller opens a case if the paid amount
+// differs from the order's. So if 2C2P gives the order's own amount, or no readable amount, reportMismatch reports
+// zero.
 func reportMismatch(result psp.Result, payment message, trade psp.Trade) psp.Result {
 	result.Verdict, result.Paid = psp.Succeeded, money.Money{Currency: trade.Money.Currency}
 	if amount, err := payment.money(); err == nil && amount != trade.Money {

@@ -75,7 +75,7 @@ func (p *Provider) checkRefundCurrency(ctx context.Context, request psp.RefundRe
 	return nil
 }
 
-// actionOf builds a payment maintenance request for the amount over. Callers pass the refund's amount for a refund,
+// actionOf builds a payment maintenance request. The parameter over is its amount: the refund's amount for a refund,
 // and the payment's amount for any other request (payment-maintenance-refund-status-inquiry).
 func actionOf(kind string, request psp.RefundRequest, over money.Money) (action, error) {
 	amount, err := actionAmount(over)
@@ -167,9 +167,9 @@ func classifyRecord(result psp.Result, made record, request psp.RefundRequest) p
 	return classifyRefundStatus(result, made.Status, made.ReferenceNo, request)
 }
 
-// unnamedRefundDoubt is how long a listed refund without a reference is treated as possibly ours. Such a refund was
-// probably made in the portal. By the end of this time, it has appeared in the settlement file, so an operator knows
-// of it.
+// A refund that 2C2P lists without a reference was probably made in the portal, but it might be ours.
+// unnamedRefundDoubt is how long such a refund keeps our own in doubt. After that time it has appeared in the
+// settlement file, so an operator knows of it.
 const unnamedRefundDoubt = 72 * time.Hour
 
 // couldBe reports whether a listed refund might be the requested one.

@@ -9,8 +9,8 @@ import (
 
 var _ psp.Verifiable = (*Provider)(nil)
 
-// PlanRoundTrip implements psp.Verifiable. The test payment has no default currency. If it differed from the account's
-// currency, 2C2P might convert the payment, and payonce could not refund it.
+// PlanRoundTrip implements psp.Verifiable. The user must choose the test payment's currency. A default might differ
+// from the account's currency. 2C2P might then convert the payment, and payonce cannot refund a converted payment.
 func (p *Provider) PlanRoundTrip(_ context.Context, method string) psp.RoundTrip {
 	const voided = "the payment was not settled yet, so it was voided instead of refunded"
 	paymentTime, refundLookup := psp.AssumePaymentTime, psp.AssumeRefundLookup

@@ -136,9 +136,8 @@ func TestApplications(t *testing.T) {
 	require.ErrorContains(t, provider.Validate(request), "appid is not one of")
 }
 
-// WeChat Pay's order expires with payonce's order, or earlier if the request says so. The
-// same expiry is always formatted identically, because a resent order must have identical
-// parameters.
+// The order at WeChat Pay expires together with payonce's order, or earlier if the request has a time_expire. A resent
+// order must have identical parameters, so the same instant is always formatted as the same text.
 func TestTimeExpire(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, map[string]told{"POST /v3/pay/transactions/native": {status: http.StatusOK, body: `{"code_url":"weixin://1"}`}})

@@ -247,8 +247,8 @@ func blamedField(code string, err error, request psp.ChargeRequest) string {
 	return field
 }
 
-// paidAlready queries an order that was rejected as already paid. The caller uses the passback metadata to
-// decide whose payment it is.
+// paidAlready queries an order that was rejected as already paid. The result's Mark tells the caller whether that
+// payment is ours.
 func (p *Provider) paidAlready(ctx context.Context, request psp.ChargeRequest, refusal psp.Result) psp.Result {
 	reported := p.Query(ctx, tradeOf(request))
 	if reported.Verdict == psp.NotFound || reported.Verdict == psp.InDoubt {
@@ -257,9 +257,11 @@ func (p *Provider) paidAlready(ctx context.Context, request psp.ChargeRequest, r
 	return reported
 }
 
-// resolveUsedReference queries the order that already has this reference. If that order was paid with the requested
-// amount, it returns the payment. If the order is unpaid, the result says that the charge needs another reference. If
-// the query fails, the charge is in doubt. In any other case it returns the rejection.
+// resolveUsedReference queries the order that already has this reference, and decides by what it finds:
+//   - Paid with the requested amount: it returns that payment.
+//   - Unpaid: the charge needs another reference.
+//   - The query fails: the charge is in doubt.
+//   - Anything else: it returns the rejection.
 func (p *Provider) resolveUsedReference(ctx context.Context, request psp.ChargeRequest, refusal psp.Result) psp.Result {
 	if refusal.Verdict != psp.Terminal {
 		return refusal
@@ -291,7 +293,8 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	if err != nil {
 		result := p.failure(ctx, askingOrder, response, err)
 		// Even if WeChat Pay does not know the order, a payment-code debit may still be in flight. Resending it would
-		// not reveal what became of the first request, so a retry needs a new reference.
+		// not reveal what became of the first request. So the reference counts as used up (Spent), and a retry gets a
+		// new one.
 		result.Spent = trade.Direct && result.Verdict == psp.NotFound
 		return result
 	}
@@ -301,8 +304,8 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 // readOrder classifies an order that WeChat Pay reports.
 //
 // A payment-code order in the state NOTPAY or PAYERROR stays pending until it is reversed, because WeChat Pay does not
-// document either state as final. The buyer sees no password prompt in those states, so the reversal may follow after
-// earliestReversal instead of passwordTime.
+// document either state as final. In those states the buyer is not entering a password. So the reversal need not wait
+// for passwordTime, only for the shorter earliestReversal.
 func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIResult, trade psp.Trade) psp.Result {
 	if text(reported.OutTradeNo) != trade.Number || text(reported.Mchid) != p.config.MchID {
 		return psp.Result{Err: errors.New("wechat: the response is about another order")}
@@ -325,8 +328,8 @@ func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIR
 		return awaitBuyer(result, trade, earliestReversal)
 	}
 	result.Prompting = state == stateUserPaying
-	// The order is unpaid (NOTPAY). A request that is still in flight cannot move money, because only the buyer can
-	// pay the order.
+	// Here NotFound means an unpaid order (NOTPAY). Barred says that no request of ours that is still in flight can
+	// move money. That holds because only the buyer can pay the order.
 	result.Barred = result.Verdict == psp.NotFound
 	return result
 }

@@ -348,9 +348,9 @@ func TestUnbelievedAnswersAreInDoubt(t *testing.T) {
 	}
 }
 
-// The SDK decodes an error's JSON body into the same struct that holds the response's status, headers and body. A
-// forged body can thus overwrite those fields with a different, validly signed response. The adapter must not trust
-// it.
+// The SDK decodes an error's JSON body into the struct that also holds the response's status, headers and body. A
+// forged error can therefore replace those fields with a copy of an older response that has a valid signature. The
+// adapter must not accept that signature for the forged error.
 func TestRefusalThatCarriesAnotherAnswer(t *testing.T) {
 	t.Parallel()
 	inner := `{"code":"PARAM_ERROR"}`

@@ -83,8 +83,8 @@ func (p *Provider) checkBills(ctx context.Context) (troubles []psp.Trouble) {
 	return troubles
 }
 
-// checkSealKey tests the APIv3 key by decrypting the platform certificates. If the merchant has none, only a
-// webhook can test the key.
+// checkSealKey tests the APIv3 key by decrypting WeChat Pay's platform certificates. Some accounts have no such
+// certificates. For them it reports nothing, and only a webhook can show whether the key is right.
 func (p *Provider) checkSealKey(ctx context.Context) error {
 	var sealed sealedError
 	p.certificates.GetNewestSerial(ctx)

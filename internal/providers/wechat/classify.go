@@ -123,8 +123,9 @@ var codes = map[string]outcomes{
 // tradeStates maps a trade_state to an outcome (pages 4012791859, 4012556352). An unlisted state is in doubt. REFUND
 // means that the order was paid and then partly or fully refunded.
 //
-// An unpaid order (NOTPAY) is deliberately NotFound, so that the charge is resent. Only a resend returns the QR code
-// or link that the buyer needs; a query does not. For a payment code, readOrder overrides some of these outcomes.
+// An unpaid order (NOTPAY) exists, but is mapped to NotFound so that payonce resends the charge. The buyer needs a QR
+// code or link, which a resend returns and a query does not. For a payment code, readOrder overrides some of these
+// outcomes.
 var tradeStates = map[string]psp.Verdict{
 	"SUCCESS":       psp.Succeeded,
 	"REFUND":        psp.Succeeded,
@@ -186,8 +187,9 @@ func classifyRejection(op operation, r refusal) psp.Result {
 	case refunding:
 		result.Verdict, result.Again = known.refund, known.again
 	case reversing:
-		// A reversal's codes are classified like those of a charge. If the outcome is not InDoubt, the reversal was
-		// not applied.
+		// The table has no column for reversals, so use the one for charges. The verdict here is about the reversal
+		// call, not about the payment. InDoubt means that WeChat Pay may have applied the reversal. Any other verdict
+		// means that it refused.
 		if result.Verdict = known.charge; r.code == codeOrderNotExist || r.code == codeOrderNotExistOld {
 			result.Verdict = psp.NotFound
 		}

@@ -52,8 +52,8 @@ func (c Config) newHTTPClient() (*http.Client, error) {
 // failover switches between WeChat Pay's two domains (page 4012075113). It retries a failed request on the other
 // domain only if the request was never sent or moves no money.
 //
-// A request that may have moved money is not retried. If the retry were rejected, the caller would see a failure
-// although the first try may have succeeded. In that case only the next request goes to the other domain.
+// A request that may have moved money is not retried; only later requests switch domains. If a retry were rejected,
+// the caller would see a failure although the first try may have succeeded.
 type failover struct {
 	primary, backup http.RoundTripper
 	primaryFailedAt atomic.Pointer[time.Time]
@@ -94,8 +94,8 @@ func failFast(request *http.Request) *http.Request {
 	}))
 }
 
-// movesMoney reports whether a request can move money. Queries cannot. Neither can creating or closing an order that
-// the buyer has yet to pay, and WeChat Pay de-duplicates those two calls.
+// movesMoney reports whether a request can move money. It is false for queries, and for creating or closing an order
+// that the buyer has yet to pay. Those last two calls are safe to retry, because WeChat Pay de-duplicates them.
 func movesMoney(request *http.Request) bool {
 	path := request.URL.Path
 	return request.Method != http.MethodGet &&

@@ -147,14 +147,15 @@ func (p *Provider) examineCodeRejection(ctx context.Context, trade psp.Trade, re
 	case status.Verdict == psp.InDoubt, status.Verdict == psp.NotFound && isUsed:
 		rejection.Verdict, rejection.Err = psp.InDoubt, status.Err
 	case isUsed && rejection.Verdict == psp.Terminal:
-		// The order under this reference is not being paid, so the charge takes the next reference.
+		// An earlier order has this reference, and it is neither our payment nor waiting for the buyer's password. So
+		// the charge must be retried under a new reference.
 		rejection.Verdict, rejection.InUse, rejection.Spent = psp.Transient, true, true
 	}
 	return rejection
 }
 
-// awaitBuyer marks a payment-code debit as waiting for its buyer. The argument within is how long after the request
-// the buyer may pay. After that, the debit must be reversed.
+// awaitBuyer marks a payment-code debit as waiting for its buyer. The buyer has the duration within to pay, counted
+// from our last request. After that, the debit must be reversed.
 func awaitBuyer(result psp.Result, trade psp.Trade, within time.Duration) psp.Result {
 	result.Verdict, result.Debiting, result.PayableUntil = psp.Pending, true, lastSentAt(trade).Add(within)
 	return result
@@ -167,8 +168,9 @@ func lastSentAt(trade psp.Trade) time.Time {
 	return trade.StartedAt
 }
 
-// closePaymentCode only queries the charge, and sets Reversible if the caller may reverse it. The charge is reversible
-// if the query succeeded, the charge has not already failed, and earliestReversal has passed since its request.
+// closePaymentCode does not close anything, because only a reversal can end a payment-code debit. It queries the
+// charge, and sets Reversible if the caller may reverse it now. That requires a successful query, a charge that has
+// not failed, and that earliestReversal has passed since the charge was sent.
 func (p *Provider) closePaymentCode(ctx context.Context, trade psp.Trade) psp.Result {
 	status := p.Query(ctx, trade)
 	status.Reversible = status.Verdict != psp.Terminal && status.Verdict != psp.InDoubt && clock.Now().Sub(lastSentAt(trade)) >= earliestReversal

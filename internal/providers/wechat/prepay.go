@@ -170,7 +170,7 @@ type names struct{ timestamp, nonce, signed, signature string }
 
 // signForClient adds the signed parameters that the client passes to WeChat (pages 4012791857 and 4012365339 for
 // JSAPI, 4013070351 and 4012365340 for apps). payonce signs them, because the client must not have the merchant's key.
-// The signed text has four lines: the app ID, the timestamp, the nonce, and the field that called.signed names.
+// The signed text has four lines: the app ID, the timestamp, the nonce, and next[called.signed].
 //
 // The SDK's own helper is not used, because it panics on a response without a prepay_id.
 func (p *Provider) signForClient(ctx context.Context, appID string, next map[string]string, called names) error {

@@ -88,8 +88,8 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 	if err != nil {
 		return p.failure(ctx, askingRefund, response, err)
 	}
-	// An out_refund_no is unique in the merchant account: if another order has it, our
-	// refund does not exist and never will.
+	// WeChat Pay allows each out_refund_no only once per merchant account. If a refund of another order has ours, then
+	// our refund was not made, and cannot be made under this reference.
 	if other := text(reported.OutTradeNo); text(reported.OutRefundNo) == request.RefundID && other != "" && other != request.Trade.Number {
 		return annotate(psp.Result{Verdict: psp.NotFound, Barred: true, Spent: true, Message: "the out_refund_no belongs to another order"}, response)
 	}

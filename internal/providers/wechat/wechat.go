@@ -54,8 +54,8 @@ type Config struct {
 	// (PUB_KEY_ID_…).
 	PublicKey   string
 	PublicKeyID string
-	// CertificatesOnly is for a merchant that has no WeChat Pay public key yet. A merchant with a public key
-	// does not need this setting, because certificates are then accepted too.
+	// CertificatesOnly is for a merchant that has no WeChat Pay public key yet. It must not be set together with
+	// PublicKey. With a public key, platform certificates are accepted anyway.
 	CertificatesOnly bool
 	// RefundFrom is the account that refunds are paid from. AVAILABLE means the available balance. If it is empty,
 	// WeChat Pay chooses.
