@@ -65,7 +65,7 @@ func TestFF05_DatabaseStaysUnavailableAfterTheCharge(t *testing.T) {
 func TestFF07_LongWorkKeepsItsLease(t *testing.T) {
 	t.Parallel()
 	running, release, letGo := gate(t)
-	h := setup(t, withLimits(shortLease), withProvider(func(p psp.Provider) psp.Provider {
+	h := setupAlone(t, withLimits(shortLease), withProvider(func(p psp.Provider) psp.Provider {
 		return &held{Provider: p, running: running, release: release}
 	}))
 	first := make(chan answer, 1)

@@ -222,7 +222,7 @@ func TestBusyPoolTurnsRequestsAway(t *testing.T) {
 func TestFF07_StaleHolderGetsTheWinnersResponse(t *testing.T) {
 	t.Parallel()
 	running, release, letGo := gate(t)
-	h := setup(t, withProvider(only("alipay", func(p psp.Provider) psp.Provider {
+	h := setupAlone(t, withProvider(only("alipay", func(p psp.Provider) psp.Provider {
 		return &late{Provider: p, running: running, release: release}
 	})))
 	first := make(chan answer, 1)
@@ -262,7 +262,7 @@ func (l *late) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result
 // Halt cancels the running provider calls without waiting for them, and leaves their keys in doubt.
 func TestHaltLeavesRunningWorkInDoubt(t *testing.T) {
 	t.Parallel()
-	h := setup(t)
+	h := setupAlone(t)
 	h.armWith(map[string]any{"provider": "alipay", "op": "charge", "fault": "delay", "times": 1, "delay_ms": 60_000})
 	first := make(chan answer, 1)
 	go func() {
@@ -277,7 +277,7 @@ func TestHaltLeavesRunningWorkInDoubt(t *testing.T) {
 
 func TestUnreadyWhileDraining(t *testing.T) {
 	t.Parallel()
-	h := setup(t)
+	h := setupAlone(t)
 	require.Equal(t, http.StatusOK, h.get("/readyz").status)
 	h.handler.Drain()
 	got := h.get("/readyz")
@@ -289,7 +289,7 @@ func TestUnreadyWhileDraining(t *testing.T) {
 
 func TestUnreadyWhileTheDatabaseIsReadOnly(t *testing.T) {
 	t.Parallel()
-	h := setup(t)
+	h := setupAlone(t)
 	for _, step := range []struct {
 		readOnly string
 		status   int
@@ -304,7 +304,7 @@ func TestUnreadyWhileTheDatabaseIsReadOnly(t *testing.T) {
 // works, but every charge fails, so /readyz must fail too.
 func TestUnreadyWhileNoChargeCanWork(t *testing.T) {
 	t.Parallel()
-	h := setup(t)
+	h := setupAlone(t)
 	h.exec(`UPDATE pg_catalog.pg_proc SET probin = '$libdir/missing' WHERE proname = 'plpgsql_call_handler'`)
 	h.pool.Reset()
 	require.Equal(t, http.StatusServiceUnavailable, h.get("/readyz").status)

@@ -32,7 +32,11 @@ import (
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
-func TestMain(m *testing.M) { pgtest.Main(m) }
+func TestMain(m *testing.M) { pgtest.Main(m, databases) }
+
+var databases = &pgtest.Lender{OpenApp: func(ctx context.Context, url string) (*pgxpool.Pool, error) {
+	return server.OpenPool(ctx, url, server.DefaultConfig())
+}}
 
 const (
 	apiKey      = "sk_test_merchant"
@@ -102,7 +106,15 @@ func withLimits(limits payments.Policy) option {
 	return func(o *setupOptions) { o.config.Policy = limits }
 }
 
+// setup sets the API up on a borrowed database. A test that traces, measures or disturbs the API's connections needs setupAlone.
 func setup(t *testing.T, options ...option) *harness {
+	t.Helper()
+	loan := databases.Borrow(t)
+	return assemble(t, loan.Owner, loan.App, applyOptions(options))
+}
+
+// setupAlone sets the API up on a new database, with new connections.
+func setupAlone(t *testing.T, options ...option) *harness {
 	t.Helper()
 	db := pgtest.Audited(t)
 	return setupOn(t, db.URL, db.AppURL, options...)
@@ -112,6 +124,17 @@ func setup(t *testing.T, options ...option) *harness {
 // that has no more than payonce_app.
 func setupOn(t *testing.T, ownerURL, appURL string, options ...option) *harness {
 	t.Helper()
+	o := applyOptions(options)
+	owner, err := pgxpool.New(t.Context(), ownerURL)
+	require.NoError(t, err)
+	t.Cleanup(owner.Close)
+	pool, err := server.OpenPool(t.Context(), appURL, o.config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	return assemble(t, owner, pool, o)
+}
+
+func applyOptions(options []option) setupOptions {
 	o := setupOptions{
 		config: server.DefaultConfig(),
 		wrap:   func(p psp.Provider) psp.Provider { return p },
@@ -122,10 +145,12 @@ func setupOn(t *testing.T, ownerURL, appURL string, options ...option) *harness 
 	for _, option := range options {
 		option(&o)
 	}
+	return o
+}
+
+func assemble(t *testing.T, owner, pool *pgxpool.Pool, o setupOptions) *harness {
+	t.Helper()
 	ctx := t.Context()
-	owner, err := pgxpool.New(ctx, ownerURL)
-	require.NoError(t, err)
-	t.Cleanup(owner.Close)
 	require.NoError(t, apikeys.Store(ctx, owner, apiKey, "merchant", ""))
 	require.NoError(t, apikeys.Store(ctx, owner, otherAPIKey, "other", ""))
 
@@ -154,8 +179,8 @@ func setupOn(t *testing.T, ownerURL, appURL string, options ...option) *harness 
 		all[i] = o.wrap(all[i])
 	}
 
-	h := &harness{t: t, api: web, sim: sim, simulator: simulator, owner: owner}
-	h.served, h.pool = servertest.New(t, appURL, all, o.config, o.log)
+	h := &harness{t: t, api: web, sim: sim, simulator: simulator, owner: owner, pool: pool}
+	h.served = servertest.NewOn(t, pool, all, o.config, o.log)
 	h.service, h.reconciler, h.handler = h.served.Service, h.served.Reconciler, h.served.API
 	web.Config.Handler = h.handler
 	if !o.undescribed {

@@ -11,7 +11,7 @@ import (
 // same idempotency key.
 func TestRequestsDuringASchemaChange(t *testing.T) {
 	t.Parallel()
-	h := setup(t)
+	h := setupAlone(t)
 	charge := func() answer { return h.charge("k1", chargeBody("order-1", 1000)) }
 	order := func() answer {
 		return h.post("/v1/orders", "k2", `{"order_id":"known","amount":1000,"currency":"CNY"}`)

@@ -106,7 +106,7 @@ func TestOneTraceAcrossHTTPSQLAndProvider(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			o, traced := observed(t)
-			h := setup(t, traced)
+			h := setupAlone(t, traced)
 			const traceID, client = "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331"
 			headers := key("a-key-of-the-client")
 			headers.Set("Traceparent", "00-"+traceID+"-"+client+"-01")
@@ -170,7 +170,7 @@ func TestOneTraceAcrossHTTPSQLAndProvider(t *testing.T) {
 func TestTraceOfTheReconciler(t *testing.T) {
 	t.Parallel()
 	o, traced := observed(t)
-	h := setup(t, traced)
+	h := setupAlone(t, traced)
 	leftInDoubt(t, h)
 	require.Len(t, o.lines("provider responded"), 2)
 	o.spans()

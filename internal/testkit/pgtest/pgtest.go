@@ -53,8 +53,11 @@ var shared struct {
 }
 
 // Main runs a package's tests and stops what they started. Call it from TestMain.
-func Main(m *testing.M) {
+func Main(m *testing.M, lenders ...*Lender) {
 	code := m.Run()
+	for _, lender := range lenders {
+		lender.close()
+	}
 	if shared.server != nil {
 		shared.server.stop()
 	}
@@ -81,11 +84,19 @@ func Audited(t testing.TB) *DB {
 	db := New(t)
 	conn := db.Conn(t)
 	t.Cleanup(func() {
-		if _, err := conn.Exec(context.WithoutCancel(t.Context()), "DO $$BEGIN "+invariants+" END$$"); err != nil {
-			t.Errorf("audit the test database: %v", err)
+		if err := audit(context.WithoutCancel(t.Context()), conn); err != nil {
+			t.Error(err)
 		}
 	})
 	return db
+}
+
+// audit checks all rows by adding the constraints of invariants.sql in a transaction that it rolls back.
+func audit(ctx context.Context, conn *pgx.Conn) error {
+	if _, err := conn.Exec(ctx, "BEGIN; DO $$BEGIN "+invariants+" END$$; ROLLBACK"); err != nil {
+		return fmt.Errorf("audit the test database: %w", err)
+	}
+	return nil
 }
 
 // RunScript runs each statement of a script as a transaction of its own, so that Citus can delegate it.
@@ -267,44 +278,60 @@ func makeAppRole(ctx context.Context, admin *pgx.Conn) error {
 
 func (s *server) database(t testing.TB, migrated bool) *DB {
 	t.Helper()
-	ctx := t.Context()
+	name, err := s.createDatabase(t.Context(), migrated)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := s.dropDatabase(context.WithoutCancel(t.Context()), name); err != nil {
+			t.Error(err)
+		}
+	})
+	return s.describe(name)
+}
+
+func (s *server) describe(name string) *DB {
+	return &DB{URL: addOptions(s.urlOf(name, nil)), AppURL: addOptions(s.urlOf(name, url.UserPassword(appRole, appPassword)))}
+}
+
+func (s *server) createDatabase(ctx context.Context, migrated bool) (name string, err error) {
 	admin, err := pgx.Connect(ctx, s.admin)
 	if err != nil {
-		t.Fatalf("connect to the test server: %v", err)
+		return "", fmt.Errorf("connect to the test server: %w", err)
 	}
 	defer func() { _ = admin.Close(ctx) }()
-	name := fmt.Sprintf("payonce_test_%d_%d", os.Getpid(), s.made.Add(1))
+	name = fmt.Sprintf("payonce_test_%d_%d", os.Getpid(), s.made.Add(1))
 	create := "CREATE DATABASE " + name
 	if migrated {
 		create += " STRATEGY file_copy TEMPLATE " + s.template
 	}
 	_, err = admin.Exec(ctx, create)
 	if err := errors.Join(err, s.runOnWorkers(ctx, "", create)); err != nil {
-		t.Fatalf("create a test database: %v", err)
+		return "", fmt.Errorf("create a test database: %w", err)
 	}
-	t.Cleanup(func() {
-		ctx := context.WithoutCancel(ctx)
-		conn, err := pgx.Connect(ctx, s.admin)
-		if err != nil {
-			return // the test stopped its own server
+	return name, nil
+}
+
+func (s *server) dropDatabase(ctx context.Context, name string) error {
+	conn, err := pgx.Connect(ctx, s.admin)
+	if err != nil {
+		return nil //nolint:nilerr // the test stopped its own server
+	}
+	defer func() { _ = conn.Close(ctx) }()
+	if s.workers != nil { // otherwise the other nodes' background workers reconnect
+		seal := []string{"SET citus.enable_ddl_propagation = off", "ALTER DATABASE " + name + " ALLOW_CONNECTIONS false"}
+		_, _ = runAt(ctx, s.admin, seal...), s.runOnWorkers(ctx, "", seal...)
+	}
+	drop := "DROP DATABASE IF EXISTS " + name + " WITH (FORCE)"
+	// Retry, because DROP DATABASE with FORCE waits only five seconds for sessions to end, and
+	// misses a session that is just starting.
+	for range 3 {
+		_, err = conn.Exec(ctx, drop)
+		if err = errors.Join(err, s.runOnWorkers(ctx, "", drop)); err == nil {
+			return nil
 		}
-		defer func() { _ = conn.Close(ctx) }()
-		if s.workers != nil { // otherwise the other nodes' background workers reconnect
-			seal := []string{"SET citus.enable_ddl_propagation = off", "ALTER DATABASE " + name + " ALLOW_CONNECTIONS false"}
-			_, _ = runAt(ctx, s.admin, seal...), s.runOnWorkers(ctx, "", seal...)
-		}
-		drop := "DROP DATABASE IF EXISTS " + name + " WITH (FORCE)"
-		// Retry, because DROP DATABASE with FORCE waits only five seconds for sessions to end, and
-		// misses a session that is just starting.
-		for range 3 {
-			_, err = conn.Exec(ctx, drop)
-			if err = errors.Join(err, s.runOnWorkers(ctx, "", drop)); err == nil {
-				return
-			}
-		}
-		t.Errorf("drop the test database: %v", err)
-	})
-	return &DB{URL: addOptions(s.urlOf(name, nil)), AppURL: addOptions(s.urlOf(name, url.UserPassword(appRole, appPassword)))}
+	}
+	return fmt.Errorf("drop the test database: %w", err)
 }
 
 // addOptions appends PAYONCE_TEST_URL_OPTIONS to the query of a test database's URL.

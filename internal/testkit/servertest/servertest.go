@@ -17,12 +17,18 @@ import (
 // New returns a server and its connection pool. All merchants share the given providers. No background work runs.
 func New(t testing.TB, url string, providers []psp.Provider, config server.Config, log *slog.Logger) (*server.Server, *pgxpool.Pool) {
 	t.Helper()
-	config.AllowUnlisted = pgtest.OnCitus()
 	pool, err := server.OpenPool(t.Context(), url, config)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
+	return NewOn(t, pool, providers, config, log), pool
+}
+
+// NewOn is New for a pool that server.OpenPool has opened.
+func NewOn(t testing.TB, pool *pgxpool.Pool, providers []psp.Provider, config server.Config, log *slog.Logger) *server.Server {
+	t.Helper()
+	config.AllowUnlisted = pgtest.OnCitus()
 	served, err := server.New(t.Context(), pool, merchants.Set{"": {Providers: providers}}, config, log)
 	require.NoError(t, err)
 	served.Recovery.WithListLag(0) // The simulator's lists are current unless a test makes them lag.
-	return served, pool
+	return served
 }
