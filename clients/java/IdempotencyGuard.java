@@ -105,9 +105,12 @@ import javax.sql.DataSource;
 public class IdempotencyGuard implements Filter {
     /** Set this if the servlet checks Claim.recovered. The servlet may then run again for a key in doubt. */
     public boolean recovers;
-    /** If set, Claim.tx() comes from this pool and commits together with the response. After a failure the servlet runs again. */
+    /**
+     * If set, the guard opens a transaction on this pool, gives it to the servlet as Claim.tx(), and commits it together with the response. After an
+     * exception or a 5xx response, the transaction rolls back, and a retry runs the servlet again.
+     */
     public DataSource transaction;
-    /** If transaction is set, this commits the claim on the guard's pool before the transaction begins. It is slower, and rarely needed. */
+    /** Only for a filter with a transaction: commits the claim on the guard's pool before the transaction begins. It is slower, and rarely needed. */
     public boolean durableClaim;
     /** How long a stalled or crashed attempt may keep its key. */
     public Duration lease = Duration.ofMinutes(1);
@@ -126,7 +129,7 @@ public class IdempotencyGuard implements Filter {
     public Function<HttpServletRequest, String> key;
     /** A request without a key runs unguarded instead of being rejected. */
     public boolean optional;
-    /** If set, decides what a response means for its key. */
+    /** If set, decides whether a response counts as a success, a failure, no effect or unknown. By default, the HTTP status decides. */
     public Classifier classify;
     /** What a retry must repeat, besides the method, the path and the query. */
     public Fingerprint fingerprint = Fingerprint.RAW;
@@ -144,7 +147,10 @@ public class IdempotencyGuard implements Filter {
     private final AtomicInteger waiters = new AtomicInteger();
     private boolean legacy = true;
 
-    /** Like scoped, but a request with a null scope runs unguarded, and a 408 response is stored for replay. */
+    /**
+     * Creates a filter like {@link #scoped} does, with two differences: a request with a null scope runs unguarded, and a 408 response is stored for
+     * replay.
+     */
     public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, ?> scope) {
         this.pool = pool;
         this.scope = Objects.requireNonNull(scope, "scope is required: it keeps one caller's responses from another");
@@ -161,14 +167,17 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * Returns true the first time a key is seen, and remembers the key for the duration {@code keep}. It covers only writes in the same transaction;
-     * for other work, use {@link Jobs#run}.
+     * Returns true the first time a key is seen, and remembers the key for the duration {@code keep}. It protects only writes in the transaction
+     * {@code tx}. For other work, use {@link Jobs#run}.
      */
     public boolean once(Connection tx, String owner, String id, Duration keep) throws SQLException {
         return new Guard(pool, schema).once(tx, owner, id, keep);
     }
 
-    /** If transaction is set, logs an error if the guard's SQL is missing or too old. The guard's own pool stays closed until it is needed. */
+    /**
+     * Logs an error if the guard's SQL is missing or too old. The check uses the pool in the field {@code transaction}, and is skipped without one,
+     * so that startup opens no connection in the guard's own pool.
+     */
     @Override
     public void init(FilterConfig config) throws ServletException {
         if (transaction != null && !GuardTesting.isStandInActive()) {
@@ -226,8 +235,9 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * Hashes a job's arguments as JSON. Stored keys are compared by that hash, so it must never change. The application's JSON library is used only for
-     * types that this class cannot write itself, because the library's settings may change, and it may omit values that distinguish two jobs.
+     * Hashes a job's arguments as JSON. A retry is compared with the stored hash, so the calculation must never change. The application's JSON library is
+     * risky here: its settings may change, and it may omit values that distinguish two jobs. This class therefore writes common types itself, and uses
+     * the library only for the others.
      */
     private static record Arguments(Json library) {
         byte[] hash(Object arguments) {
@@ -280,7 +290,10 @@ public class IdempotencyGuard implements Filter {
             return CanonicalJson.quote(name instanceof Enum<?> constant ? constant.name() : name.toString());
         }
 
-        /** Writes a float or a double with the fewest digits that identify it. Its toString is not used, because some Java versions print more digits. */
+        /**
+         * Writes a float or a double with the fewest digits that identify it. Double.toString and Float.toString are not used, because some Java versions
+         * print more digits.
+         */
         private static String writeNumber(Number number) {
             if (!(number instanceof Double || number instanceof Float)) {
                 return number.toString();
@@ -313,7 +326,7 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** One attempt at a request or a job in the database. This class runs its transaction, and a subclass claims its key. */
+    /** One attempt to run a request or a job. This class manages the transaction, and a subclass claims the key. */
     private static abstract class Attempt {
         final Guard guard;
         final Route route;
@@ -334,7 +347,7 @@ public class IdempotencyGuard implements Filter {
          */
         record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash) { }
 
-        /** A response as it is stored. A null body is too large to store, and a null result lets the status decide. */
+        /** A response as it is stored. body is null if it is too large to store. If result is null, the HTTP status decides what happens to the key. */
         record Ending(int status, String headers, byte[] body, Result result) {
             boolean mayCommit() {
                 return result == null ? status < 400 && status != 307 && status != 308 : result == Result.SUCCESS;
@@ -352,7 +365,7 @@ public class IdempotencyGuard implements Filter {
             this.id = id;
         }
 
-        /** Claims a key, or waits for the attempt that has it. The handler may run only if {@link #isClaimed} is true for the result. */
+        /** Claims a key, and waits if another attempt has it. The handler may run only if {@link #isClaimed} is true for the returned attempt. */
         static Attempt start(Guard guard, Route route, Transaction transaction, Identity id, Waiting waiting) {
             return waiting.open(() -> {
                 Attempt attempt = GuardTesting.isStandInActive() ? new StandInAttempt(guard, transaction, id.key())
@@ -366,7 +379,7 @@ public class IdempotencyGuard implements Filter {
             return opened.outcome().equals("claimed");
         }
 
-        /** Claims the key and begins the transaction. The handler may run if the outcome is claimed. */
+        /** Claims the key and begins the transaction. The handler may run if the returned outcome is "claimed". */
         abstract Row open();
 
         /** Blocks takeovers until the given transaction ends. Returns false if another attempt has the key. */
@@ -375,7 +388,7 @@ public class IdempotencyGuard implements Filter {
         /** Records, in a separate commit, that the request may have had effects outside its transaction. Returns false if another attempt has the key. */
         abstract boolean recordEffects() throws SQLException;
 
-        /** Ends the transaction and records the response. PostgreSQL decides what it means for the key. */
+        /** Ends the transaction and records the response. The guard's SQL decides whether the key is completed, released or in doubt. */
         abstract Row store(Ending ending) throws SQLException;
 
         /** Returns the connection to give to the handler, or null if there is no transaction. */
@@ -393,9 +406,9 @@ public class IdempotencyGuard implements Filter {
             return () -> { };
         }
 
-        /** Ends the attempt, and returns the outcome, which says whether to send the handler's response or a substitute. */
+        /** Ends the attempt. The returned outcome says whether to send the handler's response, a replay or an error. */
         final Row close(Ending ending) {
-            // Clear the flag for now, because a pool refuses connections to an interrupted thread.
+            // Clear the thread's interrupt flag until the response is stored, because a pool refuses connections to an interrupted thread.
             boolean wasInterrupted = Thread.interrupted();
             try {
                 Row row = store(ending);
@@ -413,7 +426,7 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** Begins the transaction with its first statement. If it throws, no transaction is open. */
+        /** Begins the transaction and runs {@code first} in it. If this method throws, no transaction is open. */
         final Row beginTransaction(Guard.Call first) throws SQLException {
             // Retry, because after a database restart the pool may hand out each of its dead connections once.
             for (Backoff backoff = new Backoff();;) {
@@ -449,7 +462,7 @@ public class IdempotencyGuard implements Filter {
             return null;
         }
 
-        /** Runs the last statement, and commits and ends the transaction if that statement returns the outcome "completed". */
+        /** Runs {@code last}, the call that stores the response. If its outcome is "completed", commits and ends the transaction and returns true. */
         final boolean commitTransaction(Guard.Call last) {
             try {
                 transaction.flush();
@@ -571,7 +584,7 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** A response that buffers its body until the guard has stored it. No method may commit the wrapped response. */
+    /** A response that buffers its body until the guard has stored it. Until then, no method may send anything to the client. */
     private static final class BufferedResponse extends HttpServletResponseWrapper {
         private static final String LENGTH = "Content-Length";
         private static final String TYPE = "Content-Type";
@@ -650,7 +663,7 @@ public class IdempotencyGuard implements Filter {
             length = bytes;
         }
 
-        // Content-Length is not passed on, so the container calculates it. The handler's value would be wrong if an error response replaced the body.
+        // The handler's Content-Length is dropped, because it would be wrong if an error response replaced the body. The container calculates it instead.
         @Override
         public void setHeader(String name, String value) {
             if (!LENGTH.equalsIgnoreCase(name)) {
@@ -748,7 +761,7 @@ public class IdempotencyGuard implements Filter {
             sendRedirect(location, SC_FOUND, true);
         }
 
-        // Servlet 6.1 adds the next three methods, which would otherwise reach the wrapped response.
+        // The next three overloads exist since Servlet 6.1. Without them, a call would go to the wrapped response and send it before it is stored.
         public void sendRedirect(String location, int status) {
             sendRedirect(location, status, true);
         }
@@ -766,10 +779,10 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** Rewrites JSON in the form of RFC 8785. Stored keys are compared by that form, so it must never change. */
+    /** Rewrites JSON in the canonical form of RFC 8785. Stored keys hold a hash of that form, so the output must never change. */
     private static final class CanonicalJson {
         static final int MAX_DEPTH = 200;
-        /** Every IEEE double keeps this many significant digits. */
+        /** A number with at most this many significant digits survives conversion to a double and back. */
         private static final MathContext EXACT = new MathContext(15);
         private static final Pattern NUMBER = Pattern.compile("-?(0|[1-9]\\d*+)(?:\\.(\\d++))?(?:[eE][+-]?\\d++)?");
         private static final String ESCAPED = "\"\\\b\f\n\r\t/";
@@ -778,7 +791,7 @@ public class IdempotencyGuard implements Filter {
 
         private final String text;
         private final Matcher number;
-        /** True if the text comes from the application and not from a client. Long numbers and U+FFFD are then accepted as intended. */
+        /** True if the text comes from the application and not from a client. Only trusted text may contain long numbers and U+FFFD. */
         private final boolean isTrusted;
         private int at;
 
@@ -789,8 +802,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Returns the canonical form of the body, or null unless every parser reads the same value from it. Otherwise two different amounts could get the
-         * same form, because parsers drop duplicate names, round long numbers and replace invalid text.
+         * Returns the canonical form of the body, or null if JSON parsers might read the body differently. Parsers may drop duplicate names, round long
+         * numbers and replace invalid text. Without this check, two requests with different amounts could get the same canonical form.
          */
         static String format(byte[] body) {
             return new CanonicalJson(new String(body, StandardCharsets.UTF_8), false).copyAll(); // Invalid bytes become U+FFFD.
@@ -967,7 +980,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Spring MVC calls this constructor for a Claim parameter when the starter's argument resolver is missing, as under MockMvc's standaloneSetup.
+         * For tests that run without the starter's argument resolver, as under MockMvc's standaloneSetup. Spring MVC then calls this constructor to fill
+         * a Claim parameter.
          */
         private Claim() {
             this(new StandInAttempt(null, null, null), null, false);
@@ -1105,13 +1119,18 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim. Normally the claim is a committed
-     * row. It is made on the connection of the route's transaction if no statement has run there yet, and otherwise on the guard's pool. With recovers or
-     * durableClaim, it is always made on the guard's pool. Without those options, a {@link KeyLock} replaces the row if the transaction could not see a
-     * new row and cannot be restarted.
+     * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
+     *
+     * <p>Normally the claim is a committed row. If no statement has run in the route's transaction yet, the guard writes the row on that connection.
+     * Otherwise it uses its own pool. With the option recovers or durableClaim, it always uses its own pool.
+     *
+     * <p>Above READ COMMITTED, a transaction that has run a statement would never see the new row, so the guard restarts it. If it cannot be restarted,
+     * the guard claims the key with a {@link KeyLock} instead. With recovers or durableClaim this cannot happen, because the claim comes first.
      */
     private static final class DatabaseAttempt extends Attempt {
-        /** Claims the key, and also returns the settings of READ_SETTINGS that the next transaction on this connection will have. */
+        /**
+         * Claims the key. To save a round trip, it also reads the isolation level and the idle timeout that this connection's next transaction will have.
+         */
         private static final String CLAIM_HERE = "SELECT pg_catalog.current_setting('default_transaction_isolation') AS transaction_isolation,"
             + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
             + Contract.OPEN_HERE.substring("SELECT".length()) + "; COMMIT";
@@ -1122,20 +1141,23 @@ public class IdempotencyGuard implements Filter {
             + " SELECT pg_catalog.pg_cancel_backend(waiter) AS ok FROM waits WHERE pid = ? AND pid <> waiter";
         private static final List<String> LEVELS = List.of("read committed", "repeatable read", "serializable");
         private static final long CANCEL_TIMEOUT_MS = 60_000;
-        /** Stops extending the lease after ten lease lengths, so that a hung handler cannot keep its key forever. */
+        /**
+         * The lease is extended three times per lease length. Extensions stop after ten lease lengths, so that a hung handler cannot keep its key
+         * forever.
+         */
         private static final int MAX_EXTENSIONS = 30;
         private static final SecureRandom RANDOM = new SecureRandom();
         private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
         /**
-         * Whether the previous request had to postpone sealing its transaction. It predicts the same for the next request; a wrong prediction costs only
-         * a round trip.
+         * Whether the previous request had to postpone the seal, the statement that keeps a handler from committing (see {@link HandlerConnection}). The
+         * guard assumes that the next request will be the same. A wrong guess costs only a round trip.
          */
         private static volatile boolean sealedLate;
 
         static {
             TIMERS.setRemoveOnCancelPolicy(true);
-            // The executor wakes a thread whenever a new task becomes the earliest one. This empty task is always due before a typical lease extension,
-            // so scheduling an extension wakes no thread.
+            // An optimization. The executor wakes a thread whenever a new task is due before all others. This empty task is always due within 5 seconds,
+            // and a lease extension typically after 20. Scheduling an extension therefore wakes no thread.
             TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
         }
 
@@ -1166,7 +1188,8 @@ public class IdempotencyGuard implements Filter {
             }
             claim = new Claim(this, claimed.text("downstream_key"), claimed.is("check_first") || claimed.is("recovered"));
             if (transaction != null) {
-                // The lease is not extended, because above READ COMMITTED, updating the key's row would make the handler's commit fail.
+                // A request with a transaction does not extend its lease. An extension updates the key's row, and above READ COMMITTED, that update would
+                // make the handler's commit fail.
                 try {
                     sealTransaction();
                 } catch (SQLException e) {
@@ -1257,7 +1280,8 @@ public class IdempotencyGuard implements Filter {
                 responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
             }
             if (!row.outcome().equals("claimed") && sent.get() > responses) {
-                // Cancel the claim whose result was lost. Try twice, because the first try may arrive before the claim has committed.
+                // A claim was sent but got no reply, so it may have committed. Cancel it, so that a retry need not wait for the lease. Try twice, because
+                // the first cancellation may arrive before the claim has committed.
                 for (int delay : List.of(500, 5000)) {
                     CompletableFuture.delayedExecutor(delay, TimeUnit.MILLISECONDS, Pools.WORKERS)
                         .execute(() -> guard.tryCall(CANCEL_TIMEOUT_MS, Contract.CANCEL, id.scope(), id.key(), token));
@@ -1275,7 +1299,8 @@ public class IdempotencyGuard implements Filter {
                 if (claimedHere) {
                     return settings;
                 }
-                // The transaction already has its snapshot, so it would never see a claim committed now.
+                // A statement has already run. Above READ COMMITTED, the transaction therefore has its snapshot, and would never see a claim committed
+                // now.
                 if (!HandlerConnection.isReadCommitted(settings)) {
                     if (!transaction.canBeginAgain()) {
                         lock = KeyLock.take(this, schema);
@@ -1290,9 +1315,9 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Claims the key on the transaction's connection, unless a statement has already run there, because the claim's commit would commit that
-         * statement too. The result always has the transaction's settings. It also has the claim's outcome if a claim was made, and otherwise the current
-         * schema.
+         * Claims the key on the transaction's connection if that connection is idle. If a statement has already run there, it makes no claim, because
+         * committing the claim would commit that statement too. The returned row has the transaction's settings and schema, and the claim's outcome if
+         * there was a claim.
          */
         private Row claimIfIdle(AtomicInteger sent, Object... arguments) throws SQLException {
             claimedHere = !transaction.hasEarlierWork(connection);
@@ -1400,7 +1425,7 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** Waits for an extension in progress, which would otherwise revive the lease of an abandoned key. */
+        /** Stops extending the lease. It waits for any extension in progress, which could otherwise renew the lease after the key was left in doubt. */
         private void stopExtending() {
             if (extensions != null) {
                 extensions.cancel(false);
@@ -1412,8 +1437,8 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * One guarded HTTP request, for adapters. Call {@link #readBody} and {@link #open}, run the handler with {@link #request}
-     * and {@link #response} if both return true, and always end with {@link #respond} or {@link #abort}.
+     * One guarded HTTP request. A framework adapter first calls {@link #readBody} and then {@link #open}. If both return true, it runs the handler with
+     * {@link #request} and {@link #response}. It must always finish with {@link #respond} or {@link #abort}.
      */
     public static final class Exchange {
         private static final Set<String> SAFE_METHODS = Set.of("GET", "HEAD", "OPTIONS", "TRACE");
@@ -1430,7 +1455,7 @@ public class IdempotencyGuard implements Filter {
         private Waiting waiting = Waiting.NEVER;
         private RequestContent content;
         private Attempt running;
-        /** A replay or a problem, to send instead of the handler's response. */
+        /** A replay or one of the guard's error responses, to send instead of the handler's response. */
         private Row substitute;
         private boolean threw;
 
@@ -1469,14 +1494,14 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Claims the key, and returns whether the handler may run. A null keySource reads the Idempotency-Key header,
-         * and a null transaction stores the response separately from the handler's rows.
+         * Claims the key, and returns whether the handler may run. If keySource is null, the key comes from the Idempotency-Key header. If transaction is
+         * null, the response is stored separately from the handler's rows.
          */
         public boolean open(String scope, Supplier<String> keySource, Transaction transaction) {
             return open(guard, scope, keySource, Fingerprint.RAW, transaction);
         }
 
-        /** Claims the key with a fingerprint, through a guard that the adapter has chosen for this request's database. */
+        /** Like the other {@code open}, but also takes a fingerprint, and the guard for the database that this request uses. */
         public boolean open(Guard chosen, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
             List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
             if (GuardTesting.isStandInActive()) {
@@ -1533,7 +1558,7 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** Records the handler's response, and sends it or whatever replaces it. */
+        /** Records and sends the handler's response. If the guard has a replay or an error to send, it sends that instead. */
         public void respond() throws IOException {
             if (running != null) {
                 Row row = close();
@@ -1662,7 +1687,7 @@ public class IdempotencyGuard implements Filter {
 
     /** Calls the guard's SQL functions, which make every decision about a key. */
     public static final class Guard {
-        /** The default limit for connecting and claiming a key. */
+        /** The default timeout for connecting and claiming a key. */
         public static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(2);
         static final long CLOSE_TIMEOUT_MS = 10_000;
         /**
@@ -1672,15 +1697,15 @@ public class IdempotencyGuard implements Filter {
         static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
         private static final long BUSY_TIMEOUT_MS = 10_000;
         /**
-         * The number of the guard's statements in progress. If the pool gives no connection while this is zero, the pool cannot be full, so the database
-         * must be unreachable.
+         * How many of the guard's statements are running. It explains a timeout while getting a connection. If statements are running, the pool may be
+         * full. If none are, the database is unreachable.
          */
         private static final AtomicInteger RUNNING = new AtomicInteger();
 
         final long claimTimeoutMs;
         private final DataSource pool;
         private final String schema;
-        /** The qualifier to put in the statements for a custom schema. It is null for the default schema, whose statements need no change. */
+        /** The quoted schema name that replaces "guard." in every statement, or null if the schema is the default one. */
         private final String qualifier;
 
         /**
@@ -1702,8 +1727,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Returns true the first time a key is seen, and remembers the key for the duration {@code keep}. It covers only writes in the same transaction;
-         * for other work, use {@link Jobs#run}.
+         * Returns true the first time a key is seen, and remembers the key for the duration {@code keep}. It protects only writes in the transaction
+         * {@code tx}. For other work, use {@link Jobs#run}.
          */
         public boolean once(Connection tx, String scope, String key, Duration keep) throws SQLException {
             return GuardTesting.isStandInActive() || check(tx, Contract.ONCE, scope, key, toSeconds(keep));
@@ -1747,7 +1772,10 @@ public class IdempotencyGuard implements Filter {
             return call(timeoutMs, new AtomicInteger(), sql, arguments);
         }
 
-        /** Runs and commits one statement, retrying transient errors. It increments sent for each try that may have reached the server. */
+        /**
+         * Runs and commits one statement, retrying transient errors. The counter {@code sent} is incremented for each try that may have reached
+         * PostgreSQL.
+         */
         Row call(long timeoutMs, AtomicInteger sent, String sql, Object... arguments) throws SQLException {
             for (Backoff backoff = new Backoff();;) {
                 try (Connection db = borrow(timeoutMs)) {
@@ -1818,8 +1846,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Begins a READ COMMITTED transaction on an idle connection and runs the given SQL, which may commit it and begin another. Auto-commit is on
-         * meanwhile, so that the driver adds neither its own BEGIN nor the savepoint of autosave.
+         * Begins a READ COMMITTED transaction on an idle connection and runs the given SQL, which may commit it and begin another. Auto-commit is turned
+         * on for this call, so that the driver does not add its own BEGIN, or a savepoint for its autosave option.
          */
         Row beginReadCommitted(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
             db.setAutoCommit(true);
@@ -1891,14 +1919,14 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Returns whether the error is a lock timeout on the key's row, and not on the whole table. Only the error for a row has a tuple ID in its
-         * context.
+         * Returns whether the error is a timeout while waiting for the lock on the key's row. A timeout on a table lock has the same SQLSTATE, but only a
+         * row lock has a tuple ID such as (0,1) in the error's context.
          */
         private static boolean isKeyLocked(SQLException e) {
             return "55P03".equals(e.getSQLState()) && PgDriver.readServerField(e, "Where").matches("(?s).*\\(\\d+, ?\\d+\\).*");
         }
 
-        /** An argument of type text that may be null. Any other null is sent as bytea. */
+        /** Wraps a text argument that may be null. A plain null argument is sent with the type bytea. */
         record Text(String value) { }
 
         interface Call {
@@ -1924,7 +1952,10 @@ public class IdempotencyGuard implements Filter {
         private GuardSql() {
         }
 
-        /** Installs or upgrades the SQL in a schema, usually "guard". It does nothing on another database, so one migration also suits tests on H2. */
+        /**
+         * Installs or upgrades the SQL in a schema, usually "guard". If the database is not PostgreSQL, it does nothing, so the same migration can run in
+         * tests on H2.
+         */
         public static void install(Connection db, String schema) throws SQLException {
             if (PgDriver.isPostgres(db)) {
                 try (Statement statement = db.createStatement()) {
@@ -1935,7 +1966,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Installs the SQL and commits, unless the installed version is already new enough. An older instance can therefore still start after an upgrade.
+         * Installs the SQL and commits, unless the installed version is already new enough. The script refuses to replace a newer version, so skipping it
+         * lets an older instance of the application start after an upgrade.
          */
         public static void installIfOutdated(DataSource database, String schema) throws SQLException {
             try {
@@ -2031,8 +2063,9 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Replaces the guard in this process until the result is closed. Every guarded handler and job then runs with a fake claim, even without a key,
-         * and the method {@code once} always returns true. Nothing is de-duplicated. A route's transaction still commits only with a success.
+         * Replaces the guard in this process until the returned StandIn is closed. Every guarded handler and job then runs with a fake claim, even
+         * without a key, and the method {@code once} always returns true. Nothing is de-duplicated. A route's transaction still commits only with a
+         * success.
          */
         public static StandIn startStandIn() {
             StandIn standIn = new StandIn();
@@ -2044,7 +2077,11 @@ public class IdempotencyGuard implements Filter {
             return !ACTIVE.isEmpty();
         }
 
-        /** For adapters, under the stand-in: evaluates the scope, logs the error if it would fail in production, and returns "". */
+        /**
+         * For adapters to call while the stand-in is active. Calls the scope function, and logs a warning if it throws, because in production that
+         * exception would fail the request.
+         * Always returns "".
+         */
         public static String checkScope(Supplier<String> scope) {
             try {
                 scope.get();
@@ -2092,8 +2129,11 @@ public class IdempotencyGuard implements Filter {
 
     /**
      * Wraps the connection that a handler gets, so that the handler cannot commit. The guard "seals" the transaction with a statement that makes a later
-     * COMMIT fail. Sealing also begins the transaction and takes its snapshot, which is too early above READ COMMITTED, or if idle transactions time out.
-     * In those cases, the guard seals just before the handler's first statement that would take the snapshot anyway.
+     * COMMIT fail. Sealing also begins the transaction and takes its snapshot.
+     *
+     * <p>The guard normally seals before the handler starts, but that is harmful in two cases. Above READ COMMITTED, the snapshot would be taken too
+     * early. With idle_in_transaction_session_timeout, the transaction could time out while the handler calls a provider. In both cases the guard seals
+     * just before the handler's first statement other than LOCK, SET or SHOW.
      */
     private static final class HandlerConnection {
         /** Reads the transaction's settings with SHOW, which does not take a snapshot. */
@@ -2101,7 +2141,10 @@ public class IdempotencyGuard implements Filter {
         private static final Pattern PRELUDE = Pattern.compile(
             "(?is)(?:\\s|/\\*.*?\\*/|--[^\\n]*)*+(?:lock|set|show)\\b(?!.*\\b(?:commit|end|rollback|abort|savepoint)\\b)");
         private static final Pattern SET_ISOLATION = Pattern.compile("(?is)\\s*set\\s+transaction\\s.*\\bisolation\\b");
-        /** The transaction must be sealed before these methods run, because afterwards the handler could bypass the seal or roll it back. */
+        /**
+         * Before these methods run, the guard must seal the transaction, which makes any COMMIT fail. The first three let the handler commit without the
+         * proxy seeing it. After setSavepoint, a rollback to the savepoint would remove a seal that was placed later.
+         */
         private static final Set<String> NEED_SEAL = Set.of("unwrap", "getConnection", "setAutoCommit", "setSavepoint");
         /** The interfaces that a proxy must implement, because a handler may cast a connection or a statement to an interface of its driver. */
         private static final ClassValue<Class<?>[]> INTERFACES = new ClassValue<>() {
@@ -2131,7 +2174,9 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Seals the transaction, now or later. Returns true if the seal is postponed. wasIdle means that only the guard has used the transaction so far.
+         * Seals the transaction, so that the handler cannot commit, and returns false. If the seal must wait for the handler's first statement, it
+         * returns true instead. wasIdle means that only the guard has used the transaction so far. isSealed means that the guard has already sent the
+         * seal.
          */
         boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {
             boolean isWatched = attempt.transaction.lend(proxy);
@@ -2254,7 +2299,7 @@ public class IdempotencyGuard implements Filter {
 
     /** Wraps an ObjectMapper of Jackson 2 or 3. The two versions have no common type, and reflection avoids a compile-time dependency on either. */
     private static record Jackson(Object mapper, Method write, Method read) implements Json {
-        /** A mapper with the default settings and the modules of the class path, or null without Jackson. */
+        /** A mapper with the default settings and every Jackson module on the class path, or null if Jackson is not installed. */
         static final Json DEFAULT = findDefault();
 
         static Json wrap(Object mapper) {
@@ -2307,7 +2352,7 @@ public class IdempotencyGuard implements Filter {
         private Claim owner;
         private boolean hadAutoCommit;
 
-        /** The flag warned is shared by all requests of a route, or by all jobs, so that the warning is logged only once. */
+        /** {@code warned} records that the warning about an unused transaction has been logged. All requests of a route, or all jobs, share it. */
         JdbcTransaction(DataSource pool, AtomicBoolean warned) {
             this.warned = warned;
             this.pool = pool;
@@ -2345,12 +2390,12 @@ public class IdempotencyGuard implements Filter {
 
         @Override
         public boolean lend(Connection view) {
-            return true; // The handler gets the view from Claim.tx(), so there is nothing to replace.
+            return true; // Claim.tx() already returns the wrapper, and the handler has no other way to reach the connection.
         }
 
         /**
-         * Returns false if auto-commit was already off when the pool supplied the connection. Such a connection may come from a test's DataSource that
-         * intercepts commit(), and a COMMIT statement would bypass the interception.
+         * A test's DataSource may intercept commit() to roll everything back later, and a COMMIT statement would bypass that. Such a DataSource hands out
+         * connections with auto-commit off, so this method returns false for those.
          */
         @Override
         public boolean allowsCommitStatement() {
@@ -2385,7 +2430,7 @@ public class IdempotencyGuard implements Filter {
     /** A function that {@link Jobs#run} runs once per key. Its exception reaches the caller unchanged. */
     @FunctionalInterface
     public interface Job<T, E extends Exception> {
-        /** Does the work and returns the result to store, or null. It must finish before it returns. */
+        /** Does the work and returns the result to store, or null. The work must be finished on return, so do not return a Future. */
         T run(Claim claim) throws E;
     }
 
@@ -2441,7 +2486,7 @@ public class IdempotencyGuard implements Filter {
                 Values.require(encoded.length <= route.limit(), "the result has " + encoded.length + " bytes, which is over the limit");
                 decoded = decode(encoded);
                 body = encoded;
-            // This includes a StackOverflowError from a cyclic value. The work is done, so the key must still be completed.
+            // Catch errors too, such as a StackOverflowError from a cyclic value. The work is done, so the key must still be completed.
             } catch (Throwable e) {
                 failure = e;
             }
@@ -2484,7 +2529,7 @@ public class IdempotencyGuard implements Filter {
             };
         }
 
-        /** Returns the stored result. If the result could not be stored, the row holds the problem answer_not_stored instead. */
+        /** Returns the stored result. Throws if the row holds an error instead: either answer_not_stored, or a failure that an operator has stored. */
         private RunResult<T> replay(Row row) {
             int status = (Integer) row.columns().get("status");
             byte[] body = row.columns().get("body") instanceof byte[] stored && stored.length > 0 ? stored : NULL;
@@ -2539,7 +2584,7 @@ public class IdempotencyGuard implements Filter {
      * <pre>jobs.run("payouts", payout.id(), payout, String.class, claim -&gt; bank.transfer(claim.downstreamKey, payout))</pre>
      */
     public static class Jobs {
-        /** The pool of Claim.tx(), for jobs with the option transaction. By default it is the guard's pool. */
+        /** The pool on which jobs with the option {@code transaction} open their transaction. By default it is the guard's pool. */
         public DataSource transactionPool;
         /** Where the guard's SQL is installed. */
         public String schema = "guard";
@@ -2571,11 +2616,11 @@ public class IdempotencyGuard implements Filter {
         /**
          * Runs a job in this thread, or returns the result that an earlier call has stored.
          *
-         * @param scope whose key it is: a string, a number, a UUID, or a list of these
+         * @param scope the owner of the key: a string, a number, a UUID, or a list of these
          * @param key 1 to 255 characters that name the work, such as a payout's ID
          * @param arguments what every call with this key must repeat: a record, a Map, a List, a simple value or null
          * @param type the class of the result, or Void.class
-         * @throws RunException if there is no result; its class tells a worker what to do
+         * @throws RunException if there is no result; its subclass says whether to retry, acknowledge or alert
          * @throws IllegalArgumentException for bad input, before anything is claimed
          */
         public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Job<T, E> job)
@@ -2594,8 +2639,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * For adapters: the guard, transaction and options that one call uses. The transaction may be null. If durableClaim is true, it turns on the
-         * option of that name.
+         * For adapters: the guard, transaction and options that one call uses. The transaction may be null. If durableClaim is true, the call behaves as
+         * if {@link RunOptions#durableClaim} were set.
          */
         public record Setup(Guard guard, Transaction transaction, boolean durableClaim, Waiting waiting) { }
     }
@@ -2619,7 +2664,7 @@ public class IdempotencyGuard implements Filter {
      * its snapshot would never see a newly committed row. The guard uses a lock if the handler's transaction is in that state and cannot be restarted.
      */
     private static record KeyLock(Attempt attempt, Connection holder, Row row) {
-        /** Claims the key. The connection stays open only if the row's outcome is claimed. */
+        /** Claims the key. If the outcome is "claimed", the connection stays open to hold the lock. Otherwise it is closed. */
         static KeyLock take(Attempt attempt, Guard.Text schema) throws SQLException {
             Attempt.Identity id = attempt.id;
             Guard guard = attempt.guard;
@@ -2629,7 +2674,7 @@ public class IdempotencyGuard implements Filter {
                 Row row = guard.beginReadCommitted(holder, guard.claimTimeoutMs, Contract.ENTER_IN_SCHEMA, id.scope(), id.key(), id.target(), id.hash(),
                     id.previousHash(), Guard.toSeconds(attempt.route.lease()), Guard.toSeconds(attempt.route.ttl()), schema);
                 if (!row.outcome().equals("claimed")) {
-                    // The commit waits until the standby has the response that will be replayed.
+                    // Commit rather than roll back. Before a replay, the commit waits until the synchronous standby has the stored response.
                     guard.queryWithTimeout(holder, guard.claimTimeoutMs, "COMMIT");
                     holder.close();
                 }
@@ -2671,7 +2716,7 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** The extensions of the PostgreSQL JDBC driver. Reflection keeps the driver off the compile class path. */
+    /** Calls methods that only the PostgreSQL JDBC driver has. It uses reflection, so that the driver is not needed at compile time. */
     private static final class PgDriver {
         private static final Map<Object, Boolean> DIRECT = Collections.synchronizedMap(new WeakHashMap<>());
         private static final Method GET_PID = findMethod("org.postgresql.PGConnection", "getBackendPID");
@@ -2692,8 +2737,9 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Prepares a statement on the server at its first use, unless a pooler may run the next use on another backend. Detecting a pooler needs a query,
-         * which takes the transaction's snapshot, so it is done only if mayQuery is true.
+         * Tells the driver to use a server-side prepared statement from the first execution, but only on a direct connection. A connection pooler may run
+         * the next execution on another backend. Detecting a pooler needs one query per connection, and a query takes the transaction's snapshot. If
+         * mayQuery is false, an unchecked connection is therefore treated as pooled.
          */
         static void prepareIfDirect(Connection db, Statement statement, boolean mayQuery) throws SQLException {
             requireDriver();
@@ -2707,7 +2753,9 @@ public class IdempotencyGuard implements Filter {
             return invoke(GET_STATE, db.unwrap(GET_STATE.getDeclaringClass())).toString();
         }
 
-        /** Returns the process ID that the server announced, without a round trip. A pooler announces a fake ID, which matches no backend. */
+        /**
+         * Returns the backend's process ID, which the driver received when it connected. A connection pooler sends a fake ID, which matches no backend.
+         */
         static Object readBackend(Connection db) throws SQLException {
             requireDriver();
             return invoke(GET_PID, db.unwrap(GET_PID.getDeclaringClass()));
@@ -2729,7 +2777,10 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** Returns whether the connection goes straight to PostgreSQL. A pooler is detected by the fake process ID that it announces. */
+        /**
+         * Returns whether the connection goes straight to PostgreSQL. A connection pooler gives the driver a fake process ID, which differs from
+         * pg_backend_pid().
+         */
         private static boolean isDirect(Connection db, boolean mayQuery) throws SQLException {
             Object physical = db.unwrap(GET_PID.getDeclaringClass());
             Boolean direct = DIRECT.get(physical);
@@ -2800,7 +2851,7 @@ public class IdempotencyGuard implements Filter {
                 if (e instanceof InterruptedException) {
                     Thread.currentThread().interrupt();
                 }
-                // If the connection arrived right at the deadline, hand it to the caller, because nobody else would close it.
+                // If the connection arrived right at the deadline, cancel returns false. The caller then gets the connection, which would otherwise leak.
                 if (result.cancel(false) || result.isCompletedExceptionally()) {
                     worker.cancel(true);
                     throw new SQLException("got no database connection in time", e);
@@ -2839,7 +2890,7 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** A request's body and its hash. Stored keys are compared by that hash, so its calculation must never change. */
+    /** A request's body and its hash. A retry is compared with the stored hash, so the calculation must never change. */
     private static record RequestContent(byte[] body, byte[] hash, boolean consumed) {
         /** Returns null if the content exceeds the limit. */
         static RequestContent read(HttpServletRequest request, int limit) throws IOException, ServletException {
@@ -2857,7 +2908,10 @@ public class IdempotencyGuard implements Filter {
             return new RequestContent(body, Values.sha256(content.toByteArray()), consumed);
         }
 
-        /** Lets the container parse a form, so that getParameter and getPart work. Returns false if it is too large. */
+        /**
+         * If the request is a form, writes the hashes of its fields to {@code content}. The container parses the form, so that getParameter and getPart
+         * still work in the handler. Returns false if the form is too large.
+         */
         private static boolean hashForm(HttpServletRequest request, int limit, ByteArrayOutputStream content) throws IOException, ServletException {
             String type = String.valueOf(request.getContentType()).toLowerCase(Locale.ROOT);
             long size = 0;
@@ -2888,11 +2942,11 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** The guard's own responses, and the JSON form of stored headers. The JDK has no JSON library. */
+    /** Sends the guard's own responses, and converts stored headers to and from JSON. It has its own JSON code, because the JDK has none. */
     private static final class Responses {
         /**
-         * Marks a stored response that came from sendError, and whose body is the error message. The container renders the error page only after the
-         * guard has returned, so a replay calls sendError again.
+         * This header is stored with a response that came from sendError. The stored body is only the error message, because the container renders the
+         * error page after the guard has returned. A replay therefore calls sendError again.
          */
         static final String ERROR_PAGE = "Payonce-Error-Page";
         /** Matches the comma between two stored cookies. It skips the comma in an Expires date, which is not followed by a name and an equals sign. */
@@ -3011,7 +3065,10 @@ public class IdempotencyGuard implements Filter {
     /** The options of a guarded route, for adapters. {@link IdempotencyGuard} describes them. */
     public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
             Classifier classify, boolean store408, boolean durableClaim) {
-        /** Creates a route with durableClaim set. For such a route, an adapter's {@link Transaction} need not override any of the default methods. */
+        /**
+         * Creates a route with durableClaim set to true. For such a route, the default methods of {@link Transaction} are enough, so an adapter need not
+         * override them.
+         */
         public Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store, Classifier classify, boolean store408) {
             this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
         }
@@ -3080,7 +3137,7 @@ public class IdempotencyGuard implements Filter {
         private RunOptions() {
         }
 
-        /** Returns a lease of 60 seconds, a TTL of 30 days and a limit of 1 MiB, with everything else off. */
+        /** Returns the default options: a lease of 60 seconds, a TTL of 30 days and a result limit of 1 MiB. All other options are off. */
         public static RunOptions defaults() {
             return new RunOptions();
         }
@@ -3090,7 +3147,9 @@ public class IdempotencyGuard implements Filter {
             return change(copy -> copy.recovers = value);
         }
 
-        /** The job runs in a transaction that commits with its result. After a failure it runs again. */
+        /**
+         * Runs the job in a transaction that commits together with its result. If the job throws, the transaction rolls back, and a retry runs it again.
+         */
         public RunOptions transaction(boolean value) {
             return change(copy -> copy.transaction = value);
         }
@@ -3222,7 +3281,7 @@ public class IdempotencyGuard implements Filter {
         /** Sends pending writes, and throws if the transaction can only roll back. */
         void flush() throws SQLException;
 
-        /** Commits, and throws unless {@link Guard#requireConfirmed} accepts the connection's warnings. */
+        /** Commits. It must pass the connection's warnings to {@link Guard#requireConfirmed}, which throws if the standby did not confirm the commit. */
         void commit() throws SQLException;
 
         /** Rolls back whatever has not committed, and frees the connection. */
@@ -3258,7 +3317,7 @@ public class IdempotencyGuard implements Filter {
             return false;
         }
 
-        /** Commits a connection, and throws unless {@link Guard#requireConfirmed} accepts its warnings. */
+        /** Commits a connection, and throws if the synchronous standby did not confirm the commit. */
         default void commitConnection(Connection connection) throws SQLException {
             connection.clearWarnings();
             connection.commit();
@@ -3266,8 +3325,9 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Runs a query on a connection that is set up like the one from {@link #begin}, and leaves no transaction open.
-         * The guard reads the tenant's schema in this way if {@link Route#needsDurableClaim} is true. Null means that the schema is unknown.
+         * Runs a query on a connection that is set up like the one from {@link #begin}, and leaves no transaction open. If
+         * {@link Route#needsDurableClaim} is true, the guard uses this method to read the tenant's schema before it claims the key. Return null if the
+         * schema is unknown.
          */
         default String inspect(Inspection query) throws SQLException {
             return null;
@@ -3296,7 +3356,10 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** Turns an application's values into what the guard stores, for adapters. Stored keys depend on these forms. */
+    /**
+     * For adapters: converts an application's scopes, keys and fingerprints to the form that the guard stores. If that form changed, retries would no
+     * longer find their stored keys.
+     */
     public static final class Values {
         private static final MessageDigest SHA_256 = findSha256();
 
@@ -3374,16 +3437,16 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * How a duplicate waits for the attempt that has its key, for adapters.
+     * For adapters: the limits for a duplicate request that waits while another attempt has its key.
      *
      * @param time the longest wait
-     * @param waiters the duplicates of one guard that are waiting now
+     * @param waiters the number of duplicates that are waiting; one guard's requests share this counter
      * @param maxWaiters the limit for waiters; if it is already reached, this duplicate does not wait
      */
     public record Waiting(Duration time, AtomicInteger waiters, int maxWaiters) {
-        /** The default limit for waiting duplicates that block only their caller's own thread. */
+        /** The default for maxWaiters if a waiting duplicate blocks only its caller's own thread, as a job does. */
         public static final int MAX_FREE_WAITERS = 256;
-        /** The default limit for waiting duplicates that each hold a thread or a connection from a pool of unknown size. */
+        /** The default for maxWaiters if each waiting duplicate occupies a thread or a connection from a pool of unknown size. */
         public static final int MAX_HOLDING_WAITERS = 2;
         static final Waiting NEVER = new Waiting(Duration.ZERO, null, 0);
         private static final long FIRST_PAUSE_MS = 20;

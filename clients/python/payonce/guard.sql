@@ -6,7 +6,7 @@
 --
 -- Install:   psql -v ON_ERROR_STOP=1 -f this_file mydb
 -- Use:       GRANT payonce_app TO my_service;  then guard.claim, guard.complete
---            (not needed where payonce sql --role my_service printed this file)
+--            (skip the GRANT if this file came from payonce sql --role my_service)
 -- Manual:    \x  and then  \df+ guard.*
 --
 -- Which pair of functions to use:
@@ -20,15 +20,17 @@
 -- | a request in a transaction that cannot commit a claim      | enter_request | store_request  |
 -- | nothing new: this pair serves the packages of release 0.3  | begin_request | finish_request |
 --
--- Run it as the role that shall own schema guard. That role needs CREATE on the
--- database, or an empty schema guard of its own. If it may not create the role
--- payonce_app, only the owner can use the guard until that role exists and this file
--- has run again. Where schema guard exists, everything is done as its owner, whoever
--- runs the file.
+-- Run this file as the role that will own the schema guard. That role needs CREATE
+-- on the database, or must already own an empty schema guard. If the schema exists,
+-- everything is created as its owner, whoever runs the file.
 --
--- All of it is one transaction. It may run again, it brings an older guard up
--- to this version in place while traffic goes on, it keeps every key, and it
--- refuses to replace a newer version.
+-- The file creates the role payonce_app. If you lack the right to create roles, only
+-- the owner can use the guard. To change that, have the role created and run the file
+-- again.
+--
+-- The file runs in one transaction and is safe to run again. It upgrades an older
+-- guard in place while requests continue, and keeps every key. It refuses to replace
+-- a newer version.
 --
 -- Uninstall: SELECT guard.unschedule_purge();  -- where pg_cron runs the purge
 --            DROP SCHEMA guard CASCADE;        -- with every key and response
@@ -57,9 +59,8 @@ BEGIN
     PERFORM pg_catalog.pg_advisory_xact_lock(9628173550095224);
     IF pg_catalog.to_regclass('pg_catalog.pg_dist_object') IS NOT NULL THEN
         SET LOCAL citus.enable_unsafe_triggers = on;
-        -- Citus workers need none of this DDL until an object of ours is distributed. With
-        -- propagation on, Citus would copy existing roles to the workers in this transaction,
-        -- which only a superuser may do.
+        -- If no payonce object is distributed yet, the Citus workers do not need this DDL, so turn propagation off.
+        -- Otherwise Citus would copy the existing roles to the workers in this transaction, which needs a superuser.
         IF NOT EXISTS (SELECT FROM pg_catalog.pg_dist_object AS d JOIN pg_catalog.pg_namespace AS n ON n.oid = d.objid
                         WHERE d.classid = n.tableoid AND n.nspname = ANY (ARRAY['guard'])) THEN
             SET LOCAL citus.enable_ddl_propagation = off;
@@ -399,8 +400,8 @@ COMMENT ON FUNCTION guard.abandon(text, text, bigint) IS
 Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Raises IK001, IK002 and IK007 for invalid arguments.';
 
--- Callers first check for typical, valid arguments in one cheap expression, and call this function
--- only if that check fails.
+-- Raises an error if an argument of a claim is invalid. A function call is slow, so most callers first test their
+-- arguments in one cheap expression. They call this function only if that test fails.
 CREATE OR REPLACE FUNCTION guard.check_claim(
     p_scope        text,
     p_key          text,
@@ -797,7 +798,7 @@ and a null database, even if it is this one.';
 --   - is missing: a crash, promotion or physical restore has emptied the unlogged table;
 --   - has an xmin that differs from its stamp: a dump was restored;
 --   - has another lineage: this is a promoted standby or another cluster;
---   - predates a restart, on storage that keeps the row through a crash or the restore of a snapshot.
+--   - was written before the last restart, on storage where the row would survive a crash or a snapshot restore.
 --
 -- Locks: the continuity row, only after a restart or a loss. Concurrent callers all get the same time of detection.
 CREATE OR REPLACE FUNCTION guard.detect_loss()
@@ -845,8 +846,9 @@ $function$;
 COMMENT ON FUNCTION guard.detect_loss() IS
 'Returns when a possible loss of commits (a promotion, restore or crash) was first detected, or null. Records a new one.';
 
--- Aurora and Neon replace PostgreSQL's storage with their own, which makes a commit durable whatever fsync says.
--- Aurora is detected in two ways, because some of its versions hide its functions from the catalog.
+-- Detects Aurora and Neon. Both replace PostgreSQL's storage with their own, so their commits are durable even if
+-- fsync is off. Aurora is detected in two ways, because some of its versions hide the function aurora_version from the
+-- catalog.
 CREATE OR REPLACE FUNCTION guard.detect_platform()
 RETURNS text
 LANGUAGE plpgsql
@@ -1061,8 +1063,8 @@ The outcome is one of:
 Raises IK016 for another p_transaction, IK018 for another p_result, and the errors of complete.';
 
 -- Locks: the rows that it completes. It skips locked rows, so it never waits and cannot deadlock.
--- Plans: a session may keep a plan that it made while the table was small. The planner settings and the lateral lookup
--- keep such a plan from reading a whole index.
+-- Plans: a session may cache a query plan that it made while the table was small, and such a plan could read a whole
+-- index. The planner settings below and the LATERAL subquery force one index lookup per key.
 CREATE OR REPLACE FUNCTION guard.close_requests(
     p_scopes   text[],
     p_keys     text[],
@@ -1184,14 +1186,16 @@ DECLARE
     v_path  text;
     v_claim guard.result;
 BEGIN
-    -- Shortcuts for a new key and for a replay, with ordinary arguments. They do what claim_request would do. PL/pgSQL
-    -- prepares each expression again in every transaction, so the shortcuts use as few expressions as they can.
+    -- Fast paths for a new key and for a replay, if the arguments are ordinary. They give the same result as
+    -- claim_request. PL/pgSQL prepares each expression again in every transaction, so they use as few expressions as
+    -- possible.
     IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
         AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
     THEN
-        -- An insert would wait for a transaction that is changing an existing key, so look first.
-        -- Under SERIALIZABLE that lookup would make unrelated keys collide; see claim.
+        -- Look the key up before inserting it, because the insert would wait for any transaction that is changing an
+        -- existing key. Skip the lookup under SERIALIZABLE, where it could make requests with unrelated keys fail each
+        -- other; see claim.
         IF current_setting('transaction_isolation') <> 'serializable' THEN
             SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
         END IF;
@@ -1212,8 +1216,8 @@ BEGIN
                 check_first := false;
                 RETURN;
             END IF;
-        -- This is the presence lock of lock_key. If it is free, no session is running this request through
-        -- enter_request.
+        -- Try to take the key's presence lock (see lock_key). If that succeeds, no other session is running this
+        -- request through enter_request.
         ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
             v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (
@@ -1351,8 +1355,8 @@ BEGIN
         SELECT m.scope, m.key, m.target, m.hash, v_fence,
                v_now, v_now + make_interval(secs => m.lease), v_now, v_now + make_interval(secs => m.ttl), m.token
           FROM valid AS m
-         -- The insert alone would wait for a transaction that is changing an existing key. OFFSET 0 makes the planner
-         -- do one index lookup per key instead of a join.
+         -- Filter out existing keys first, because ON CONFLICT would wait for any transaction that is changing one of
+         -- them. OFFSET 0 makes the planner do one index lookup per key instead of a join.
          WHERE NOT EXISTS (SELECT 1 FROM guard.idempotency_keys AS o WHERE o.scope = m.scope AND o.key = m.key OFFSET 0)
          ORDER BY m.scope COLLATE "C", m.key COLLATE "C", m.position
         ON CONFLICT (scope, key) DO NOTHING
@@ -1426,8 +1430,8 @@ or invalid arguments, or the table is distributed: call open_request for it afte
 Unlike open_request, it returns no downstream key. Arrays of different lengths are invalid arguments.
 Raises 55P03 after waiting 250 ms for a transaction that is inserting one of the keys.';
 
--- Locks: the key's row until the transaction ends. A takeover therefore either happens before this call, or waits and
--- sees has_effects once the transaction commits.
+-- Locks: the key's row until the transaction ends. If another server tries to take the key over after this call, it
+-- waits for the handler's commit, and then sees has_effects.
 CREATE OR REPLACE FUNCTION guard.record_commit(p_scope text, p_key text, p_fence text, OUT ok boolean)
 LANGUAGE plpgsql
 VOLATILE
@@ -1491,8 +1495,9 @@ DECLARE
     v_path  text := guard.request_path(p_target);
     v_claim guard.result;
 BEGIN
-    -- Earlier releases of the packages set p_recovers for a route that runs in one transaction. Another server may be
-    -- running the same request through enter_request, so check the advisory locks of that function.
+    -- Earlier releases of the packages set p_recovers for a route that runs in one transaction. A newer server may be
+    -- running the same request through enter_request, which holds the key only with advisory locks, so check those
+    -- locks.
     IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
         v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     END IF;
@@ -1542,8 +1547,8 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 BEGIN
-    -- This function never keeps the lease after a timeout status (408, 503 or 504). It passes
-    -- such a status to end_request as the result unknown, which ends the lease.
+    -- After a timeout status (408, 503 or 504), end_request keeps the lease if p_recovers is set. Callers of this
+    -- older function expect the lease to end. Passing the result 'unknown' makes end_request end it.
     RETURN guard.end_request(
         p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
         p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
@@ -1791,8 +1796,9 @@ $function$;
 COMMENT ON FUNCTION guard.is_held(text, text) IS
 'Returns true if the key is claimed, not completed and within its lease.';
 
--- This check is not part of claim, because only some callers want it, and because
--- on Citus the continuity row that it reads is on the coordinator.
+-- Reports whether commits may have been lost within the last p_ttl. This check is not part of guard.claim, because
+-- only some callers need it. Also, on Citus the check must run on the coordinator, which has guard.continuity, whereas
+-- guard.claim runs on a worker.
 CREATE OR REPLACE FUNCTION guard.is_recovering(p_ttl interval DEFAULT '24 hours')
 RETURNS boolean
 LANGUAGE plpgsql
@@ -1820,8 +1826,8 @@ DECLARE
     v_lineage text := guard.get_lineage();
 BEGIN
     INSERT INTO guard.continuity (only_row, stamp) VALUES (true, '0') ON CONFLICT (only_row) DO UPDATE SET stamp = excluded.stamp;
-    -- The stamp is copied from xmin and not from pg_current_xact_id(), because
-    -- under a savepoint xmin is the subtransaction's ID.
+    -- detect_loss expects the stamp to equal the row's xmin, so copy it from there. pg_current_xact_id() would be
+    -- wrong inside a savepoint, where xmin is the subtransaction's ID.
     UPDATE guard.continuity AS c
        SET stamp = c.xmin, loss_detected_at = p_at, started_at = pg_postmaster_start_time(), lineage = v_lineage, restart_only = false
      WHERE c.only_row;
@@ -1831,14 +1837,17 @@ $function$;
 COMMENT ON FUNCTION guard.mark_loss(timestamptz) IS
 'For the owner: records a loss of commits that cannot be detected, or ends the recovery window if p_at is null.';
 
--- Claims need none of these indexes. They keep purge, stats and operator_list fast in a large table.
+-- Returns the statements that build the key table's missing secondary indexes. Claims need none of these indexes. They
+-- keep purge, stats and operator_list fast in a large table.
 --
 -- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
 -- builds them only if the table is small. Otherwise `payonce migrate` or an operator builds them.
 --
--- The planner must not choose these indexes over the primary key to look up one key. Two of them have a condition on
--- response_status, so such lookups test completed_at instead. The third uses the collation POSIX, which sorts like "C"
--- but which such lookups never use. The indexes have no expressions, which PostgreSQL would plan again for each row.
+-- A lookup of one key must use the primary key, so these indexes are deliberately unusable for it. The two partial
+-- indexes have a condition on response_status, whereas key lookups test completed_at. The other index has the scope in
+-- the collation POSIX, which sorts like "C" but does not match the lookups' collation.
+--
+-- None of the indexes contains an expression, because PostgreSQL would plan the expression again for each row.
 CREATE OR REPLACE FUNCTION guard.missing_indexes()
 RETURNS SETOF text
 LANGUAGE plpgsql
@@ -1888,7 +1897,8 @@ BEGIN
     IF v_claim.outcome = 'replay' THEN
         RETURN false;
     END IF;
-    -- Returning false here would drop a message that was never processed.
+    -- The key is in use by something other than once. Raise an error, because returning false would make the caller
+    -- drop a message that was never processed.
     IF v_claim.outcome <> 'claimed' OR v_claim.recovered THEN
         RAISE EXCEPTION 'this key belongs to a request: give once a scope of its own' USING ERRCODE = 'IK015';
     END IF;
@@ -1979,7 +1989,8 @@ $function$;
 COMMENT ON FUNCTION guard.operator_history(text, text) IS
 'Lists which operators took this key over or forgot it, when and why, oldest first. The entries outlive the key.';
 
--- This relies on the indexes of missing_indexes. The header of stats explains why enable_bitmapscan is off.
+-- This function needs the indexes that guard.missing_indexes defines. The header of guard.stats explains why
+-- enable_bitmapscan is off.
 CREATE OR REPLACE FUNCTION guard.operator_list(
     p_scope      text DEFAULT NULL,
     p_prefix     text DEFAULT NULL,
@@ -2009,7 +2020,8 @@ AS $function$
 -- The query is dynamic, so that each combination of filters gets its own plan.
 -- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
 DECLARE
-    -- Up to this many matching keys are sorted. If more match, a scan of the newest keys finds them quickly.
+    -- If fewer keys than this match the scope and prefix, they are all read and sorted. Otherwise matches are common
+    -- enough that a scan from the newest key backwards finds them quickly.
     c_few   CONSTANT int := 10000;
     v_now   timestamptz := clock_timestamp();
     v_where text := 'true';
@@ -2028,7 +2040,7 @@ BEGIN
     IF p_older_than IS NOT NULL THEN
         v_where := v_where || format(' AND k.created_at <= %L', v_now - p_older_than);
     END IF;
-    -- The conditions of guard.state, in a form that can use an index.
+    -- These conditions repeat those of guard.state, in a form that can use an index.
     v_where := v_where || CASE p_state
         WHEN 'held' THEN format(' AND k.response_status IS NULL AND k.lease_until > %L', v_now)
         WHEN 'in_doubt' THEN format(' AND k.response_status IS NULL AND k.lease_until <= %L', v_now)
@@ -2036,14 +2048,16 @@ BEGIN
         WHEN 'expired' THEN format(' AND k.response_status IS NOT NULL AND k.expires_at <= %L', v_now)
         ELSE '' END;
     IF p_prefix <> '' THEN
-        -- The concatenation stops the planner from scanning the whole primary key for the prefix.
+        -- Appending '' to the key stops the planner from scanning the whole primary key index for the prefix.
         v_where := v_where || format($$ AND starts_with(k.key || '', %L)$$, p_prefix);
     END IF;
     IF guard.is_distributed() THEN
-        -- Citus has no recursive queries across shards. The plain comparison selects the scope's shard.
+        -- Citus cannot run the recursive query below across shards. Compare the scope once more, without COLLATE, so
+        -- that Citus reads only that scope's shard.
         v_where := v_where || coalesce(' AND k.scope = ' || quote_literal(p_scope), '');
     ELSIF p_scope IS NOT NULL OR p_prefix <> '' THEN
-        -- Keys with one prefix are adjacent within each scope, so look them up scope by scope.
+        -- The primary key is (scope, key), so keys with the same prefix are adjacent only within a scope. Search the
+        -- scopes one by one.
         v_few := format($query$
             WITH RECURSIVE scopes (scope) AS (
                 SELECT coalesce(%1$L, (SELECT min(k.scope) FROM guard.idempotency_keys AS k))
@@ -2454,8 +2468,9 @@ $function$;
 COMMENT ON FUNCTION guard.retry_after_ms(interval) IS
 'Internal: how many milliseconds a client should wait after a conflict, from 1 to 1000.';
 
--- Refuses to replay a response that was stored under another application schema. This protects applications
--- with one schema per tenant whose scope does not name the tenant. Locks: none.
+-- Refuses to replay a response that was stored under another application schema. An application may have one schema
+-- per tenant, and forget to put the tenant in the scope. Without this check, one tenant could get another's response.
+-- Locks: none.
 CREATE OR REPLACE FUNCTION guard.check_replay(
     p_scope  text,
     p_key    text,
@@ -2497,8 +2512,8 @@ $function$;
 COMMENT ON FUNCTION guard.check_replay(text, text, text, guard.result) IS
 'Internal: returns p_result, unless it replays a response that was stored under another schema than p_schema.';
 
--- Decides whether a request may run. The functions that begin a request have shortcuts for a new key and for a replay,
--- and call this function in all other cases.
+-- Decides whether a request may run. open_request and enter_request have their own fast paths for a new key and for a
+-- replay, and rely on this function for the other cases.
 -- Locks: the same as claim.
 CREATE OR REPLACE FUNCTION guard.claim_request(
     p_scope         text,
@@ -2538,14 +2553,18 @@ BEGIN
     END IF;
 
     IF v_claim.recovered THEN
-        -- The takeover has locked the row, so this sees every record_commit of the earlier holder.
+        -- The takeover has locked the row, so this read sees has_effects if the earlier attempt has committed any work
+        -- (see record_commit).
         SELECT * INTO v_row
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key;
         IF v_row.app_schema <> p_schema OR (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
-            -- This request will not run, so restore the previous fencing token. An earlier holder that has only stalled
-            -- can then still finish. If the key's TTL had expired, the token is not restored, because the takeover may
-            -- have rewritten the row for a different request.
+            -- guard.claim has already taken the key over, but this request is not allowed to run. So undo the
+            -- takeover: end the new lease and restore the previous fencing token. An earlier attempt that was only
+            -- paused can then still finish.
+            --
+            -- If the key's TTL had expired, the token is not restored. The takeover may then have rewritten the row
+            -- for a different request, which the earlier attempt must not complete.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
@@ -2555,8 +2574,9 @@ BEGIN
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
-        -- After a takeover of an expired key, the row looks like a first claim. Do not store a claim token in that
-        -- case. With the token, cancel_request would delete the row, although the earlier attempt is still in doubt.
+        -- Taking over a key whose TTL has expired resets created_at. cancel_request would mistake that row for a first
+        -- claim and delete it, although the earlier attempt is still in doubt. To prevent that, return without storing
+        -- the claim token, which cancel_request needs to recognize the row.
         IF v_row.created_at = v_row.locked_at THEN
             RETURN v_claim;
         END IF;
@@ -2573,8 +2593,10 @@ $function$;
 COMMENT ON FUNCTION guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval, text) IS
 'Internal: the rules of open_request. It compares p_schema before a takeover, and the caller stores it.';
 
--- Writes the key's row for an attempt that began with enter_request and so has no row yet. The row stores the ticket's
--- claim token, by which later calls of the same attempt find it. Locks: the key's row.
+-- Writes the key's row for an attempt that began with enter_request, which itself writes no row. The ticket is the
+-- string that enter_request returned (see read_ticket). The row stores the claim token from that ticket, so that later
+-- calls of the same attempt recognize the row as theirs.
+-- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.claim_ticket(
     p_scope         text,
     p_key           text,
@@ -2604,8 +2626,9 @@ DECLARE
 BEGIN
     PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
                               p_request_hash => p_request_hash, p_lease => v_lease, p_ttl => v_ttl);
-    -- Try the insert first. Unlike a lookup, it waits for a commit in progress, and under SERIALIZABLE it does not make
-    -- transactions on unrelated keys fail each other; see holder_row.
+    -- Try the insert before any lookup, for two reasons. An insert waits for another attempt that is still committing
+    -- this key, whereas a lookup would miss it. And under SERIALIZABLE, a lookup could make transactions on unrelated
+    -- keys fail each other; see holder_row.
     INSERT INTO guard.idempotency_keys AS k (
         scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
     VALUES (
@@ -2626,8 +2649,9 @@ BEGIN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- Make the real claim only if the preview succeeded. A real claim with the outcome in_doubt would erase the claim
-    -- token of the row's current holder.
+    -- Claim the key only if the dry run (preview_claim) succeeded. The row belongs to another attempt, and holds that
+    -- attempt's claim token. A real call of claim_request would erase that token even if it then refused this request
+    -- as in_doubt.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
@@ -2670,7 +2694,8 @@ $function$;
 COMMENT ON FUNCTION guard.classify_result(text, int, boolean) IS
 'Internal: what a handler''s response means: success, failure, no_effect, unknown or error.';
 
--- Providers remember this value, so the formula must never change. open_request has a copy of it.
+-- Derives the idempotency key that a handler sends to its provider. The formula must never change, or the provider
+-- would take a retry for a new request. open_request has a copy of the formula.
 CREATE OR REPLACE FUNCTION guard.downstream_key(p_scope text, p_key text, p_request_path text, p_request_hash bytea)
 RETURNS text
 LANGUAGE plpgsql
@@ -2689,8 +2714,9 @@ $function$;
 COMMENT ON FUNCTION guard.downstream_key(text, text, text, bytea) IS
 'Internal: a version 8 UUID that is the same for every attempt at one request.';
 
--- Decides whether a handler's result stores the response, releases the key or leaves it in doubt. The functions that
--- end a request have a shortcut for a lease holder that reports a success, and call this function in all other cases.
+-- Decides what happens to a key after its handler has run: the response is stored, the key is released, or the key is
+-- left in doubt. close_request and store_request have their own fast paths for a success, and rely on this function
+-- for the other cases.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.end_request(
     p_scope        text,
@@ -2733,8 +2759,8 @@ BEGIN
         RETURN v_result;
     END IF;
 
-    -- A successful response must commit together with the rows that it reports. It is therefore not stored if the
-    -- handler's transaction has already rolled back.
+    -- Store the response of a success or a final failure. The exception is a success whose transaction has rolled
+    -- back, because its response would report rows that do not exist.
     IF v_final AND NOT (v_meaning = 'success' AND p_transaction = 'ended') THEN
         IF p_body IS NULL THEN
             p_status := 409;
@@ -2811,8 +2837,11 @@ $function$;
 COMMENT ON FUNCTION guard.end_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, text, text, boolean, boolean, interval) IS
 'Internal: the rules of close_request.';
 
--- If a retry takes over a key that was stored with p_previous_hash, it must send the provider the same
--- downstream key as the earlier attempt did. Locks: none.
+-- Returns the downstream key, which is the idempotency key that the handler sends to its provider. It is derived from
+-- the request's hash, and a retry must get the same one as the earlier attempt. The application may have changed how
+-- it hashes requests in between, and then passes the old hash as p_previous_hash. If the key's row has that old hash,
+-- the downstream key is derived from it.
+-- Locks: none.
 CREATE OR REPLACE FUNCTION guard.find_downstream_key(
     p_scope         text,
     p_key           text,
@@ -2842,8 +2871,9 @@ $function$;
 COMMENT ON FUNCTION guard.find_downstream_key(text, text, text, bytea, bytea, boolean) IS
 'Internal: returns the downstream key for the hash under which the key was claimed.';
 
--- Manages the advisory locks that keep duplicates out while a request runs without a row for its key. If two attempts
--- run despite these locks, the primary key lets only one of them commit. The holder of a key has four kinds of lock:
+-- Manages the advisory locks that keep duplicates out while a request runs through enter_request, which writes no row
+-- for the key. If two attempts run despite these locks, the primary key lets only one of them commit. The session that
+-- holds a key (the holder) has four kinds of lock:
 --
 --   periods   Time is divided into periods as long as the lease. The holder locks the period that contains p_at and the
 --             next one. Among concurrent duplicates with the same lease length, exactly one gets both locks.
@@ -2919,8 +2949,9 @@ BEGIN
     -- Usually no other session holds the presence lock. Getting the lock exclusively proves that, and saves reading
     -- pg_locks. A single expression takes and releases the lock, so a cancelled query cannot leave it held.
     ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
-        -- A session that holds the presence lock but no deadline lock is writing the key's row. Such a session makes
-        -- the action 'take' fail, because the new claim could not see the uncommitted row.
+        -- Return false if another session has the presence lock and its lease has not expired. If that session has no
+        -- deadline lock, it is writing the key's row. In that case return false only for the action 'take', because
+        -- its caller would not see the uncommitted row.
         v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
         v_locked := NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
@@ -2939,8 +2970,9 @@ COMMENT ON FUNCTION guard.lock_key(text, text, text, bytea, double precision, ti
 'Internal: take locks the key for this transaction, and share keeps it from being taken. pin and unpin move the lock to the
 session and back. Each returns false if another session has the key. compare returns false if that session runs another request.';
 
--- Calls claim_request and rolls back its writes, which releases the row lock. If that lock lasted as long as the
--- handler, a frozen holder would block the key for ever. Locks: the same as claim, but only during the call.
+-- Makes a dry run of a claim: it calls claim_request and rolls back the writes, which also releases the row lock. If
+-- the row stayed locked while the handler runs, a frozen handler would block the key forever.
+-- Locks: the same as claim, but only during the call.
 CREATE OR REPLACE FUNCTION guard.preview_claim(
     p_scope         text,
     p_key           text,
@@ -3003,9 +3035,10 @@ $function$;
 COMMENT ON FUNCTION guard.read_ticket(text) IS
 'Internal: returns the time at which a ticket was issued. Raises IK017.';
 
--- Decides the outcome for a key that another transaction has locked. If the key has an unexpired row, the outcome
--- follows from that row, because the other transaction may only be replaying the stored response. Locks: the same as
--- lock_key.
+-- Decides the outcome for a key whose advisory locks another session holds (see lock_key). That session may only be
+-- replaying a stored response. So if the key has an unexpired row, the row decides the outcome, which can be a replay
+-- too.
+-- Locks: the same as lock_key.
 CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
     p_scope         text,
     p_key           text,
@@ -3026,8 +3059,8 @@ DECLARE
     v_same   boolean;
     v_result guard.result;
 BEGIN
-    -- Compare the marker lock (see lock_key) before reading the row. If the holder commits between the two steps, the
-    -- lookup then sees its row.
+    -- Ask lock_key whether the other session is running the same request, and only then read the row. If that session
+    -- commits and releases its locks in between, the read sees its row.
     v_same := guard.lock_key(p_scope, p_key, p_target, p_request_hash, 1, v_now, 'compare');
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k
@@ -3064,8 +3097,8 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
     IF char_length(p_target) > 2048 THEN
-        -- This uses decode because convert_to is not immutable. chr(92) is the
-        -- backslash, which decode needs doubled.
+        -- Convert the text to bytes with decode, because convert_to is not immutable. decode treats a backslash,
+        -- chr(92), as an escape character, so each one is doubled first.
         RETURN 'sha256:' || encode(sha256(decode(replace(p_target, chr(92), repeat(chr(92), 2)), 'escape')), 'hex');
     END IF;
     RETURN p_target;
@@ -3370,7 +3403,8 @@ BEGIN
     END IF;
     v_locked := guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'take');
 
-    -- Shortcuts for a new key and for a replay. They do what preview_claim would do, and need no transaction ID.
+    -- Fast paths for a new key and for a replay. They give the same result as preview_claim, but write nothing, so
+    -- PostgreSQL assigns no transaction ID.
     IF v_locked AND octet_length(p_target) <= 2048 AND current_setting('transaction_isolation') = 'read committed'
         AND current_setting('transaction_read_only') = 'off'
     THEN
@@ -3575,7 +3609,8 @@ BEGIN
     ELSE
         v_claim := guard.claim_ticket(p_scope, p_key, p_ticket, p_target, p_request_hash, p_previous_hash, p_lease_seconds, p_ttl_seconds);
     END IF;
-    -- No row has the fencing token 0, so an attempt without a row ends like one whose key was taken over.
+    -- If this attempt has no row, pass the fencing token 0, which no row has. close_request then treats the attempt as
+    -- if its key had been taken over.
     SELECT c.outcome, c.status, c.headers, c.body INTO outcome, status, headers, body
       FROM guard.close_request(
                p_scope => p_scope, p_key => p_key, p_fence => coalesce(v_claim.fence, 0)::text, p_recovered => v_claim.recovered IS TRUE,
@@ -3620,8 +3655,10 @@ COMMENT ON FUNCTION guard.unclaim(text, text, interval) IS
 identified by its p_ttl alone, which must therefore have random microseconds. Returns false, and changes nothing, if there
 is no such claim. Raises IK001, IK002, and IK006 for a TTL of whole seconds.';
 
--- Undoes a claim whose caller never received the fencing token. cancel_request identifies the claim by its claim
--- token, and unclaim by its TTL. Locks: the key's row. Waits for a claim that is still being committed.
+-- Undoes a claim whose caller never received the fencing token, so the claim must be recognized by something else.
+-- cancel_request passes the claim's random token (p_token). The older function unclaim passes the claim's exact TTL.
+--
+-- Locks: the key's row. Waits for a claim that is still being committed.
 CREATE OR REPLACE FUNCTION guard.undo_claim(p_scope text, p_key text, p_token bytea, p_ttl interval)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -3634,7 +3671,8 @@ DECLARE
     v_row guard.idempotency_keys;
 BEGIN
     PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
-    -- No fencing token is negative, so this only waits for a transaction that is inserting the key.
+    -- Wait for any transaction that is still inserting this key, so that the SELECT below sees its row. holder_row is
+    -- called only for that wait: no row has the fencing token -1.
     PERFORM guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => -1);
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k
@@ -3643,7 +3681,8 @@ BEGIN
     IF (v_row.claim_token = p_token OR v_row.expires_at = v_row.locked_at + p_ttl) IS NOT TRUE THEN
         RETURN false;
     END IF;
-    -- After a takeover, the earlier attempt's work is still in doubt.
+    -- If this claim was a takeover, or the key has recorded effects, work may already have been done. Leave the key in
+    -- doubt instead of deleting it.
     IF v_row.created_at < v_row.locked_at OR v_row.has_effects THEN
         RETURN guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence);
     END IF;
