@@ -200,8 +200,8 @@ func recordWAL(s *suite.Suite, name, column string, kilobytes float64) {
 	s.Record(report.Figure{Experiment: "fulltable", Name: name, Column: column, Value: kilobytes, Unit: "kB", Note: "per request"})
 }
 
-// countWAL returns the bytes of WAL that work writes. Before it starts counting, it runs the statements in prepare and
-// a checkpoint.
+// countWAL returns the bytes of WAL that the work function writes. Before it starts counting, it runs the given
+// statements and a checkpoint.
 func (t fullTable) countWAL(ctx context.Context, prepare []string, work func(context.Context) error) (int64, error) {
 	for _, sql := range append(prepare, "CHECKPOINT") {
 		if err := t.db.Exec(ctx, sql); err != nil {

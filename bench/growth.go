@@ -26,7 +26,7 @@ const (
 	hotClients    = 256
 	// One key in every expiredPart is created already expired, so that the purge has a backlog to clear.
 	expiredPart = 10
-	// sampled is how many of a table's keys are replayed.
+	// sampled is roughly how many keys are drawn at random from a table. Only the unexpired ones are replayed.
 	sampled = 5000
 
 	opHotClaim  = "hot key: claim or conflict"
@@ -197,8 +197,8 @@ func compareGrown(ctx context.Context, s *suite.Suite, tables []*grown) error {
 	return s.ShowLast(len(ops))
 }
 
-// measureHotKey has many clients claim the same key. One gets the key and the others get a conflict; after the key is
-// completed, all get the replay.
+// measureHotKey makes many clients claim the same key. One gets the key and the others get a conflict; after the key
+// is completed, all get the replay.
 func measureHotKey(ctx context.Context, s *suite.Suite, db *benchdb.DB) error {
 	pool, err := db.Pool(ctx, hotClients)
 	if err != nil {

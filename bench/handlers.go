@@ -87,7 +87,7 @@ func newHandlers() *cobra.Command {
 	}
 }
 
-// serveHandlers prints its address, and serves until alive is closed.
+// serveHandlers prints its address, and serves until the input stream is closed.
 func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out io.Writer) error {
 	db := &benchdb.DB{AppURL: databaseURL}
 	guarded, err := db.Pool(ctx, postgres.DefaultPoolSize())

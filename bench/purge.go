@@ -130,7 +130,7 @@ type purging struct {
 	took time.Duration
 }
 
-// beside runs p.sql once, and measures op for as long as that statement runs.
+// beside runs p.sql once, and measures the operation for as long as that statement runs.
 func (p *purging) beside(ctx context.Context, plan load.Plan, op *load.Op) (load.Sample, error) {
 	done := make(chan error, 1)
 	finished := make(chan struct{})

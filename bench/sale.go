@@ -42,7 +42,8 @@ type webhook struct {
 	OrderID string `json:"order_id"`
 }
 
-// withSale starts a sale and runs do. It then checks that the provider's payments match the orders and the stock.
+// withSale starts a sale and runs the given function. It then checks that the provider's payments match the orders and
+// the stock.
 func withSale(ctx context.Context, s *suite.Suite, do func(*sale) error) error {
 	current, err := installCurrent(ctx, s, "bench_peak")
 	if err != nil {

@@ -25,9 +25,9 @@ var (
 
 const hasCitus = "SELECT EXISTS (SELECT FROM pg_catalog.pg_extension WHERE extname = 'citus')"
 
-// Distribute spreads a migrated database over its Citus workers, by merchant. The argument listed names the merchants
-// in the merchants file. The data moves in one transaction. Call Distribute again after an interruption, and after
-// adding a worker.
+// Distribute spreads a migrated database over its Citus workers, by merchant. The argument "listed" names the
+// merchants in the merchants file. The data moves in one transaction. Call Distribute again after an interruption, and
+// after adding a worker.
 func Distribute(ctx context.Context, conn *pgx.Conn, listed []string) error {
 	if err := checkCluster(ctx, conn, listed); err != nil {
 		return fmt.Errorf("cannot distribute the database: %w", err)

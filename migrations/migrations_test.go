@@ -48,7 +48,7 @@ func TestTheServersRoleReadsTheVersion(t *testing.T) {
 }
 
 // next returns the files of a later version, with one more migration and changed functions.
-// An empty text in changed removes that function.
+// A changed function whose text is empty is removed.
 func next(t *testing.T, migration string, changed map[string]string) (tables, functions fstest.MapFS) {
 	t.Helper()
 	tables, functions = upgrade.Copy(migrations.Files), upgrade.Copy(sql.Files)

@@ -58,7 +58,7 @@ func (s onlineStep) read(name string, have int32) string {
 }
 
 // holdCalls returns the SQL that must run first in every transaction that alters tables. It holds back the servers'
-// calls until that transaction ends. The argument have is the installed schema version.
+// calls until that transaction ends. The argument "have" is the installed schema version.
 func holdCalls(have int32) string {
 	statements := closeGate
 	if have >= firstReleased && have < 5 {
@@ -78,8 +78,8 @@ func readOnline(name string) string {
 	return string(text)
 }
 
-// withOnlineSteps runs the online steps up to schema version want, and then calls migrate. Only one process at a time
-// runs the steps.
+// withOnlineSteps runs the online steps up to the wanted schema version, and then calls the migrate function. Only one
+// process at a time runs the steps.
 func withOnlineSteps(ctx context.Context, conn *pgx.Conn, want int32, migrate func() error) error {
 	have, _, err := Versions(ctx, conn)
 	if err != nil {
@@ -161,8 +161,8 @@ func execAll(ctx context.Context, conn *pgx.Conn, statements ...string) error {
 	return nil
 }
 
-// insist calls do, and retries it after a lock timeout or a deadlock, up to lockTries calls in all. It pauses between
-// tries, so that the requests that queued behind the migration can run.
+// insist calls the given function, and retries it after a lock timeout or a deadlock, up to lockTries calls in all. It
+// pauses between tries, so that the requests that queued behind the migration can run.
 func insist(ctx context.Context, do func() error) error {
 	for tries := 1; ; tries++ {
 		err := do()

@@ -34,7 +34,7 @@ type request struct {
 	chunked        bool
 }
 
-// newRequest makes a request for a new order. fields are added to its JSON body, such as `"padding":100`.
+// newRequest makes a request for a new order. The given fields are added to its JSON body, such as `"padding":100`.
 func newRequest(path string, fields ...string) request {
 	id := uuid.NewString()
 	return request{
@@ -157,8 +157,8 @@ func (s *target) sendPaused(ctx context.Context, t *testing.T, r request) (finis
 	}
 }
 
-// sendRaw opens a TCP connection, and writes the request line, the headers and then rest. rest must include the empty
-// line that ends the headers.
+// sendRaw opens a TCP connection, and writes the request line, the headers and then the rest of the request. That last
+// part must include the empty line that ends the headers.
 func (s *target) sendRaw(t *testing.T, r request, rest string) net.Conn {
 	conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", s.Address)
 	require.NoError(t, err)

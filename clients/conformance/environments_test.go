@@ -16,7 +16,7 @@ const (
 )
 
 // runEnvironments repeats the transactional scenarios with a pool of one connection, behind PgBouncer, at stricter
-// isolation levels, and alongside older releases. single is the instance whose pool has one connection.
+// isolation levels, and alongside older releases. The argument "single" is the instance whose pool has one connection.
 func runEnvironments(t *testing.T, s, single *target) {
 	t.Run("pool of one", func(t *testing.T) { runTransactionalScenarios(t, single, s) })
 
@@ -68,8 +68,8 @@ func (s *target) expectIsolation(t *testing.T, p purchase, level string) {
 	require.Equal(t, 1, s.count(t, table+" WHERE order_id = $1 AND isolation = $2", p.id, level), level)
 }
 
-// checkKillInEnvironments starts one request at each isolation level on victim, which runs behind PgBouncer. It then
-// kills victim, and retries each request on another instance.
+// checkKillInEnvironments starts one request at each isolation level on the victim instance, which runs behind
+// PgBouncer. It then kills the victim, and retries each request on another instance.
 func checkKillInEnvironments(t *testing.T, s, victim, released *target) {
 	retries := map[string]*target{"read committed": released, "repeatable read": s, "serializable": s}
 	orders := map[string]purchase{}

@@ -231,7 +231,7 @@ func checkStallAndKill(t *testing.T, s, victim *target) {
 }
 
 // checkKilledOrders pauses a request at each step (claim, write, store and commit) of both transactional routes, and
-// then kills victim. After a retry on s, each order must exist exactly once.
+// then kills the victim instance. After a retry on s, each order must exist exactly once.
 func checkKilledOrders(t *testing.T, s, victim *target) {
 	committed, working, durable := newRequest("/orders"), s.newOrder(t, ""), newRequest("/orders/durable")
 	victim.expect(t, committed, "201")

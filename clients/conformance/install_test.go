@@ -74,7 +74,7 @@ func (p *project) write(name, content string) {
 	require.NoError(p.t, os.WriteFile(path, []byte(content), 0o600))
 }
 
-// readBlock reads a Markdown page, and returns the first code block that contains text.
+// readBlock reads a Markdown page, and returns the first code block that contains the given text.
 func (p *project) readBlock(page, text string) string {
 	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(readFile(p.t, "../../"+page), -1) {
 		if strings.Contains(block[1], text) {

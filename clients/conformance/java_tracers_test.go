@@ -42,8 +42,8 @@ func (c *javaCollector) contains(text string) bool {
 	return bytes.Contains(c.received, []byte(text))
 }
 
-// listAgentSettings returns environment variables that make a tracer send its spans to address, and nothing anywhere
-// else.
+// listAgentSettings returns environment variables that make a tracer send its spans to the given address, and nothing
+// anywhere else.
 func listAgentSettings(agent, address string) []string {
 	return map[string][]string{
 		"opentelemetry-javaagent": {

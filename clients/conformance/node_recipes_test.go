@@ -27,9 +27,9 @@ func newLinkedProject(t *testing.T, folder string) *project {
 	return p
 }
 
-// checkMigration tests a migration recipe with three shell scripts. up applies the migration, and runs the migration
-// tool a second time. upgrade applies a second copy of the migration, as an upgrade would. down must remove the guard's
-// schema.
+// checkMigration tests a migration recipe with three shell scripts. The "up" script applies the migration, and runs
+// the migration tool a second time. The "upgrade" script applies a second copy of the migration, as an upgrade would.
+// The "down" script must remove the guard's schema.
 func (p *project) checkMigration(up, upgrade, down string) {
 	p.run(`npx --no payonce-guard install`)
 	p.checkRecipe(up + "\n" + upgrade)

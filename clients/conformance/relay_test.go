@@ -135,7 +135,7 @@ func (r *databaseRelay) copyResponses(c *session, to io.Writer, from io.Reader) 
 	})
 }
 
-// copyMessages forwards messages until the connection ends or allow returns false.
+// copyMessages forwards messages until the connection ends or the callback returns false.
 func copyMessages(to io.Writer, from *bufio.Reader, allow func(kind byte, body []byte) bool) error {
 	for out := bufio.NewWriter(to); ; {
 		head, err := from.Peek(5)

@@ -50,7 +50,8 @@ func (s *target) nameStandby(t *testing.T, name string) {
 	s.exec(t, "CHECKPOINT") // Commits wait only after the checkpointer has read the setting.
 }
 
-// cancelStandbyWaits calls send. While send runs, it cancels every wait of a commit for the standby.
+// cancelStandbyWaits calls the send function. While that function runs, it cancels every wait of a commit for the
+// standby.
 func (s *target) cancelStandbyWaits(t *testing.T, send func() response) response {
 	result := make(chan response, 1)
 	go func() { result <- send() }()
@@ -62,8 +63,8 @@ func (s *target) cancelStandbyWaits(t *testing.T, send func() response) response
 	return <-result
 }
 
-// cancelStandbyWait calls send, makes one commit for the key wait for the standby, and cancels that wait. operation
-// selects the commit: "INSERT" for the claim, or "UPDATE" for the stored response.
+// cancelStandbyWait calls the send function, makes one commit for the key wait for the standby, and cancels that wait.
+// The operation argument selects the commit: "INSERT" for the claim, or "UPDATE" for the stored response.
 func cancelStandbyWait(t *testing.T, s *target, key, operation string, send func() response) response {
 	s.configure(t, "synchronous_commit", "local")
 	s.nameStandby(t, "absent")

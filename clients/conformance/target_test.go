@@ -219,7 +219,8 @@ func (s *target) lock(t *testing.T, sql string, args ...any) (unlock func()) {
 	return func() { require.NoError(t, tx.Rollback(t.Context())) }
 }
 
-// pauseStep calls send, and returns once that request is blocked at the given step (see pause in setup.sql).
+// pauseStep calls the send function, and returns once that request is blocked at the given step (see pause in
+// setup.sql).
 func (s *target) pauseStep(t *testing.T, step, order string, send func()) (resume func()) {
 	resume = s.lock(t, "SELECT pg_advisory_xact_lock(hashtext($1))", step+" "+order)
 	send()

@@ -21,7 +21,7 @@ const (
 // painter colours text. A false painter leaves the text plain.
 type painter bool
 
-// painterFor returns a painter that uses colour only if out is a terminal and NO_COLOR is not set
+// painterFor returns a painter that uses colour only if the output is a terminal and NO_COLOR is not set
 // (https://no-color.org).
 func painterFor(out io.Writer) painter {
 	file, ok := out.(*os.File)

@@ -87,7 +87,7 @@ func listChosenFormats(cmd *cobra.Command) (chosen []string) {
 
 func getFormat(cmd *cobra.Command) string { return cmd.Flag("format").Value.String() }
 
-// printRecords prints one JSON object or CSV row per record. For the text format, it calls text.
+// printRecords prints one JSON object or CSV row per record. For the text format, it calls the given function.
 func printRecords[T any](cmd *cobra.Command, records []T, text func(io.Writer) error) error {
 	switch out := cmd.OutOrStdout(); getFormat(cmd) {
 	case formatJSON:
@@ -99,8 +99,8 @@ func printRecords[T any](cmd *cobra.Command, records []T, text func(io.Writer) e
 	}
 }
 
-// printDocument prints a nested result. JSON shows the whole document, CSV shows only rows, and the text
-// format calls text.
+// printDocument prints a nested result. JSON shows the whole document, CSV shows only the rows, and the given function
+// prints the text format.
 func printDocument[T any](cmd *cobra.Command, document any, rows []T, text func(io.Writer) error) error {
 	if getFormat(cmd) == formatJSON {
 		return printJSON(cmd.OutOrStdout(), "  ", document)
@@ -108,7 +108,7 @@ func printDocument[T any](cmd *cobra.Command, document any, rows []T, text func(
 	return printRecords(cmd, rows, text)
 }
 
-// printResult prints one record as JSON or CSV. For the text format, it prints message.
+// printResult prints one record as JSON or CSV. For the text format, it prints the message.
 func printResult[T any](cmd *cobra.Command, result T, message string) error {
 	return printDocument(cmd, result, []T{result}, printLine(message))
 }

@@ -50,7 +50,7 @@ func dial(t *testing.T, address string) net.Conn {
 	return conn
 }
 
-// drip writes piece to the connection every 10 ms, until the server closes the connection.
+// drip writes the same piece of text to the connection every 10 ms, until the server closes the connection.
 func drip(conn net.Conn, piece string) {
 	for {
 		if _, err := io.WriteString(conn, piece); err != nil {

@@ -97,7 +97,7 @@ func (r reloader) run(ctx context.Context, set merchants.Set) {
 }
 
 // awaitReload waits for SIGHUP, then loads, applies and returns the new merchants. If the file is invalid, it logs the
-// error and waits for the next signal. If ctx ends first, it returns old.
+// error and waits for the next signal. If ctx ends first, it returns the old merchants.
 func (r reloader) awaitReload(ctx context.Context, old merchants.Set) merchants.Set {
 	for {
 		select {

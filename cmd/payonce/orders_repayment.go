@@ -35,7 +35,7 @@ func (c *repaymentCommand) addFlags(cmd *cobra.Command) {
 	_ = cmd.MarkFlagRequired("reference")
 }
 
-// withOrder validates --reference, looks the order up, and calls do.
+// withOrder validates --reference, looks the order up, and calls the given function.
 func (c *repaymentCommand) withOrder(ctx context.Context, id string, do func(*operator.Desk, operator.Order, operator.Repayment) error) error {
 	if n := utf8.RuneCountInString(strings.TrimSpace(c.reference)); n < 1 || n > operator.MaxRepaymentReference {
 		return exitError{exitRefused, fmt.Errorf("--reference must have 1 to %d characters", operator.MaxRepaymentReference)}

@@ -27,7 +27,7 @@ type stopped struct {
 }
 
 // stopWhileRunning starts a server, sends it a slow request, and tells the server to stop while that request runs. The
-// request ends when release is closed, or when the server calls its halt hook.
+// request ends when the release channel is closed, or when the server calls its halt hook.
 func stopWhileRunning(t *testing.T, s *settings, release chan struct{}) *stopped {
 	t.Helper()
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")

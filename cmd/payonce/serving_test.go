@@ -37,7 +37,8 @@ func newShop(t *testing.T, buyer pspsim.Buyer) *shop {
 	return s
 }
 
-// runUntilStopped calls run in the background, and returns when it is ready or has failed.
+// runUntilStopped runs the given server function in the background, and returns when the server is ready or has
+// failed.
 func runUntilStopped(t *testing.T, run func(context.Context, func(_, address string) error) error) (address string, stop func() error, err error) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ready, ended := make(chan string, 1), make(chan error, 1)

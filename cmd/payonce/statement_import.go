@@ -125,7 +125,7 @@ func importStatement(cmd *cobra.Command, books *reconciliation.Books, name strin
 }
 
 // showProgress returns two functions: progress shows a percentage on the terminal's last line, and end clears that
-// line. If out is not a terminal, progress is nil.
+// line. If the output is not a terminal, progress is nil.
 func showProgress(out io.Writer) (progress func(done float64), end func()) {
 	if file, ok := out.(*os.File); !ok || !term.IsTerminal(int(file.Fd())) {
 		return nil, func() {}

@@ -126,8 +126,8 @@ func (s *settings) verify(cmd *cobra.Command, options verify.Options, yes bool) 
 	return report, err
 }
 
-// awaitAnswer returns the result of ask, or the zero value if ctx ends first. It runs ask in a goroutine, because
-// Ctrl-C does not interrupt a read from the terminal.
+// awaitAnswer returns the result of the given function, or the zero value if ctx ends first. It runs the function in a
+// goroutine, because Ctrl-C does not interrupt a read from the terminal.
 func awaitAnswer[T any](ctx context.Context, ask func() T) (answer T) {
 	answered := make(chan T, 1)
 	go func() { answered <- ask() }()

@@ -150,8 +150,8 @@ func (s shop) look(r *http.Request) (told, error) {
 
 var errPage = errors.New("paying needs JavaScript and cookies")
 
-// answer returns a handler that sends the result of tell as JSON. If the call to payonce fails, it responds 503, and
-// the page retries the same request.
+// answer returns a handler that sends the given function's result as JSON. If the call to payonce fails, it responds
+// 503, and the page retries the same request.
 func answer(tell func(*http.Request) (told, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		result, err := tell(r)

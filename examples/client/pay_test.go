@@ -356,7 +356,7 @@ func providerAnswerLost(t *testing.T, p program) {
 	s.charged(1)
 }
 
-// outcomeUnknown has the provider take the money but drop its response. The next two status queries fail too.
+// outcomeUnknown makes the provider take the money but drop its response. The next two status queries fail too.
 func outcomeUnknown(t *testing.T, p program) {
 	s := serve(t, pspsim.Options{Quiet: true})
 	s.arm(pspsim.Fault{Op: "charge", Fault: "drop_after"}, pspsim.Fault{Op: "query", Fault: "error_before", Times: 2})

@@ -248,7 +248,7 @@ func (s *system) pay(w withdrawal) result {
 	return s.waitForResults(w)[w.ID][s.deliveries[w.ID]-1]
 }
 
-// mutate writes a copy of worker.js in which old is replaced, and returns the copy's path.
+// mutate writes a copy of worker.js in which the old text is replaced, and returns the copy's path.
 func mutate(t *testing.T, old, replacement string) string {
 	t.Helper()
 	source, err := os.ReadFile("worker.js")

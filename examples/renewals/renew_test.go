@@ -158,7 +158,7 @@ func (s *shop) countPayments() map[string]int {
 }
 
 // disturb injects a provider fault after every 40 payments, until ctx ends. It counts the payments every 10 ms. Once
-// the count has reached the argument "half", it calls halfway after each count.
+// the count has reached the argument "half", it calls the function "halfway" after each count.
 func (s *shop) disturb(ctx context.Context, half int, halfway func()) {
 	faults := []pspsim.Fault{
 		{Op: "charge", Fault: "delay", DelayMS: int(deadline.Milliseconds())},

@@ -22,7 +22,7 @@ var (
 	}
 )
 
-// createOrder creates order1, which expires after lifetime, and returns the time of that expiry.
+// createOrder creates order1, which expires after the given lifetime, and returns the time of that expiry.
 func (p *purchase) createOrder(lifetime time.Duration) time.Time {
 	p.t.Helper()
 	expiry := time.Now().Add(lifetime).Truncate(time.Second)

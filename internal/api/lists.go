@@ -109,8 +109,8 @@ func (c *cursor) parameter() parameter {
 	}}
 }
 
-// writePage writes up to limit entries of found. The caller asks the database for limit+1 entries, so an extra entry
-// means that there is a next page.
+// writePage writes the entries that were found, up to the limit. The caller asks the database for limit+1 entries, so
+// an extra entry means that there is a next page.
 func writePage[T any](w http.ResponseWriter, name string, found []T, limit int, describe func(T) (any, cursor)) {
 	var last cursor
 	bodies := make([]any, min(limit, len(found)))

@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// loseRetry simulates a failover that loses a retry of refund R1. It calls retry, restores the refunds to their
-// earlier state, and then runs the recovery, which looks the order up at the providers.
+// loseRetry simulates a failover that loses a retry of refund R1. It calls the retry function, restores the refunds to
+// their earlier state, and then runs the recovery, which looks the order up at the providers.
 func (p *purchase) loseRetry(retry func()) {
 	p.t.Helper()
 	p.deliver(p.takeWebhooks())

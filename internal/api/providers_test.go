@@ -402,9 +402,9 @@ func (c providerCase) late(t *testing.T, provider string) {
 	require.Equal(t, 1, h.charges("order1"))
 }
 
-// again calls do, which retries a request, until it gets 201. The simulator is still delaying the original request,
-// and applies it afterwards. For Stripe, the original is applied first, because Stripe refuses a retry while the
-// original is still running.
+// again uses the given function to retry a request until it gets 201. The simulator is still delaying the original
+// request, and applies it afterwards. For Stripe, the original is applied first, because Stripe refuses a retry while
+// the original is still running.
 func (h *harness) again(provider string, do func() answer) {
 	h.t.Helper()
 	if provider == "stripe" {

@@ -14,7 +14,8 @@ import (
 
 var stripeMethods = []payMethod{stripeVisa, stripeElement, stripeCheckout}
 
-// expectInvalid adds fields to the purchase's charge request, and expects a 400 response that names field as invalid.
+// expectInvalid adds the given fields to the purchase's charge request, and expects a 400 response that names the
+// given field as invalid.
 func (p *purchase) expectInvalid(fields, field string) answer {
 	p.t.Helper()
 	got := p.charge("start", way(p.provider, p.method, "order1", p.fields, fields))

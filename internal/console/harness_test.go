@@ -198,7 +198,8 @@ func (v *visitor) get(path string) answered {
 
 var fieldPattern = regexp.MustCompile(`<input type="hidden" name="([^"]*)" value="([^"]*)">`)
 
-// submit posts the first form on the page that has the given action. It sends the form's hidden fields plus fields.
+// submit posts the first form on the page that has the given action. It sends the form's hidden fields plus the given
+// ones.
 func (v *visitor) submit(from answered, action string, fields url.Values) answered {
 	v.t.Helper()
 	_, form, ok := strings.Cut(from.body, `action="`+action+`" method="post"`)

@@ -137,7 +137,8 @@ func (b listBody) fileName() string {
 	return b.What + b.From + "_" + b.To
 }
 
-// address returns the URL of the same list with the parameter name set to value. An empty value omits the parameter.
+// address returns the URL of the same list with one query parameter set to the given value. An empty value omits the
+// parameter.
 func (b listBody) address(name, value string) string {
 	query := url.Values{}
 	for name, value := range map[string]string{

@@ -15,8 +15,8 @@ type loginForm struct {
 	Password, PlainHTTP bool
 }
 
-// safeRedirect returns next if it is a console page, and Root otherwise. This keeps a login link from redirecting the
-// user to another site.
+// safeRedirect returns the requested address if it is a console page, and Root otherwise. This keeps a login link from
+// redirecting the user to another site.
 func safeRedirect(next string) string {
 	to, err := url.Parse(next)
 	if err != nil || to.Scheme != "" || to.Host != "" || (to.Path != Root && !strings.HasPrefix(to.Path, Root+"/")) ||

@@ -92,8 +92,8 @@ func (s *span) keep(currency string) {
 	s.ByCurrency, s.ByProvider = slices.DeleteFunc(s.ByCurrency, isOther), slices.DeleteFunc(s.ByProvider, isOther)
 }
 
-// chooseCurrency selects the currency that the page shows, and removes the figures of all others. It selects wanted if
-// that currency has any figures, and otherwise the currency with the most payments.
+// chooseCurrency selects the currency that the page shows, and removes the figures of all others. It selects the
+// wanted currency if that has any figures, and otherwise the currency with the most payments.
 func (b *startBody) chooseCurrency(wanted string) {
 	slices.SortStableFunc(b.Month.ByCurrency, func(a, b figures) int { return cmp.Compare(b.Paid.Count, a.Paid.Count) })
 	for i, total := range b.Month.ByCurrency {

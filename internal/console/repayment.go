@@ -76,7 +76,7 @@ func (c *Console) recordRepayment(v *visit) error {
 	return nil
 }
 
-// findRepayment calls do with the recorded repayment that a link or form names.
+// findRepayment calls the given function with the recorded repayment that a link or form names.
 func (c *Console) findRepayment(v *visit, fields url.Values, do func(repaymentBody) error) error {
 	orderID, reference := fields.Get("order"), fields.Get("reference")
 	if orderID == "" || !storable(orderID+reference+fields.Get("reason")) {

@@ -118,8 +118,8 @@ func (s *sessions) end(ending session, now time.Time) {
 // sessionCookie is the cookie's name without the __Host- prefix.
 const sessionCookie = "payonce_console"
 
-// cookieFor builds a console cookie. If life is zero, the cookie lasts until the browser closes. If life is negative,
-// the cookie is deleted.
+// cookieFor builds a console cookie. If its lifetime is zero, the cookie lasts until the browser closes. If the
+// lifetime is negative, the cookie is deleted.
 //
 // The cookie's name gets the __Host- prefix, so that other hosts in the same domain cannot set it. The prefix requires
 // TLS, so it is omitted on a loopback address.

@@ -58,8 +58,8 @@ type shownFigure struct {
 	Text string
 }
 
-// displayFigures formats the amounts of figures for display. As in the reports, a cost is shown as a positive amount,
-// and its label ("Less fees") says that it is deducted.
+// displayFigures formats the amounts of the given figures for display. As in the reports, a cost is shown as a
+// positive amount, and its label ("Less fees") says that it is deducted.
 func displayFigures(figures []reconciliation.Figure, currency string) []shownFigure {
 	shown := make([]shownFigure, len(figures))
 	for i, f := range figures {
@@ -215,7 +215,7 @@ func (c *Console) finishStatementChange(v *visit, err error, notice string) erro
 	return v.redirectWithNotice(notice, statementsPath+"?"+v.statementsQuery().Encode())
 }
 
-// refuseStatementChange shows the statements page again, with an error message that explains cause.
+// refuseStatementChange shows the statements page again, with an error message that explains the cause.
 func (c *Console) refuseStatementChange(v *visit, cause error) error {
 	status, text := http.StatusUnprocessableEntity, "error.statement"
 	if errors.Is(cause, statements.ErrTooLarge) {

@@ -37,7 +37,7 @@ func run(t *testing.T, conn *pgx.Conn, text string) {
 }
 
 // again opens a new connection, so that role and database settings apply. It
-// connects as user if that is not empty.
+// connects as the given user, unless that name is empty.
 func again(t *testing.T, conn *pgx.Conn, user string) *pgx.Conn {
 	t.Helper()
 	config := conn.Config().Copy()
@@ -59,8 +59,8 @@ func thenAnew(text string) func(*testing.T, *pgx.Conn) *pgx.Conn {
 	}
 }
 
-// here returns SQL that runs statement with the current database's name in place of %I. It is for statements such as
-// ALTER DATABASE, which do not accept current_database().
+// here returns SQL that runs the statement with the current database's name in place of %I. It is for statements such
+// as ALTER DATABASE, which do not accept current_database().
 func here(statement string) string {
 	return `DO $do$ BEGIN EXECUTE format($f$` + statement + `$f$, current_database()); END $do$`
 }

@@ -17,8 +17,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// asked checks all providers against a simulator and returns the finding codes by provider. The parameter ahead is how
-// far the simulator's clock is ahead of ours. If change is not nil, it edits our provider settings first.
+// asked checks all providers against a simulator and returns the finding codes by provider. The argument "ahead" is
+// how far the simulator's clock is ahead of ours. If the change function is not nil, it edits our provider settings
+// first.
 func asked(t *testing.T, ahead time.Duration, change func(map[string]string)) map[string][]Code {
 	t.Helper()
 	found := map[string][]Code{}

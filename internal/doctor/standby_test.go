@@ -72,7 +72,7 @@ func TestStandbys(t *testing.T) {
 	synchronous("", "async", "async")
 }
 
-// startStandby starts a streaming standby of server. It returns a connection to the standby's copy of the database
+// startStandby starts a streaming standby of the server. It returns a connection to the standby's copy of the database
 // that primary is connected to.
 func startStandby(t *testing.T, server *pgtest.Instance, primary *pgx.Conn, name string) *pgx.Conn {
 	t.Helper()

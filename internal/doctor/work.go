@@ -118,7 +118,7 @@ func checkBacklog(ctx context.Context, p *target) ([]Finding, error) {
 	return found, nil
 }
 
-// longerThan reports whether a wait in seconds exceeds limit. Nil means that nothing is waiting.
+// longerThan reports whether a wait in seconds exceeds the limit. Nil means that nothing is waiting.
 func longerThan(waited *float64, limit time.Duration) bool {
 	return waited != nil && *waited > limit.Seconds()
 }

@@ -50,8 +50,8 @@ func writingStatements(body string) []string {
 	return found
 }
 
-// parsed returns PostgreSQL's parse tree of a statement. variables declares the statement's variables, in the form of
-// a parameter list.
+// parsed returns PostgreSQL's parse tree of a statement. The argument "variables" declares the statement's variables,
+// in the form of a parameter list.
 func parsed(t *testing.T, conn *pgx.Conn, variables, statement string) string {
 	t.Helper()
 	probe := fmt.Sprintf(`

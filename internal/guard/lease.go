@@ -64,8 +64,9 @@ func (l *Lease) stop() {
 	l.next.Stop()
 }
 
-// End stops extending the lease, and then runs call, which ends the claim. It retries call for up to endWithin until
-// the database responds, even if ctx is cancelled. Repeating call is safe, because it carries the fencing token.
+// End stops extending the lease, and then runs the given call, which ends the claim. It retries the call for up to
+// endWithin until the database responds, even if ctx is cancelled. Repeating the call is safe, because it carries the
+// fencing token.
 //
 // The extensions stop first, because an extension after the key was abandoned would block the client's retry.
 func (l *Lease) End(ctx context.Context, call func(context.Context) error) error {
@@ -78,8 +79,8 @@ func (l *Lease) End(ctx context.Context, call func(context.Context) error) error
 // Ended reports whether End has returned. It stays false if the work or End panicked.
 func (l *Lease) Ended() bool { return l.ended }
 
-// Insist retries call until the database responds, for up to lease or endWithin, whichever is longer. It is for
-// background calls that no client is waiting for.
+// Insist retries a call until the database responds, for up to the length of the lease or endWithin, whichever is
+// longer. It is for background calls that no client is waiting for.
 func Insist(ctx context.Context, lease time.Duration, call func(context.Context) error) error {
 	return postgres.Retry(ctx, max(lease, endWithin), callWithin, call)
 }

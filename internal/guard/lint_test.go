@@ -57,7 +57,7 @@ func withoutText(sql string) string {
 	return code.String()
 }
 
-// upTo searches sql[skip:] for the string end, and returns the position in sql just after it.
+// upTo searches sql[skip:] for the given string, and returns the position in sql just after it.
 func upTo(sql, end string, skip int) int {
 	at := strings.Index(sql[skip:], end)
 	if at < 0 {
@@ -100,7 +100,8 @@ var (
 	insertsKey = regexp.MustCompile(`\(\s*scope, key, [\w,\s]+\)\s*VALUES\s*\(\s*p_scope, p_key, `)
 )
 
-// hotFaults returns the rules of the hot path that a function body breaks. hot names the functions that it may call.
+// hotFaults returns the rules of the hot path that a function body breaks. The argument "hot" names the functions that
+// it may call.
 func hotFaults(body string, hot []string) []string {
 	code := raises.ReplaceAllString(withoutText(body), "RAISE")
 	var faults []string

@@ -171,7 +171,7 @@ var keyCalls = []string{
 	`DELETE FROM guard.idempotency_keys WHERE scope = 's' AND key = 'k'`,
 }
 
-// fill inserts size keys, all in the scope that keyCalls uses.
+// fill inserts the given number of keys, all in the scope that keyCalls uses.
 func fill(t *testing.T, conn *pgx.Conn, size int) {
 	t.Helper()
 	_, err := conn.Exec(t.Context(), `

@@ -12,9 +12,9 @@ import (
 // be about to send the next request.
 const minIdle = time.Second
 
-// EvictIdle closes a server's idle connections whenever the number of open connections reaches limit, until ctx ends.
-// Otherwise idle clients could occupy every slot, and keep out health checks and provider webhooks. Call it before
-// serving.
+// EvictIdle closes a server's idle connections whenever the number of open connections reaches the limit, until ctx
+// ends. Otherwise idle clients could occupy every slot, and keep out health checks and provider webhooks. Call it
+// before serving.
 func EvictIdle(ctx context.Context, server *http.Server, limit int) {
 	if limit <= 0 {
 		return

@@ -24,7 +24,7 @@ type Shutdown struct {
 	Halt func()
 }
 
-// Serve runs server until ctx ends, then shuts it down.
+// Serve runs the server until ctx ends, then shuts it down.
 func Serve(ctx context.Context, listener net.Listener, server *http.Server, stop Shutdown) error {
 	defer reserveHeap()()
 	stopped := make(chan error, 1)

@@ -90,8 +90,8 @@ func explainSyntax(err error) error {
 	return fmt.Errorf("%s (invalid YAML here or just below; use plain spaces, not tabs or non-breaking ones, and put Windows paths in single quotes)", cause)
 }
 
-// entries reads a mapping in file order, with anchors and merge keys resolved. If known is not empty, any other key is
-// an error.
+// entries reads a mapping in file order, with anchors and merge keys resolved. If a list of known keys is given, any
+// other key is an error.
 func (e entry) entries(known ...string) ([]entry, error) {
 	if e.value.Kind != yaml.MappingNode && e.value.Tag != "!!null" {
 		return nil, e.errorf("expected a mapping of the form key: value")

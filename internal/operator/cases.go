@@ -152,7 +152,7 @@ const ExtraQueued = "queued"
 // RefundExtra queues a refund of the extra payment that a case reports. An extra payment is one that its order did not
 // accept, such as a second payment.
 //
-// The parameter returned is c.State.Returned as the operator saw it: how much of the order's accepted payment was
+// The argument "returned" is c.State.Returned as the operator saw it: how much of the order's accepted payment was
 // refunded, being refunded or disputed. If that amount has changed since, nothing is refunded.
 func (d *Desk) RefundExtra(ctx context.Context, c Case, returned int64, actor string) (outcome, refundID string, err error) {
 	err = d.db.QueryRow(ctx, `

@@ -66,7 +66,7 @@ func (d *Desk) Find(ctx context.Context, text string, limit int) ([]Found, []Key
 	return found, keys, err
 }
 
-// search finds orders by a metadata value or by the start of an ID, and returns the newest first. The parameter by is
+// search finds orders by a metadata value or by the start of an ID, and returns the newest first. The argument "by" is
 // "metadata" or "prefix".
 func (d *Desk) search(ctx context.Context, by, text string, limit int) ([]Found, error) {
 	var found []Found

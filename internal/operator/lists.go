@@ -52,7 +52,7 @@ func Day(text string, zone *time.Location) (from, until time.Time, err error) {
 }
 
 // StartOfDay returns the first instant of a date, even if daylight saving time skips midnight on that date. As in
-// time.Date, day may be out of range: 32 January is 1 February.
+// time.Date, the day of the month may be out of range: 32 January is 1 February.
 func StartOfDay(year int, month time.Month, day int, zone *time.Location) time.Time {
 	start := time.Date(year, month, day, 0, 0, 0, 0, zone)
 	if start.Day() != time.Date(year, month, day, 12, 0, 0, 0, time.UTC).Day() {

@@ -33,7 +33,7 @@ type Desk struct {
 	respond  payments.Respond
 }
 
-// New makes a Desk over a pool whose role owns the schemas. respond builds the
+// New makes a Desk over a pool whose role owns the schemas. The respond function builds the
 // stored response of a charge or refund that is resolved manually.
 func New(ctx context.Context, pool *pgxpool.Pool, respond payments.Respond) (*Desk, error) {
 	d := &Desk{pool: pool, db: postgres.SanitizingDB{DB: pool}, respond: respond}

@@ -73,7 +73,7 @@ func (d *Desk) readPurchases(ctx context.Context, keys []PurchaseKey) (map[Purch
 	return found, wrapError("read what was bought", err)
 }
 
-// overlay returns p with the non-empty values of other in place of its own.
+// overlay returns p with the non-empty values of the other Purchase in place of its own.
 func (p Purchase) overlay(other Purchase) Purchase {
 	metadata := map[string]string{}
 	maps.Copy(metadata, p.Metadata)
@@ -84,8 +84,8 @@ func (p Purchase) overlay(other Purchase) Purchase {
 	}
 }
 
-// addPurchases fills in the Purchase of each row of a page. locate returns a row's key and a pointer to the row's
-// Purchase.
+// addPurchases fills in the Purchase of each row of a page. The locate function returns a row's key and a pointer to
+// the row's Purchase.
 func addPurchases[T any](ctx context.Context, d *Desk, rows []T, locate func(*T) (PurchaseKey, *Purchase)) error {
 	keys := make([]PurchaseKey, len(rows))
 	for i := range rows {

@@ -161,7 +161,7 @@ func (d *Desk) ListRecentOrderIDs(ctx context.Context, merchant string) (ids []s
 	return ids, wrapError("read recent order IDs", err)
 }
 
-// OpenRecovery declares that commits after since may be lost.
+// OpenRecovery declares that commits after the given time may be lost.
 func (d *Desk) OpenRecovery(ctx context.Context, since time.Time) error {
 	var done bool
 	return wrapError("open a recovery window", d.db.QueryRow(ctx, `SELECT true FROM payments.open_recovery(p_since => $1)`, since).Scan(&done))

@@ -124,8 +124,8 @@ func (s *Sender) drain(ctx context.Context, merchant string, due signal, running
 	}
 }
 
-// deliver sends an event and records the result. It sends exactly one value to released, to free its worker: when it
-// is done, or after slowAfter if the endpoint has not responded by then.
+// deliver sends an event and records the result. It sends exactly one value on the given channel, to free its worker:
+// when it is done, or after slowAfter if the endpoint has not responded by then.
 func (s *Sender) deliver(ctx context.Context, receiver Receiver, row eventRow, released chan<- bool) {
 	slow := time.AfterFunc(slowAfter, func() { released <- false })
 	result := s.send(ctx, receiver, row)

@@ -108,7 +108,7 @@ func (p Policy) Clamp() Policy {
 
 var validPrefix = regexp.MustCompile(`^[A-Za-z0-9]{0,10}$`)
 
-// IsValidPrefix reports whether every provider accepts references that begin with prefix.
+// IsValidPrefix reports whether every provider accepts references that begin with this prefix.
 func IsValidPrefix(prefix string) bool { return validPrefix.MatchString(prefix) }
 
 // StoredPolicy is the policy as read from the database.
@@ -149,7 +149,7 @@ func RecordPolicy(ctx context.Context, db guard.DB, policy Policy) error {
 }
 
 // NewForCommand creates a Service for a CLI command. The Service uses the policy that the servers stored, and leaves
-// recovery from lost commits to the servers. adjustments change that policy for this command only, for example to
+// recovery from lost commits to the servers. The adjustments change that policy for this command only, for example to
 // apply its flags.
 func NewForCommand(ctx context.Context, pool *pgxpool.Pool, providers []psp.Provider, log *slog.Logger, adjustments ...func(*Policy)) (*Service, error) {
 	stored, err := ReadPolicy(ctx, pool)

@@ -92,7 +92,7 @@ const begin = `WITH o AS (
 	VALUES ($1, 'm', 1000, 'CNY', 'pending', now(), now()) RETURNING order_id
 ) INSERT INTO payments.order_items (merchant, order_id, sku, quantity) SELECT 'm', order_id, $2, 1 FROM o`
 
-// permutations calls do with every distinct ordering of the names.
+// permutations calls the given function with every distinct ordering of the names.
 func permutations(names []string, do func([]string)) {
 	var rest func(order []string, left map[string]int)
 	rest = func(order []string, left map[string]int) {

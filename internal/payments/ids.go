@@ -27,9 +27,9 @@ func DeriveDigits(parts ...string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// DeriveReference returns an order's reference with the given ordinal: stem plus six characters. Those characters
-// depend only on ordinal and on OwnerDigits, which are the same for all charges of an order. So recovery can compute
-// an order's references even if its rows are lost. The result must equal that of the SQL function
+// DeriveReference returns an order's reference with the given ordinal: the stem plus six characters. Those characters
+// depend only on the ordinal and on OwnerDigits, which are the same for all charges of an order. So recovery can
+// compute an order's references even if its rows are lost. The result must equal that of the SQL function
 // payments.derive_reference.
 func DeriveReference(stem, chargeID string, ordinal int) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%d", OwnerDigits(chargeID), ordinal))

@@ -49,7 +49,7 @@ func (s *Service) applyListedRefunds(ctx context.Context, request RefundRequest,
 	return s.applyRefunds(ctx, charge, refunds, listed)
 }
 
-// applyRefunds records the given refunds. If all were recorded, it returns the parameter listed unchanged. Otherwise
+// applyRefunds records the given refunds. If all were recorded, it returns the argument "listed" unchanged. Otherwise
 // it returns "".
 func (s *Service) applyRefunds(ctx context.Context, charge Movement, refunds []psp.Notification, listed string) (string, error) {
 	effect, err := s.ApplyNotification(ctx, charge.Account, charge.Provider, psp.Notification{Event: psp.EventOther, More: refunds})

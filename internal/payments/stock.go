@@ -61,7 +61,7 @@ func (s *Service) ChangeStock(ctx context.Context, c StockChange) (Result, error
 	return resultOf(columns.Result()), nil
 }
 
-// ListStock lists an owner's stock, sorted bytewise by SKU. The parameter from is the first SKU to include.
+// ListStock lists an owner's stock, sorted bytewise by SKU. The argument "from" is the first SKU to include.
 func (s *Service) ListStock(ctx context.Context, owner, from string, limit int) ([]Stock, error) {
 	var found []Stock
 	err := s.db.QueryRow(ctx, `SELECT payments.list_stock(p_owner => $1::text, p_from => $2::text, p_limit => $3::int)`, owner, from, limit).Scan(&found)

@@ -33,7 +33,7 @@ var neverStored = []string{
 	"Upgrade", "Idempotency-Replayed", "X-Request-Id",
 }
 
-// capture reads a body up to limit bytes, and reports whether that was all of it.
+// capture reads a body up to a limit in bytes, and reports whether that was all of it.
 func capture(body io.Reader, expected, limit int64) (read []byte, whole bool, err error) {
 	if expected > limit {
 		return nil, false, nil

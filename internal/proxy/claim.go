@@ -27,8 +27,8 @@ func (p *Proxy) claim(ctx context.Context, attempt *guard.Attempt) (guard.Result
 	return result, err
 }
 
-// retryInBackground runs call in the background if err is a retryable database error. It repeats the call until it
-// succeeds, for at most the length of a lease. The client does not wait for it.
+// retryInBackground runs the given call in the background if err is a retryable database error. It repeats the call
+// until it succeeds, for at most the length of a lease. The client does not wait for it.
 func (p *Proxy) retryInBackground(ctx context.Context, err error, attempt *guard.Attempt, call func(context.Context) error) {
 	if !postgres.IsRetryable(err) {
 		return

@@ -127,7 +127,7 @@ func unpacked(header http.Header, response guard.Response) io.Reader {
 }
 
 // decodeRequestBody decompresses a request body for its fingerprint, because a retry may compress it to different bytes.
-// It returns the body unchanged if decoding fails or exceeds limit.
+// It returns the body unchanged if decoding fails or exceeds the limit.
 func decodeRequestBody(header http.Header, body []byte, limit int64) []byte {
 	codings := strings.Join(header.Values("Content-Encoding"), ",")
 	if codings == "" {

@@ -189,7 +189,8 @@ func (x *exchange) handleError(w http.ResponseWriter, _ *http.Request, err error
 	x.unknown(late)(w)
 }
 
-// unknown returns a function that writes the outcome_unknown response. late means that the cause was a timeout.
+// unknown returns a function that writes the outcome_unknown response. The flag "late" means that the cause was a
+// timeout.
 func (x *exchange) unknown(late bool) func(w http.ResponseWriter) {
 	kind := outcomeUnknownBroke
 	if late {

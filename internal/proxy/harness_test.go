@@ -239,8 +239,8 @@ func readAll(response *http.Response) answer {
 	}
 }
 
-// rawRequest writes text to the proxy unchanged, and reads the responses. With
-// done, it then stops sending.
+// rawRequest writes text to the proxy unchanged, and reads the responses. If the flag "done" is set, it then stops
+// sending.
 func (s *setup) rawRequest(ctx context.Context, text, method string, done bool) (answer, error) {
 	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", s.address)
 	if err != nil {

@@ -324,7 +324,7 @@ func (l *logBook) Write(line []byte) (int, error) {
 	return l.text.Write(line)
 }
 
-// lines waits until count lines with this message have been logged, and returns them.
+// lines waits until the given number of lines with this message have been logged, and returns them.
 func (l *logBook) lines(t *testing.T, message string, count int) []map[string]any {
 	t.Helper()
 	var found []map[string]any

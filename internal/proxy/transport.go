@@ -131,7 +131,7 @@ func (s *sentWatch) watch(ctx context.Context) context.Context {
 
 // isUnsent reports whether it is certain that no byte of the request was written.
 //
-// Pass true for ended if the transport returned an error by itself, which means that it has stopped writing. Pass
+// Pass true for "ended" if the transport returned an error by itself, which means that it has stopped writing. Pass
 // false if the request was cancelled. The transport may still be writing a cancelled request, so that request counts
 // as sent if it ever got a connection.
 func (s *sentWatch) isUnsent(ended bool) bool {

@@ -26,8 +26,9 @@ func countWaiters(maxRequests int) int {
 	return min(maxWaiters, maxRequests/2)
 }
 
-// claimOrWait claims the key. If another request holds the key, it keeps trying until the duration wait has passed.
-// It holds no database connection between two tries.
+// claimOrWait claims the key. If another request holds the key, it keeps trying for up to the given time. It holds no
+// database connection between two tries. If too many requests are already waiting, it returns the conflict without
+// waiting.
 func (p *Proxy) claimOrWait(r *http.Request, wait time.Duration, claim func() (guard.Result, error)) (guard.Result, error) {
 	result, err := claim()
 	if wait == 0 || result.Outcome != guard.Conflict {

@@ -19,7 +19,7 @@ routes:
   - {path: /open, guard: "off"}
 `
 
-// post sends a request in the background, with name as its idempotency key.
+// post sends a request in the background, with the given name as its idempotency key.
 func (s *setup) post(ctx context.Context, name, path string) <-chan answer {
 	result := make(chan answer, 1)
 	go func() {
@@ -32,8 +32,8 @@ func (s *setup) post(ctx context.Context, name, path string) <-chan answer {
 	return result
 }
 
-// hold sends the first request with the key name, and returns once the upstream has received it. The upstream holds
-// that request until the test calls letGo, and then responds with status.
+// hold sends the first request with the given name as its key, and returns once the upstream has received it. The
+// upstream holds that request until the test calls letGo, and then responds with the given status.
 func (s *setup) hold(name, path string, status int) <-chan answer {
 	s.upstream.plan(name, []reaction{{raw: http11(status, "", "first"), hold: true}, {raw: http11(201, "", "second")}})
 	first := s.post(s.t.Context(), name, path)
@@ -41,7 +41,7 @@ func (s *setup) hold(name, path string, status int) <-chan answer {
 	return first
 }
 
-// awaitWaiters sends a duplicate count times, and returns when all of them wait.
+// awaitWaiters sends the given number of duplicates, and returns when all of them wait.
 func (s *setup) awaitWaiters(ctx context.Context, name string, count int) (results []<-chan answer) {
 	for i := range count {
 		results = append(results, s.post(ctx, name, "/pay"))

@@ -116,7 +116,7 @@ func (s *Simulator) offerTo(buyer Buyer, t *trade) {
 	}
 }
 
-// after schedules the function do to run with mu held once the delay d has passed. It does not run if the simulator
+// after schedules a function to run with mu held once the delay d has passed. It does not run if the simulator
 // has been closed by then. The caller holds mu.
 func (s *Simulator) after(d time.Duration, do func()) {
 	if s.stopped.Err() != nil {

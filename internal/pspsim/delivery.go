@@ -15,7 +15,8 @@ type undeliveredCode struct {
 	code []byte
 }
 
-// offerOnDelivery offers a trade to its buyer once a response that contains code reaches the shop. The caller holds mu.
+// offerOnDelivery offers a trade to its buyer once a response that contains the given text reaches the shop. That text
+// is what the buyer needs in order to pay, such as a link or a client secret. The caller holds mu.
 func (s *Simulator) offerOnDelivery(t *trade, code string) {
 	switch buyer := s.buyerOf(t); buyer {
 	case BuyerEager, BuyerWaits, BuyerDriven:
@@ -46,8 +47,8 @@ func (s *Simulator) isReplaced(t *trade) bool {
 	})
 }
 
-// writeResponse sends a response, or drops the connection if cut is set. If the client is still connected, the QR
-// codes and links in the response count as delivered, and their buyers can pay.
+// writeResponse sends a response, or drops the connection if the flag "cut" is set. If the client is still connected,
+// the QR codes and links in the response count as delivered, and their buyers can pay.
 func (s *Simulator) writeResponse(w http.ResponseWriter, r *http.Request, response answer, cut bool) {
 	if cut {
 		cutConnection(w)

@@ -277,8 +277,8 @@ func (s *Simulator) recordDecline(c call) {
 	}
 }
 
-// readStale runs a query as a lagging replica would, hiding the trades, payments and refunds that are younger
-// than lag. The caller holds mu.
+// readStale runs a query as a lagging replica would, hiding the trades, payments and refunds that are younger than the
+// given lag. The caller holds mu.
 func (s *Simulator) readStale(c call, lag time.Duration) answer {
 	since := clock.Now().Add(-lag)
 	index, saved := maps.Clone(s.byNumber), map[*trade]trade{}

@@ -6,7 +6,7 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// SetListLag hides the entries that are younger than lag from a provider's list of account
+// SetListLag hides the entries that are younger than the given lag from a provider's list of account
 // activity: Stripe's events, or Alipay's account log. WeChat Pay and 2C2P have no such list.
 // Queries, webhooks and Stripe's lists of objects stay current. Zero ends the lag.
 func (s *Simulator) SetListLag(provider string, lag time.Duration) {

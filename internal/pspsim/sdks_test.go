@@ -18,7 +18,7 @@ import (
 
 // drives runs a Node.js program that checks the simulator with the third-party
 // libraries in its folder's package-lock.json. The program prints a line for each
-// check that passed, and things is the expected number of lines.
+// check that passed, and the argument "things" is the expected number of lines.
 func drives(t *testing.T, folder, program string, things int, environment ...string) {
 	t.Helper()
 	printed, err := exec.CommandContext(t.Context(), "../../scripts/npm-packages.sh", folder, "path").Output()

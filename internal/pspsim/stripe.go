@@ -247,8 +247,8 @@ func (a *stripeAPI) serve(endpoint stripeEndpoint) http.HandlerFunc {
 // once executes a request, or replays the response that is stored for its idempotency key. Only POST requests use the
 // key.
 //
-// An injected fault may cut the connection before the request is applied. The key then stays in progress until execute
-// has applied the request and passed the response to store.
+// An injected fault may cut the connection before the request is applied. The key then stays in progress until the
+// execute function has applied the request and passed the response to store.
 func (a *stripeAPI) once(r *http.Request, id string, execute func(store func(answer)) (answer, bool)) (answer, bool) {
 	key := r.Header.Get("Idempotency-Key")
 	if key == "" || r.Method != http.MethodPost {

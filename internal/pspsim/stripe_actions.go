@@ -69,7 +69,7 @@ func (a *stripeAPI) declineBuyer(i *stripeIntent) bool {
 	return true
 }
 
-// declineAuthenticated has the issuer decline a card that passed 3-D Secure.
+// declineAuthenticated makes the issuer decline a card that passed 3-D Secure.
 func (a *stripeAPI) declineAuthenticated(i *stripeIntent) bool {
 	if i.intentStatus() != stripeNeedsAction || !i.submittedAt.IsZero() {
 		return false

@@ -101,8 +101,8 @@ func (f *fixture) maintain(text string) maintenanceAnswer {
 	return f.unsealed(answer)
 }
 
-// action sends a maintenance request with the same elements as the sample in 2C2P's documentation. The parameter
-// more is XML to append to them.
+// action sends a maintenance request with the same elements as the sample in 2C2P's documentation. The argument "more"
+// is XML to append to them.
 func (f *fixture) action(kind, invoiceNo, amount, more string) maintenanceAnswer {
 	f.t.Helper()
 	return f.maintain("<PaymentProcessRequest><version>4.3</version><merchantID>" + f.keys.TwoCTwoPMerchantID + "</merchantID>" +

@@ -60,7 +60,7 @@ type fundsRow struct {
 }
 
 // readFunds reads the remaining terms of each account's balance check: the amounts in transit, the discrepancies and
-// the previous closing balance. It lists at most limit Transits for each account.
+// the previous closing balance. The limit caps the number of Transits that it lists for each account.
 func (r *Report) readFunds(ctx context.Context, b *Books, limit int) error {
 	return forEach(ctx, b, func(row fundsRow) error { return r.account(row.Provider, row.Account).addFundsFact(row, limit) }, `
 SELECT fact, provider, account, currency, kind, number, trade_no, refund_no, day, amount

@@ -39,7 +39,7 @@ type Books struct {
 // wait for another import of a million lines.
 const writeTimeout = 30 * time.Minute
 
-// write runs do in a transaction that holds the import lock, so that one change to the
+// write runs the given function in a transaction that holds the import lock, so that one change to the
 // statements runs at a time.
 func (b *Books) write(ctx context.Context, do func(context.Context, pgx.Tx) error) error {
 	return pgx.BeginFunc(ctx, b.DB, func(tx pgx.Tx) error {
@@ -60,7 +60,7 @@ SELECT pg_catalog.set_config(s.name, '0', true)
 	})
 }
 
-// readSnapshot calls read with Books whose queries all see the same database snapshot.
+// readSnapshot calls the given function with Books whose queries all see the same database snapshot.
 func (b *Books) readSnapshot(ctx context.Context, read func(*Books) error) error {
 	return pgx.BeginFunc(ctx, b.DB, func(tx pgx.Tx) error {
 		// Turn off the idle timeout, because a client that downloads an export slowly keeps the transaction

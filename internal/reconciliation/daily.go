@@ -57,8 +57,8 @@ func (b *Books) Fetch(ctx context.Context, all []psp.Provider, day time.Time) ([
 	return FetchAll(ctx, []*Books{&account}, day)
 }
 
-// FetchAll downloads and imports the statements of one day. If day is zero, it fetches all statements that are due.
-// All accounts must use the same database.
+// FetchAll downloads and imports the statements of one day. If the day argument is zero, it fetches all statements
+// that are due. All accounts must use the same database.
 func FetchAll(ctx context.Context, accounts []*Books, day time.Time) ([]Fetched, error) {
 	var sources []source
 	for _, b := range accounts {

@@ -110,7 +110,7 @@ type importRecord struct {
 
 var finishImport = postgres.Named[importRecord]("SELECT payments.statement_finish(...)")
 
-// Import is ImportFile for a file that covers day, which may be zero.
+// Import is ImportFile for a file that covers one day. The day argument may be the zero time.
 func (b *Books) Import(ctx context.Context, content io.ReaderAt, size int64, day time.Time) (Imported, error) {
 	return b.ImportFile(ctx, File{Content: content, Size: size, Period: statements.OneDay(day)})
 }

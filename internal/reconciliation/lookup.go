@@ -114,7 +114,7 @@ func appendNeighbors(days map[time.Time]bool) []time.Time {
 	return append(own, slices.SortedFunc(maps.Keys(beside), time.Time.Compare)...)
 }
 
-// readDownload downloads the provider's payments report for one day, and calls each for every entry.
+// readDownload downloads the provider's payments report for one day, and calls the given function for every entry.
 func readDownload(ctx context.Context, adapter psp.Statements, day time.Time, each func(statements.Entry) error) error {
 	var download held
 	if err := adapter.Statement(ctx, adapter.StatementReports()[0], day, &download); errors.Is(err, psp.ErrStatementEmpty) {

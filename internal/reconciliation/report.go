@@ -90,7 +90,7 @@ var readStatus = postgres.Named[scope]("SELECT fact, provider, account, currency
 // AllDifferences is the limit to pass to Books.Report to get every difference.
 const AllDifferences = math.MaxInt
 
-// Report reads a period from one snapshot. It lists at most limit differences.
+// Report reads a period from one snapshot. The limit caps the number of differences that it lists.
 func (b *Books) Report(ctx context.Context, period statements.Period, limit int) (Report, error) {
 	report := Report{Period: period}
 	err := b.readSnapshot(ctx, func(b *Books) error { return report.read(ctx, b, limit) })

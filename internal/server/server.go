@@ -111,8 +111,8 @@ func (s *Server) SetMerchants(set merchants.Set) {
 // Books returns the statement reconciliation of each provider account.
 func (s *Server) Books() []*reconciliation.Books { return *s.books.Load() }
 
-// OpenBooks creates a reconciliation.Books for each merchant in set, sorted by name. The entry with the empty name
-// stands for all merchants that are not in the merchants file. Their merchant references start with prefix.
+// OpenBooks creates a reconciliation.Books for each merchant in the set, sorted by name. The entry with the empty name
+// stands for all merchants that are not in the merchants file. Their merchant references start with the given prefix.
 func OpenBooks(pool *pgxpool.Pool, set merchants.Set, prefix string, fees reconciliation.Terms) []*reconciliation.Books {
 	var all []*reconciliation.Books
 	for _, name := range slices.Sorted(maps.Keys(set)) {
@@ -133,8 +133,8 @@ func (s *Server) NewConsole(ctx context.Context, pool *pgxpool.Pool, access cons
 	})
 }
 
-// Run does the background work until ctx ends. It sends merchant webhooks only if deliver is true, so pass true if
-// any merchant may have a webhook endpoint.
+// Run does the background work until ctx ends. It sends merchant webhooks only if the deliver argument is true, so
+// pass true if any merchant may have a webhook endpoint.
 func (s *Server) Run(ctx context.Context, deliver bool) {
 	var running sync.WaitGroup
 	defer running.Wait()

@@ -59,7 +59,7 @@ func (p Period) IsDay() bool { return p.First.Equal(p.Last) }
 // IsMonth reports whether it is a calendar month.
 func (p Period) IsMonth() bool { return p.First.Day() == 1 && p.Last.Equal(MonthOf(p.First).Last) }
 
-// Contains reports whether day is in it.
+// Contains reports whether the period includes the given day.
 func (p Period) Contains(day time.Time) bool { return !day.Before(p.First) && !day.After(p.Last) }
 
 // Days lists its days.

@@ -86,7 +86,8 @@ func (r *records) next() (int, []string, error) {
 	return begins, cells, nil
 }
 
-// peek returns an unread line without consuming it. at is 0 for the next line, 1 for the one after it, and so on.
+// peek returns an unread line without consuming it. The argument is 0 for the next line, 1 for the one after it, and
+// so on.
 func (r *records) peek(at int) (string, bool) {
 	for len(r.ahead) <= at {
 		if !r.lines.Scan() {

@@ -88,7 +88,7 @@ func (r Reader) Read(content io.ReaderAt, size int64, each func(Entry) error) (S
 	return file.Read(each)
 }
 
-// Read calls each for every entry, in the file's order. After an error, which names the
+// Read calls the given function for every entry, in the file's order. After an error, which names the
 // line and the cause, the entries delivered so far must be discarded.
 func (f *File) Read(each func(Entry) error) (Statement, error) {
 	statement := Statement{Format: f.Format, Verified: true}

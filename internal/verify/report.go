@@ -115,7 +115,7 @@ func failedWith(summary string, err error) Step {
 	return failed(summary, problem)
 }
 
-// describeResult turns an unexpected response from the provider into a Problem, with do as its advice.
+// describeResult turns an unexpected response from the provider into a Problem, with the given advice.
 func describeResult(result psp.Result, do string) Problem {
 	detail := "the outcome is " + result.Verdict.String() + " " + result.Message
 	if result.Err != nil {

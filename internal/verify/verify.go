@@ -268,8 +268,8 @@ func (r *run) explainTroubles(function psp.Function) (problems []Problem) {
 	return problems
 }
 
-// poll calls check until it reports done or returns an error. It always calls check at least once. After the timeout,
-// it returns false and no error.
+// poll repeats a check until it reports done or returns an error. It always runs the check at least once. After the
+// timeout, it returns false and no error.
 func poll(ctx context.Context, interval, timeout time.Duration, check func() (done bool, err error)) (bool, error) {
 	for deadline := time.Now().Add(timeout); ; {
 		if done, err := check(); done || err != nil || time.Now().After(deadline) {

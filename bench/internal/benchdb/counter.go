@@ -74,7 +74,7 @@ func (c *Counter) start(ctx context.Context, model *Server) error {
 	})
 }
 
-// Count returns how many instructions a connection's backend runs during work, outside the kernel.
+// Count returns how many instructions a connection's backend runs outside the kernel while the given function runs.
 func (c *Counter) Count(ctx context.Context, conn *pgx.Conn, work func() error) (int64, error) {
 	if _, err := c.takeCount(ctx, conn); err != nil {
 		return 0, err

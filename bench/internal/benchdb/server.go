@@ -153,7 +153,7 @@ func durable(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// With runs do on a connection of the superuser.
+// With runs the given function on a connection of the superuser.
 func (l *Server) With(ctx context.Context, database string, do func(*pgx.Conn) error) error {
 	conn, err := pgx.Connect(ctx, l.urlOf(database, nil))
 	if err != nil {
@@ -221,7 +221,7 @@ func (l *Server) Database(ctx context.Context, name string) (*DB, error) {
 	})
 }
 
-// With runs do on a connection of the superuser.
+// With runs the given function on a connection of the superuser.
 func (d *DB) With(ctx context.Context, do func(*pgx.Conn) error) error {
 	return d.server.With(ctx, d.Name, do)
 }

@@ -38,7 +38,7 @@ type Call func(ctx context.Context, client int, number int64) error
 type Op struct {
 	Name string
 	Call Call
-	// Remote, if set, is used instead of Call. It has another process make all the calls of a Plan.
+	// Remote, if set, is used instead of Call. It asks another process to make all the calls of a Plan.
 	Remote func(Plan) (Sample, error)
 	// calls counts the operation's calls. It is not reset between measurements.
 	calls atomic.Int64
@@ -127,7 +127,7 @@ func Run(ctx context.Context, plan Plan, op *Op) (Sample, error) {
 	return sample, nil
 }
 
-// Warm has each client make a number of unmeasured calls.
+// Warm makes each client run a number of unmeasured calls.
 func (o *Op) Warm(ctx context.Context, clients, callsEach int) error {
 	var warming errgroup.Group
 	for client := range clients {

@@ -10,8 +10,9 @@
 const { commitCall } = require('./connection')
 const { renameSchema } = require('./sql')
 
-// The same scope and key may exist in two databases: this process claimed it in A, and somebody else in B. A reset of B must not delete
-// that row. So match the fencing token too, which differs because it is the time of the claim.
+// Suppose that this process claimed a key in database A, and somebody else claimed the same scope and key in database B. When reset() runs
+// on B, it must keep the other party's row. So the DELETE also matches the fencing token. A token is the time of its claim, so the two rows
+// have different tokens.
 const DELETE = `WITH deleted AS (
   DELETE FROM guard.idempotency_keys AS k USING unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) WITH ORDINALITY AS own (scope, key, first, last, place)
   WHERE k.scope = own.scope AND k.key = own.key AND k.fence BETWEEN own.first AND own.last RETURNING own.place::int)

@@ -248,7 +248,7 @@ func (s *shop) failCharge(t *testing.T, fault string) {
 	s.control(t, "/faults", `{"provider":"alipay","op":"charge","fault":%q}`, fault)
 }
 
-// notify has the simulator send the same webhook several times in parallel, and expects the same response to each.
+// notify makes the simulator send the same webhook several times in parallel, and expects the same response to each.
 func (s *shop) notify(t *testing.T, provider, order, event string, times, status int, body string) {
 	t.Helper()
 	type acknowledgement struct {

@@ -73,8 +73,8 @@ type BatchStats struct {
 	Queued, SizeLimit int
 }
 
-// NewBatcher creates a Batcher for batches of up to size calls. A size of 0 means DefaultBatchSize. A size of 1 turns
-// batching off, but calls still queue by priority.
+// NewBatcher creates a Batcher whose batches hold at most the given number of calls. A size of 0 means
+// DefaultBatchSize. A size of 1 turns batching off, but calls still queue by priority.
 func NewBatcher(pool *pgxpool.Pool, size int) *Batcher {
 	size = cmp.Or(size, DefaultBatchSize)
 	connections := int(pool.Stat().MaxConns())
@@ -103,7 +103,7 @@ type Queue struct {
 	subject  string
 }
 
-// Queue returns a Queue whose calls fail with ErrBusy if they are not sent within wait.
+// Queue returns a Queue whose calls fail with ErrBusy if they are not sent within the given time.
 func (b *Batcher) Queue(priority Priority, wait time.Duration) Queue {
 	return Queue{batcher: b, priority: priority, wait: wait}
 }

@@ -31,7 +31,7 @@ type Bounded struct {
 	wait time.Duration
 }
 
-// NewBounded creates a Bounded. wait must be above 0.
+// NewBounded creates a Bounded. The wait argument must be above 0.
 func NewBounded(pool *pgxpool.Pool, wait time.Duration) *Bounded {
 	return &Bounded{pool: pool, wait: wait}
 }

@@ -236,8 +236,8 @@ func (b *Batcher) closeLane(closed *lane, err error) {
 	b.dispatch(now)
 }
 
-// markBlocked makes later calls for subject run alone, until one of them succeeds or newer subjects push this one out
-// of b.blocked.
+// markBlocked makes later calls for this subject run alone, until one of them succeeds or newer subjects push this one
+// out of b.blocked.
 func (b *Batcher) markBlocked(subject string) {
 	if !slices.Contains(b.blocked[:], subject) {
 		copy(b.blocked[1:], b.blocked[:])

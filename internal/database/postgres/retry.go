@@ -9,8 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// Retry repeats call after a retryable error. "within" limits the total time, and "each" limits a single call. The call
-// must be idempotent, because an earlier try may have taken effect.
+// Retry repeats a call after a retryable error. The argument "within" limits the total time, and "each" limits a
+// single call. The call must be idempotent, because an earlier try may have taken effect.
 func Retry(ctx context.Context, within, each time.Duration, call func(context.Context) error) error {
 	until := clock.Now().Add(within)
 	err := bounded(ctx, min(within, each), call)

@@ -14,9 +14,9 @@ import (
 // warmUpCalls is six because PostgreSQL caches a statement's plan only after five executions (plan_cache_mode = auto).
 const warmUpCalls = 6
 
-// WarmUp returns a hook that runs call several times on each new connection, and then rolls back. PostgreSQL compiles
-// a function and plans its statements separately in each session. Without a warm-up, a session's first call therefore
-// takes ten times as long.
+// WarmUp returns a hook that runs the given call several times on each new connection, and then rolls back. PostgreSQL
+// compiles a function and plans its statements separately in each session. Without a warm-up, a session's first call
+// therefore takes ten times as long.
 //
 // Set the hook as AfterConnect in the configuration for OpenConfig. The hook ignores a temporary error, such as the
 // one from a read-only standby, and the first real call reports it. A permanent error fails the connection.

@@ -272,8 +272,8 @@ func (r *Recovery) lookUpElsewhere(ctx context.Context, list eventList, mark psp
 	return err
 }
 
-// ListEvents reads a provider account's events from listMargin before since, and passes each to found without applying
-// it. It does nothing if the provider has no event list.
+// ListEvents reads a provider account's events starting listMargin before the given time, and passes each to the
+// callback without applying it. It does nothing if the provider has no event list.
 func (r *Recovery) ListEvents(ctx context.Context, account, provider string, since time.Time, found func(psp.Notification) error) error {
 	list, ok := r.findEventList(account, provider)
 	if !ok {

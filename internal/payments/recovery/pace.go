@@ -43,8 +43,8 @@ func (p *pacer) isHanging() bool {
 	return hungAt != nil && time.Since(*hungAt) < hangsFor
 }
 
-// observe records whether the provider hangs, given the result of a call that started at began. The provider counts as
-// hanging if the call timed out after waiting more than half of payments.LookupTime. Any response ends that.
+// observe records whether the provider hangs, given the result of a call and the time at which it began. The provider
+// counts as hanging if the call timed out after waiting more than half of payments.LookupTime. Any response ends that.
 func (p *pacer) observe(ctx context.Context, began time.Time, responded bool) {
 	if responded {
 		p.hungAt.Store(nil)

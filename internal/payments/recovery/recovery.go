@@ -61,8 +61,8 @@ func New(service *payments.Service, log *slog.Logger) *Recovery {
 	return &Recovery{id: rand.Text(), service: service, layout: citus.NewLayout(service.Database(), log), log: log}
 }
 
-// WithWitness makes r run the regular check-ins for witness. It must be the same Witness as in the Config of r's
-// service.
+// WithWitness makes r run the regular check-ins for the given Witness. It must be the same Witness as in the Config of
+// r's service.
 func (r *Recovery) WithWitness(witness *Witness) *Recovery {
 	r.witness = witness
 	return r

@@ -227,8 +227,8 @@ func (o *orderSearch) queryStatus(ctx context.Context, m payments.Movement) (psp
 }
 
 // query asks the provider about the reference of m, and adds any payment that it finds to o.Payments. It returns
-// InDoubt if the provider gave no result. derived means that the reference comes from payments.DeriveReference, so a
-// payment under it is ours.
+// InDoubt if the provider gave no result. The flag "derived" means that the reference comes from
+// payments.DeriveReference, so a payment under it is ours.
 func (o *orderSearch) query(ctx context.Context, m payments.Movement, derived bool) psp.Verdict {
 	found, responded := o.queryStatus(ctx, m)
 	if !responded {

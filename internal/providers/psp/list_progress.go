@@ -77,7 +77,7 @@ func RetryListCall(ctx context.Context, call func() error) error {
 }
 
 // ReadListEntry runs the look-ups for one list entry with the retries of RetryListCall, and caches the result under
-// key. A result without an event is not cached, because the provider may not have known the entry yet.
+// the given key. A result without an event is not cached, because the provider may not have known the entry yet.
 func ReadListEntry(ctx context.Context, key string, read func() (Notification, error)) (n Notification, err error) {
 	progress := progressOf(ctx)
 	progress.mu.Lock()

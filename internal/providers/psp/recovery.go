@@ -8,9 +8,9 @@ import (
 // EventLister is a Provider that can list what happened on its account, for recovery after
 // the database lost commits.
 type EventLister interface {
-	// ListEvents calls apply for each payment, refund and dispute since a time, oldest first, and stops at the first
-	// error. Each event has the same form as its webhook, and normally the same Key. An implementation must make its
-	// provider calls through RetryListCall or ReadListEntry.
+	// ListEvents calls the apply function for each payment, refund and dispute since a time, oldest first, and stops
+	// at the first error. Each event has the same form as its webhook, and normally the same Key. An implementation
+	// must make its provider calls through RetryListCall or ReadListEntry.
 	ListEvents(ctx context.Context, since time.Time, apply func(Notification) error) error
 	// ListLag is how long an event may take to appear in the list.
 	ListLag() time.Duration

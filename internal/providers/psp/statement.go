@@ -16,8 +16,8 @@ type Statements interface {
 	// StatementReports names the files that the provider has for a day. The first
 	// one lists the payments.
 	StatementReports() []string
-	// Statement writes the provider's file for a day. Only the date of day matters, not its time. After an error, the
-	// output must be discarded.
+	// Statement writes the provider's file for a day. The time of day in the day argument is ignored. After an error,
+	// the output must be discarded.
 	Statement(ctx context.Context, report string, day time.Time, into io.Writer) error
 }
 

@@ -25,7 +25,7 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	return p.cancelIntent(ctx, current)
 }
 
-// cancelIntent cancels an unpaid intent. The argument before is the intent's state, which the
+// cancelIntent cancels an unpaid intent. The argument "before" is the intent's state, which the
 // caller has just read. A cancelled intent can never be paid, not even by a confirm that is
 // still in flight.
 func (p *Provider) cancelIntent(ctx context.Context, before psp.Result) psp.Result {

@@ -29,8 +29,8 @@ func waitForRateLimit(ctx context.Context) error {
 	return nil
 }
 
-// readOnce calls read once for each key while a list is being read, and caches the result for later
-// entries. It does not cache an error. If no list is being read, it simply calls read.
+// readOnce calls the given function once for each key while a list is being read, and caches the result for later
+// entries. It does not cache an error. If no list is being read, it simply calls the function.
 func readOnce[T any](ctx context.Context, key string, read func() (T, error)) (T, error) {
 	r, ok := ctx.Value(readingKey{}).(*reading)
 	if !ok {

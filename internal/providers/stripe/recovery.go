@@ -125,8 +125,8 @@ func applyOldestFirst[T any](
 	return nil
 }
 
-// readPages calls read for each non-empty page of a list, newest first. read must return the ID of the page's last
-// item.
+// readPages calls the given function for each non-empty page of a list, newest first. The function must return the ID
+// of the page's last item.
 func readPages[T any](ctx context.Context, list func(context.Context, sdk.ListParams) *sdk.V1List[T], read func([]T) (string, error)) error {
 	for next, more := (sdk.ListParams{Limit: sdk.Int64(pageSize)}), true; more; {
 		var page *sdk.V1List[T]

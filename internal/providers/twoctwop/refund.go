@@ -75,7 +75,7 @@ func (p *Provider) checkRefundCurrency(ctx context.Context, request psp.RefundRe
 	return nil
 }
 
-// actionOf builds a payment maintenance request. The parameter over is its amount: the refund's amount for a refund,
+// actionOf builds a payment maintenance request. The argument "over" is its amount: the refund's amount for a refund,
 // and the payment's amount for any other request (payment-maintenance-refund-status-inquiry).
 func actionOf(kind string, request psp.RefundRequest, over money.Money) (action, error) {
 	amount, err := actionAmount(over)

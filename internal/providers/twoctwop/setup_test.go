@@ -52,7 +52,7 @@ func setup(t *testing.T, change func(*twoctwop.Config, *pspsim.Options)) (*twoct
 	return provider, simulator, server
 }
 
-// speaking creates an adapter for a fake 2C2P. answer returns the response body for the
+// speaking creates an adapter for a fake 2C2P. The given function returns the response body for the
 // requested path.
 func speaking(t *testing.T, answer func(path string) string) *twoctwop.Provider {
 	t.Helper()

@@ -18,7 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// dropPackets has the kernel discard everything that arrives for one socket, as a firewall would.
+// dropPackets makes the kernel discard everything that arrives for one socket, as a firewall would.
 func dropPackets(t *testing.T, socket any) {
 	t.Helper()
 	raw, err := socket.(syscall.Conn).SyscallConn()

@@ -154,7 +154,7 @@ func (p *Provider) examineCodeRejection(ctx context.Context, trade psp.Trade, re
 	return rejection
 }
 
-// awaitBuyer marks a payment-code debit as waiting for its buyer. The buyer has the duration within to pay, counted
+// awaitBuyer marks a payment-code debit as waiting for its buyer. The buyer must pay within the given time, counted
 // from our last request. After that, the debit must be reversed.
 func awaitBuyer(result psp.Result, trade psp.Trade, within time.Duration) psp.Result {
 	result.Verdict, result.Debiting, result.PayableUntil = psp.Pending, true, lastSentAt(trade).Add(within)

@@ -6,8 +6,8 @@ import (
 	"net/url"
 )
 
-// redirected returns a client that sends every request to address. This is needed because the SDK's host cannot be
-// configured. If address is empty, it returns base unchanged.
+// redirected returns a client that sends every request to the given address. This is needed because the SDK's host
+// cannot be configured. If the address is empty, it returns the base client unchanged.
 func redirected(base *http.Client, address string) (*http.Client, error) {
 	if address == "" {
 		return base, nil

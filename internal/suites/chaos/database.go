@@ -204,7 +204,7 @@ func (d *database) serverURL(server int) string {
 	return u.String()
 }
 
-// owner runs do on a direct connection as the owner of the schemas.
+// owner runs the given function on a direct connection as the owner of the schemas.
 func (d *database) owner(ctx context.Context, do func(*pgx.Conn) error) error {
 	conn, err := pgx.Connect(ctx, d.ownerURL())
 	if err != nil {

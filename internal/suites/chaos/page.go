@@ -20,7 +20,8 @@ const (
 // failovers lists the runs that the page shows, in column order.
 var failovers = []Failover{NoFailover, Synchronous, Asynchronous}
 
-// Page updates the figures between the markers in page. It reads one report from dir for each kind of failover.
+// Page updates the figures between the markers in the given page. It reads one report from dir for each kind of
+// failover.
 func Page(page, dir string) (string, error) {
 	before, rest, ok := strings.Cut(page, figuresBegin)
 	_, after, closed := strings.Cut(rest, figuresEnd)

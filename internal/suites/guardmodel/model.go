@@ -204,9 +204,9 @@ func stepPurge(s state, a answer) []state {
 }
 
 // atEachReading returns the possible next states after a call that reads the clock. The model does not know whether
-// the call read it in the current hour or in the hour when the call began, so it returns a state for each. change
-// computes that state. The caller passes false for explained if the call's answer violates the contract. There is then
-// no next state.
+// the call read it in the current hour or in the hour when the call began, so it returns a state for each. The change
+// function computes that state. The caller passes false for "explained" if the call's answer violates the contract.
+// There is then no next state.
 func (c call) atEachReading(s state, explained bool, change func(next *state, now int)) []state {
 	if !explained {
 		return nil

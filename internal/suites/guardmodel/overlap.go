@@ -162,7 +162,7 @@ func (o *overlap) requestFor(session int) guard.Request {
 	return request
 }
 
-// exploreWhole has all three sessions run the program that claims and completes a key in one transaction.
+// exploreWhole makes all three sessions run the program that claims and completes a key in one transaction.
 func (o *overlap) exploreWhole(ctx context.Context) error {
 	return o.explore(ctx, slices.Repeat(ownKeyPrograms()[:1], len(o.sessions)))
 }

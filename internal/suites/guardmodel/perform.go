@@ -126,8 +126,8 @@ func (a answer) wrote() bool {
 	return a.outcome == guard.Claimed || a.outcome == guard.Completed || a.yes || a.deleted > 0
 }
 
-// readRow reads a key's row directly, as the owner. Its timestamps are compared with now, or with the database's clock
-// if now is nil.
+// readRow reads a key's row directly, as the owner. Its timestamps are compared with the given time, or with the
+// database's clock if that time is nil.
 func readRow(ctx context.Context, owner *pgx.Conn, key int, now *time.Time) (row, error) {
 	var (
 		r       = row{exists: true}

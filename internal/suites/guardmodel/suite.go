@@ -177,7 +177,7 @@ func everyOutcome(d desk) {
 	require.Equal(d, guard.Claimed, d.claim(d.app).Outcome, "another scope is another key")
 }
 
-// manySessions has many sessions claim the same key at the same moment, over several rounds.
+// manySessions makes many sessions claim the same key at the same moment, over several rounds.
 func manySessions(d desk) {
 	const sessions, rounds = 50, 4
 	conns := make([]*pgx.Conn, sessions)

@@ -32,7 +32,7 @@ func newSlowWorld(t *testing.T) *world {
 	return w
 }
 
-// measureMedian starts count runs at the given interval, and returns their median duration.
+// measureMedian starts a number of runs at the given interval, and returns their median duration.
 func measureMedian(count int, every time.Duration, run func(n int)) time.Duration {
 	took := make([]time.Duration, count)
 	var running sync.WaitGroup

@@ -198,7 +198,7 @@ func TestListSurvivesFailedCalls(t *testing.T) {
 	readFlakyList(t, 200)
 }
 
-// readFlakyList has two servers read Alipay's account log during recovery, while every 50th provider call fails.
+// readFlakyList makes two servers read Alipay's account log during recovery, while every 50th provider call fails.
 func readFlakyList(t *testing.T, entries int) {
 	w := newWorld(t, pgtest.New(t))
 	w.payElsewhere(entries)

@@ -113,7 +113,7 @@ func (w *world) newServer() *server.Server {
 	return served
 }
 
-// inBackground runs work until the test ends.
+// inBackground runs the given function until the test ends.
 func (w *world) inBackground(work func(context.Context)) {
 	var running sync.WaitGroup
 	running.Go(func() { work(w.t.Context()) })

@@ -93,7 +93,7 @@ func (s *shop) buy(to *testenv.Server, order string) {
 	}
 }
 
-// startTraffic has every shop sell through every server until the returned function is called.
+// startTraffic makes every shop sell through every server until the returned function is called.
 func (p *platform) startTraffic(servers ...*testenv.Server) (stop func()) {
 	ctx, cancel := context.WithCancel(p.t.Context())
 	var running sync.WaitGroup

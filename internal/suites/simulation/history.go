@@ -203,7 +203,7 @@ func (w *world) finishRefunds() {
 // shrinkRuns limits how many candidate histories one call of shrink may run.
 const shrinkRuns = 80
 
-// shrink has rapid remove the steps and faults that a violation does not need.
+// shrink uses the property-testing library rapid to remove the steps and faults that a violation does not need.
 func (l *lab) shrink(h history, signature string) history {
 	for name, value := range map[string]string{
 		"seed": strconv.FormatUint(h.seed, 10), "checks": "1", "nofailfile": "true", "shrinktime": "10m",

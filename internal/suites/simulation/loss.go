@@ -104,9 +104,9 @@ func (w *world) crashHarmlessly(r *rand.Rand) {
 	}
 }
 
-// importAfterLoss is called before the simulation skips ahead by the duration wait. payonce searches statements for
-// lost payments only for 35 days after a loss of commits. So if day 34 falls within the wait, importAfterLoss advances
-// to that day and imports the statements. It returns how much of the wait has passed.
+// importAfterLoss is called before the simulation skips ahead by the given duration. payonce searches statements for
+// lost payments only for 35 days after a loss of commits. So if day 34 falls within the skipped time, importAfterLoss
+// advances to that day and imports the statements. It returns how much of that time has passed.
 func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	start, in := clock.Now(), w.installations[0]
 	for _, p := range w.lost {

@@ -60,7 +60,7 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 	return k, true
 }
 
-// followAdvice has the operator open a case that the shop was notified of earlier, and follow the case's current
+// followAdvice makes the operator open a case that the shop was notified of earlier, and follow the case's current
 // advice.
 func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
 	k, open := w.readTask(s, reported)
@@ -198,8 +198,8 @@ func (w *world) endCharge(k task, reported *reportedCase) {
 	}
 }
 
-// workOffCases has the operator handle every case after the faults have stopped. If a voucher or a bank debit is still
-// outstanding, it first lets up to three days pass.
+// workOffCases makes the operator handle every case after the faults have stopped. If a voucher or a bank debit is
+// still outstanding, it first lets up to three days pass.
 func (w *world) workOffCases() {
 	w.wait(2 * time.Minute)
 	for range 3 {

@@ -223,7 +223,8 @@ func (w *world) checkRefundRetries() {
 	}
 }
 
-// repeatRefundsLate has the shop resend the refunds whose commits were lost, once their idempotency keys have expired.
+// repeatRefundsLate makes the shop resend the refunds whose commits were lost, once their idempotency keys have
+// expired.
 func (w *world) repeatRefundsLate() {
 	var repeated []*intent
 	for _, i := range w.intents {

@@ -64,7 +64,7 @@ func (w *world) addRenewalActions(a actions) {
 	}
 }
 
-// obeyRefusal has the shop follow the instructions in the error message of a refused charge. The shop reads the
+// obeyRefusal makes the shop follow the instructions in the error message of a refused charge. The shop reads the
 // message text and ignores the error code. It knows only what the API tells it.
 func (w *world) obeyRefusal(i *intent) {
 	o := i.order

@@ -124,8 +124,8 @@ func (c *linkedConn) Read(into []byte) (int, error) {
 	return c.response.Read(into)
 }
 
-// exposeToFaults runs do, and injects the current step's database fault into its calls. It returns the name of the
-// fault, or "" if no call was hit.
+// exposeToFaults runs the given function, and injects the current step's database fault into its calls. It returns the
+// name of the fault, or "" if no call was hit.
 func (w *world) exposeToFaults(in *installation, do func()) (struck string) {
 	// Inject no database faults after a loss of commits or a failover. Recovery then calls the database from several
 	// goroutines in no fixed order, so the history would not be repeatable.

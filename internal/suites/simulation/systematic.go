@@ -92,7 +92,7 @@ func (l *lab) inject(i injection, e ending) (got result, unfinished bool) {
 	return w.result, unfinished
 }
 
-// searchFaults injects each kind of fault at each call of each path, until visit returns false.
+// searchFaults injects each kind of fault at each call of each path, until the callback returns false.
 func (l *lab) searchFaults(s search, visit func(injection, result) bool) {
 	n := 0
 	l.explore(s.methods, func(i injection) bool {

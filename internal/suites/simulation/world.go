@@ -176,7 +176,7 @@ func (w *world) violatef(signature, format string, args ...any) {
 	}
 }
 
-// runAs runs do, and attributes to c everything that happens at the providers meanwhile.
+// runAs runs the given function, and attributes to c everything that happens at the providers meanwhile.
 func (w *world) runAs(c cause, do func()) {
 	outer := w.cause
 	w.cause = c

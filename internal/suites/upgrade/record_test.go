@@ -343,7 +343,7 @@ func (r *recorder) signOffMonth() {
 }
 
 // applyWebhook applies a provider webhook directly in SQL, for events that the simulator does not send. The webhook
-// describes the order's payment, and the JSON members in fields override its values.
+// describes the order's payment, and the given JSON members override its values.
 func (r *recorder) applyWebhook(provider, event, order, fields string, autoRefund bool) {
 	r.exec(fmt.Sprintf(`SELECT payments.apply_webhook('webhook:%[1]s:' || gen_random_uuid(), '%[2]s', jsonb_build_object(
 		'provider', '%[1]s', 'number', '%[3]s', 'order_id', '%[3]s', 'amount', 1000, 'currency', '%[4]s',

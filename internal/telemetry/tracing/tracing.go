@@ -114,8 +114,8 @@ func (t *Tracing) Flush(ctx context.Context) error {
 	return nil
 }
 
-// Handler creates a span for each request whose path is not in except. If the request has a traceparent header
-// (www.w3.org/TR/trace-context), the span is a child of the span that the header names.
+// Handler creates a span for each request whose path is not among the given exceptions. If the request has a
+// traceparent header (www.w3.org/TR/trace-context), the span is a child of the span that the header names.
 func (t *Tracing) Handler(next http.Handler, except ...string) http.Handler {
 	if t == nil {
 		return next
@@ -124,9 +124,9 @@ func (t *Tracing) Handler(next http.Handler, except ...string) http.Handler {
 		otelhttp.WithFilter(func(r *http.Request) bool { return !slices.Contains(except, r.URL.Path) }))...)
 }
 
-// Transport creates a span for each outgoing request and sends a traceparent header. A nil next means
-// httpclient.Transport. Protocol upgrades such as WebSocket are not traced, because otelhttp wraps the response body
-// in a type that cannot half-close the connection.
+// Transport creates a span for each outgoing request and sends a traceparent header. If the given transport is nil, it
+// uses httpclient.Transport. Protocol upgrades such as WebSocket are not traced, because otelhttp wraps the response
+// body in a type that cannot half-close the connection.
 func (t *Tracing) Transport(next http.RoundTripper) http.RoundTripper {
 	if next == nil {
 		next = httpclient.Transport

@@ -30,8 +30,9 @@ func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error)
 		app+"shop/*.java", app+layer+"/*.java", "clients/conformance/released/java/format*/*.java")
 }
 
-// BuildSpringApp compiles payonce's Spring Boot starter and the given sources, and returns the command that runs
-// class. stack names one of the class paths that install-needs.sh writes. resources is a folder of the repository.
+// BuildSpringApp compiles payonce's Spring Boot starter and the given sources, and returns the command that runs the
+// given class. The stack argument names one of the class paths that install-needs.sh writes. resources is a folder of
+// the repository.
 func BuildSpringApp(ctx context.Context, root, dir, stack, class, resources string, sources ...string) ([]string, error) {
 	// As in the published jars, the library is compiled against the oldest Spring Boot, whichever version it runs on.
 	if _, err := compileJava(ctx, root, dir, "library", "clients/java/*/src/main/java/io/github/payonce/*/*.java"); err != nil {
@@ -55,7 +56,7 @@ func formatJavaCommand(dir, path, class string) []string {
 	}
 }
 
-// compileJava compiles the files that match patterns into dir, and returns the class path that runs them.
+// compileJava compiles the files that match the patterns into dir, and returns the class path that runs them.
 func compileJava(ctx context.Context, root, dir, libraries string, patterns ...string) (string, error) {
 	cache, err := FindMavenCache(ctx, root)
 	if err != nil {

@@ -35,8 +35,9 @@ func openCaseSQL(kind, orderID, payment string) string {
 	return fmt.Sprintf(`SELECT payments.open_case('shop', '%s', '%s', 'ch_%s', '%[3]s', '{"trade_no": "%[3]s"}');`, kind, orderID, payment)
 }
 
-// inventEvidence stores the orders of storeOrdersSQL, runs script, and reads the result as Evidence. In its ledger,
-// none of the three payments was refunded. declined names the payment whose refund a provider declined.
+// inventEvidence stores the orders of storeOrdersSQL, runs the script, and reads the result as Evidence. In its
+// ledger, none of the three payments was refunded. The argument "declined" names the payment whose refund a provider
+// declined.
 func inventEvidence(t *testing.T, conn *pgx.Conn, script, declined string) *Evidence {
 	t.Helper()
 	tx, err := conn.Begin(t.Context())

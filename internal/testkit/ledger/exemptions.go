@@ -55,8 +55,8 @@ func (p Period) overlaps(from, until time.Time) bool {
 }
 
 // FindExposed fills Exposed with the orders that a loss of commits may have visibly affected: those with a request, a
-// ledger entry or a merchant webhook during the loss. It does not rely on payonce's own report of the loss. calls must
-// include the cancel requests.
+// ledger entry or a merchant webhook during the loss. It does not rely on payonce's own report of the loss. The given
+// calls must include the cancel requests.
 func (e *Evidence) FindExposed(losses []Period, calls []*apiclient.Call, lease time.Duration) {
 	e.Exposed = map[string]bool{}
 	for _, loss := range losses {

@@ -45,7 +45,8 @@ func Simulate(t testing.TB, options pspsim.Options) (*pspsim.Simulator, *httptes
 	return simulator, server
 }
 
-// Control posts to a control route of the simulator, requires status 200, and decodes the response unless into is nil.
+// Control posts to a control route of the simulator, requires status 200, and decodes the response unless the
+// destination is nil.
 func Control(t testing.TB, url, body string, into any) {
 	t.Helper()
 	got := apiclient.Client{}.Post(t.Context(), url, "", body)

@@ -124,8 +124,8 @@ func (g gate) Write(data []byte) (int, error) {
 	return g.to.Write(data)
 }
 
-// Inspect returns a Copier that calls check before it forwards each piece of data. If check returns an error, the data
-// is dropped and the connection is cut.
+// Inspect returns a Copier that calls the given function before it forwards each piece of data. If the function
+// returns an error, the data is dropped and the connection is cut.
 func Inspect(check func() error) Copier {
 	return func(to io.Writer, from io.Reader) (int64, error) {
 		return io.Copy(to, io.TeeReader(from, inspector(check)))

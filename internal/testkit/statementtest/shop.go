@@ -88,8 +88,8 @@ func (s *Shop) Fetch(day time.Time) {
 // Currencies has the currency of each simulated provider.
 var Currencies = map[string]string{"alipay": "CNY", "wechat": "CNY", "stripe": "USD", "2c2p": "THB"}
 
-// Pay makes a payment at a provider. If known is true, it also adds the payment to Rows, so that Commit stores it in
-// payonce's database.
+// Pay makes a payment at a provider. If the argument "known" is true, it also adds the payment to Rows, so that Commit
+// stores it in payonce's database.
 func (s *Shop) Pay(provider, number string, amount int64, at time.Time, known bool) (chargeID string) {
 	s.T.Helper()
 	s.made++
@@ -148,7 +148,7 @@ func (s *Shop) Download(provider string, day time.Time) []byte {
 	return []byte(s.Simulator.Settlement(day.Format(time.DateOnly), Currencies[provider]))
 }
 
-// Import imports the statement file of a day. day may be the zero time.
+// Import imports the statement file of a day. The day argument may be the zero time.
 func (s *Shop) Import(file []byte, day time.Time) reconciliation.Imported {
 	s.T.Helper()
 	imported, err := s.Books.Import(s.T.Context(), bytes.NewReader(file), int64(len(file)), day)

@@ -116,8 +116,8 @@ func (e *Env) Close() {
 	}
 }
 
-// Prepare creates payonce's schema, the customers' API key and the given stock of each SKU. tamper is optional
-// SQL that corrupts the result, to confirm that a checker notices.
+// Prepare creates payonce's schema, the customers' API key and the given stock of each SKU. The argument "tamper" is
+// optional SQL that corrupts the result, to confirm that a checker notices.
 func Prepare(ctx context.Context, conn *pgx.Conn, stock map[string]int64, tamper string) error {
 	if err := migrations.Apply(ctx, conn); err != nil {
 		return err
@@ -136,8 +136,8 @@ func Prepare(ctx context.Context, conn *pgx.Conn, stock map[string]int64, tamper
 	return nil
 }
 
-// Folder creates a folder for a run, and makes it accessible to PostgreSQL's system user. If given is empty, the
-// folder is temporary and remove deletes it. Otherwise the given folder is used and kept.
+// Folder creates a folder for a run, and makes it accessible to PostgreSQL's system user. If the given path is empty,
+// the folder is temporary and the returned function deletes it. Otherwise the given folder is used and kept.
 func Folder(given string) (dir string, remove func() error, err error) {
 	remove = func() error { return nil }
 	if dir = given; dir == "" {

@@ -23,8 +23,8 @@ func ReadID() string {
 	return string(bytes.Fields(trace[:runtime.Stack(trace, false)])[1])
 }
 
-// Mark calls handler, and attaches value to the current goroutine as a "mark" until handler returns. ListMarks returns
-// those values.
+// Mark calls the handler, and attaches the value to the current goroutine as a "mark" until the handler returns.
+// ListMarks returns those values.
 //
 //go:noinline
 func Mark(value any, handler func()) {

@@ -15,7 +15,7 @@ var moments, latestJob atomic.Int64
 // Now returns a Moment that is later than all others.
 func Now() Moment { return Moment(moments.Add(1)) }
 
-// MarkJob calls work, and records meanwhile that the current goroutine is running a job.
+// MarkJob calls the given function, and records meanwhile that the current goroutine is running a job.
 func MarkJob(began Moment, work func()) {
 	for latest := latestJob.Load(); latest < int64(began) && !latestJob.CompareAndSwap(latest, int64(began)); {
 		latest = latestJob.Load()

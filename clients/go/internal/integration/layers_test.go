@@ -210,7 +210,8 @@ func (f *fixture) await(want int, query string, args ...any) {
 	}
 }
 
-// sendAside sends a request with a new key in the background, and writes the summary of its response to results.
+// sendAside sends a request with a new key in the background, and writes the summary of its response to the results
+// channel.
 func (f *fixture) sendAside(handler http.Handler, results chan<- string) {
 	sender := *f
 	go func() { results <- sender.send(handler, newName()) }()

@@ -18,7 +18,8 @@ var (
 	reporters = map[*func(string)]bool{}
 )
 
-// StandIn turns the stand-in on until end is called. Until then, every message passed to Report is forwarded to report.
+// StandIn turns the stand-in on until the returned function is called. Until then, every message passed to Report is
+// forwarded to the given callback.
 func StandIn(report func(message string)) (end func()) {
 	mu.Lock()
 	defer mu.Unlock()

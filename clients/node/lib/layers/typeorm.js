@@ -93,8 +93,9 @@ function joinTypeOrm (dataSource) {
     open: (timeout) => PgSession.open(source, timeout, begin),
     async join (session) {
       const transaction = new Transaction(session, findMaster(dataSource))
-      // The statements of a test's query runner bypass the pool, so the guard does not see them. If the connection came from a runner
-      // with an open transaction, assume that the handler uses it.
+      // `used` records that the handler ran a statement in the guard's transaction. If it is false and the handler fails, the key is left
+      // in doubt. A test's query runner bypasses the pool, so the guard does not see its statements. If the connection came from a runner
+      // with an open transaction, assume that the handler runs its statements through that runner.
       transaction.used = runners.get(/** @type {any} */ (session).client).isTransactionActive
       transaction.tx = createManager(dataSource, transaction)
       return transaction

@@ -6,8 +6,8 @@ import (
 	"syscall"
 )
 
-// Start starts cmd, and closes exited when that process has exited. If this program dies for any reason, the kernel
-// sends signal to the process.
+// Start starts cmd, and closes the given channel when that process has exited. If this program dies for any reason,
+// the kernel sends the given signal to the process.
 //
 // The kernel would also send the signal if only the OS thread that started the process ended. Start therefore keeps
 // that thread alive until the process exits.

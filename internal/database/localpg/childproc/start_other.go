@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// Start starts cmd and closes exited when the process has exited. On this OS, the process survives a kill -9
-// of this program.
+// Start starts cmd and closes the given channel when the process has exited. On this OS, the process survives if this
+// program gets SIGKILL.
 func Start(cmd *exec.Cmd, _ syscall.Signal, exited chan<- struct{}) error {
 	if err := cmd.Start(); err != nil {
 		return err

@@ -16,9 +16,10 @@ import (
 // store is a pool or a transaction. In its SQL statements, @id stands for the request's order ID.
 type store interface {
 	exec(ctx context.Context, text string) error
-	// each runs a query with one column, and calls visit for each row while the rows are still open.
+	// each runs a query with one column, and calls the given function for each row while the rows are still open.
 	each(ctx context.Context, text string, visit func(string) error) error
-	// transact runs work in a transaction: SERIALIZABLE if isStrict is true, and otherwise at the default level.
+	// transact runs the given function in a transaction: SERIALIZABLE if isStrict is true, and otherwise at the
+	// default level.
 	transact(ctx context.Context, isStrict bool, work func(store) error) error
 	outside(ctx context.Context) context.Context
 }
