@@ -315,7 +315,7 @@ func (s *server) createDatabase(ctx context.Context, migrated bool) (name string
 func (s *server) dropDatabase(ctx context.Context, name string) error {
 	conn, err := pgx.Connect(ctx, s.admin)
 	if err != nil {
-		return nil //nolint:nilerr // the test stopped its own server
+		return nil // the test stopped its own server
 	}
 	defer func() { _ = conn.Close(ctx) }()
 	if s.workers != nil { // otherwise the other nodes' background workers reconnect
