@@ -83,7 +83,7 @@ func checkGoExamples(t *testing.T, p *project) {
 	p.write("examples/main.go", strings.NewReplacer(
 		place, `if provider.Charge(r.Context(), "first") != nil { w.WriteHeader(500); return }`,
 		serve, blocks[1]+blocks[2]+serve).Replace(blocks[0]))
-	p.run(`psql -c 'CREATE TABLE orders (id bigserial)' "$DATABASE_URL"; cd examples; go build`)
+	p.run(p.readBlock(page, "CREATE TABLE orders") + "cd examples; go build")
 	psp := &provider{calls: map[string][]string{}}
 	server := httptest.NewServer(psp)
 	defer server.Close()

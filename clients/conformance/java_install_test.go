@@ -90,7 +90,7 @@ func TestJavaReadme(t *testing.T) {
 	boot := p.run(`grep -o 'spring-boot/[^/]*' "` + cache + `/boot4-jpa.classpath" | cut -d / -f 2`)
 	p.write("pom.xml", fmt.Sprintf(springProject, boot, p.readBlock(page, "<dependency>")))
 	p.run(p.readBlock(page, "CREATE TABLE charges"))
-	p.run(`psql -c 'CREATE TABLE public.orders (id text); CREATE TABLE public.bank (id text)' -c 'CREATE TABLE public.baskets (token text, email text)' \
+	p.run(`psql -c 'CREATE TABLE public.bank (id text)' -c 'CREATE TABLE public.baskets (token text, email text)' \
 			-c 'SET client_min_messages = warning; DROP SCHEMA guard CASCADE' "$DATABASE_URL"
 		mvn --quiet -Dmdep.outputFile=classpath org.apache.maven.plugins:maven-compiler-plugin:3.13.0:compile \
 			org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath`)
