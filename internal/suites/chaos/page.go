@@ -84,8 +84,8 @@ func figures(reports []Report) string {
 
 	out.WriteString("\n")
 	head("faults")
-	for _, kind := range union(reports, func(r Report) map[string]int { return r.Faults }) {
-		count(kind, func(r Report) int { return r.Faults[kind] })
+	for _, kind := range union(reports, Report.groupFaults) {
+		count(kind, func(r Report) int { return r.groupFaults()[kind] })
 	}
 	count("**all**", Report.FaultCount)
 
@@ -103,6 +103,18 @@ func figures(reports []Report) string {
 		row(promise, func(r Report) string { return r.formatVerdict(promise) })
 	}
 	return out.String()
+}
+
+// groupFaults returns the number of faults of each kind, with all faults of provider calls as one kind.
+func (r Report) groupFaults() map[string]int {
+	groups := map[string]int{}
+	for kind, n := range r.Faults {
+		if strings.HasPrefix(kind, "provider: ") {
+			kind = "provider: error, delay, decline or lost response"
+		}
+		groups[kind] += n
+	}
+	return groups
 }
 
 func (r Report) formatVerdict(promise string) string {
