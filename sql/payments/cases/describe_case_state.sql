@@ -43,9 +43,9 @@ BEGIN
          WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND coalesce(m.retry_of, m.movement_id) = v_refund_id
          ORDER BY m.attempt
          LIMIT 1;
-        -- The buyer may have received the money through another refund. Such a replacement counts only if it was sent
-        -- after the failed refund, whose time is v_since. If the failed refund was made in the provider's dashboard
-        -- (external), its row may be newer than the refund itself. Every other refund then counts.
+        -- Another refund may have replaced the failed one. Only refunds sent since the failed refund was created
+        -- (v_since) count as replacements. A refund from the provider's dashboard (external) may have been stored long
+        -- after it was made. If such a refund failed, its start time is unknown, so every other refund counts.
         v_since := CASE WHEN v_failed.origin <> 'external' THEN v_failed.created_at ELSE '-infinity' END;
         -- A retry reuses the row of an older refund and keeps its created_at, so also search the journal for refunds
         -- that were started after v_since.
@@ -66,9 +66,9 @@ BEGIN
     END IF;
     v_id := payments.derive_automatic_refund_id(p_charge => v_charge);
     SELECT bool_or(m.kind = 'refund' AND m.status IN ('processing', 'pending', 'in_doubt')),
-           -- v_barred means that payonce must not refund the payment, for either of two reasons. Some of the money has
-           -- gone back, or is on its way back. Or the automatic refund has failed and its reference cannot be used
-           -- again; a payment has only one such reference.
+           -- v_barred is true if payonce must not refund the payment. That is so in two situations:
+           --   - Some of the money has gone back, or is on its way back.
+           --   - The automatic refund has failed, and its only reference cannot be used again.
            bool_or(m.status <> 'failed' OR m.movement_id = v_id AND (m.spent OR m.failure_kind = 'returned' OR m.origin <> 'automatic')),
            bool_or(r.id = v_refund_id AND m.status IN ('processing', 'in_doubt')), bool_and(m.origin = 'manual') FILTER (WHERE r.id = v_refund_id),
            coalesce(sum(m.amount) FILTER (WHERE r.is_later), 0)::bigint, array_agg(r.id ORDER BY m.created_at) FILTER (WHERE r.is_later),
@@ -77,9 +77,9 @@ BEGIN
       FROM payments.movements AS m,
            LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.kind = 'refund' AND m.status <> 'failed'
                            AND (m.created_at >= v_since OR coalesce(m.retry_of, m.movement_id) = ANY (v_resent)
-                                -- The failed refund may be a repayment that an operator recorded and then reversed
-                                -- (manual). Another refund then also counts as a replacement if it had not yet
-                                -- succeeded when the operator recorded the repayment.
+                                -- An operator recorded repayment A (manual), and later reversed it. Refund B then
+                                -- counts as A's replacement even if B is older, unless B had already succeeded when A
+                                -- was recorded.
                                 OR v_failed.origin = 'manual' AND (m.status <> 'succeeded' OR m.updated_at >= v_since))
                            AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_refund_id) AS r (id, is_later)
      WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND m.of_id = v_charge.movement_id;

@@ -48,9 +48,9 @@ BEGIN
             PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id = p_charge_id;
             CONTINUE WHEN FOUND;
         ELSIF v_case.kind = 'refunded_at_provider' AND v_sums.refunded = 0 THEN
-            -- This case says that the provider refunded the payment, yet the refunded sum is zero. If the provider's
-            -- refund has a row, that refund must therefore have failed. The failure has its own case, so resolve this
-            -- one.
+            -- The case says that the provider refunded the payment, but the refunded sum is zero. If that refund is
+            -- stored, it must have failed, or it would be in the sum. The failure has a separate case, so resolve the
+            -- refunded_at_provider case.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
                 AND (m.kind = 'refund' AND m.origin = 'external') IS TRUE;
@@ -66,9 +66,11 @@ BEGIN
         END IF;
 
         IF v_case.resolved_at IS NULL AND v_is_gone THEN
-            -- repaid_by marks a resolved case that this function reopens if the buyer turns out not to have been
-            -- repaid. A case with the trait ends_for_good gets no repaid_by, because it never reopens. The other cases
-            -- without repaid_by do not need it, because settle_refund opens a new case if their refund fails.
+            -- The buyer has been repaid, so resolve the case. The repayment can still be undone, and this function
+            -- then reopens the case if it has repaid_by. Two groups of cases get no repaid_by:
+            --   - Cases with the trait ends_for_good, which never reopen.
+            --   - Cases other than refund_failed that refunds alone have resolved. If such a refund fails,
+            --     settle_refund opens a new case.
             v_repaid := jsonb_strip_nulls(jsonb_build_object('repaid_by', CASE
                 WHEN v_case.kind = ANY (payments.list_case_kinds(p_trait => 'ends_for_good')) THEN NULL
                 WHEN v_sums.lost > 0 THEN 'dispute' WHEN v_case.kind = 'refund_failed' THEN 'refunds' END));

@@ -44,10 +44,10 @@ BEGIN
     IF p_evidence.source <> 'webhook' AND p_evidence.refunded_total >= p_after.amount THEN
         PERFORM 1 FROM payments.orders AS o
           WHERE o.merchant = p_after.merchant AND o.order_id = p_after.order_id AND o.paid_charge_id = p_after.movement_id AND o.refunded = 0;
-        -- The full refund may come from a cancel request that reached the provider late. If the shop may already have
-        -- been told to deliver, open a case. That applies to a direct debit that was already stored as succeeded.
-        -- After a loss of commits it also applies to a payment that looks new, because the record of its merchant
-        -- webhook may be lost.
+        -- A cancel request that reached the provider late may have caused this full refund. Open a case if the shop
+        -- may already have been told to deliver the order. That is possible in two situations:
+        --   - The charge is a direct debit that was already stored as succeeded.
+        --   - Commits were lost, and may have included both a cancel and the webhook that told the shop to deliver.
         v_reversed := FOUND AND (p_after.direct AND NOT v_moved
                                  OR payments.may_meet_lost_cancel(p_charge => p_after, p_lost_before => p_after.updated_at));
         IF payments.record_refunded_total(p_charge => p_after, p_total => p_evidence.refunded_total) THEN

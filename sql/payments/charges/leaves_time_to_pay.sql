@@ -1,7 +1,7 @@
 -- Reports whether an existing charge's QR code or link stays valid long enough to be returned for a new request. It
--- normally needs one more minute. If the order itself expires within two minutes, a new link would gain little, so
--- half of the order's remaining time is enough. A debit has no link, and only must not have expired. This function
--- reads and writes no table.
+-- must normally be valid for one more minute. If the order itself expires within two minutes, a new link would gain
+-- little, so half of the order's remaining time is enough. A debit has no link, so any unexpired debit qualifies. This
+-- function reads and writes no table.
 CREATE OR REPLACE FUNCTION payments.leaves_time_to_pay(
     p_charge  payments.movements,
     p_order   payments.orders,
@@ -16,7 +16,8 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     c_enough CONSTANT interval := interval '1 minute';
-    -- If the order has no explicit expiry, a new charge would extend it, so the new charge's expiry counts.
+    -- v_expiry is when the order would expire if a new charge started. Unless the client set the order's expiry, that
+    -- is the new charge's expiry.
     v_expiry timestamptz := CASE WHEN p_order.explicit_expiry THEN p_order.expires_at ELSE p_request.payable_until END;
     v_needed interval := CASE WHEN p_charge.direct OR p_charge.debiting THEN interval '0' ELSE least(c_enough, (v_expiry - p_now) / 2) END;
 BEGIN

@@ -16,9 +16,9 @@ DECLARE
 BEGIN
     PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
     SELECT max(d.stored_at) INTO v_stored_at FROM payments.deferred_erasures AS d WHERE d.merchant = p_merchant AND d.order_id = p_order_id;
-    -- The time at which a refund was reopened normally comes from deferred_erasures. A refund that was reopened before
-    -- that table existed has no row there, so its updated_at is used instead. A reopened refund is recognized by its
-    -- key_hash, which no longer matches once a request with another idempotency_key has reopened it.
+    -- Reopening a refund restarts the retention period, and deferred_erasures normally records when that happened. For
+    -- a refund that was reopened before that table existed, use updated_at. Such a refund has the idempotency_key of
+    -- the request that reopened it, but still has the key_hash of the first request.
     SELECT greatest(max(m.created_at), coalesce(v_stored_at, max(m.updated_at) FILTER (WHERE m.key_hash <> md5(m.idempotency_key))))
       INTO v_stored_at
       FROM payments.movements AS m

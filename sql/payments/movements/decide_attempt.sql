@@ -30,8 +30,8 @@ DECLARE
 BEGIN
     attempt := p_attempt;
     IF v_is_holder AND p_evidence.in_flight IS NOT TRUE THEN
-        -- The holder's own request is not in flight. The attempt therefore stays in flight only if the request of an
-        -- earlier holder may still arrive (earlier_sent_at).
+        -- The caller holds the attempt's lease, and has no provider request in flight. A previous lease holder's
+        -- request may still reach the provider (earlier_sent_at). Only then does the attempt stay in flight.
         attempt.sent_at := p_attempt.earlier_sent_at;
         attempt.request_state := CASE WHEN attempt.sent_at IS NULL THEN 'settled'::payments.request_state ELSE 'in_flight' END;
     END IF;
@@ -40,8 +40,8 @@ BEGIN
     END IF;
     evidence := payments.weigh_evidence(p_attempt => attempt, p_evidence => p_evidence, p_now => p_now);
     ignored := CASE
-        -- Ignore a "not found" or an unknown result from any caller but the holder. It proves nothing, because the
-        -- holder may be just about to send the request.
+        -- Ignore a "not found" or an unknown result unless the caller holds the attempt's lease. It proves nothing,
+        -- because the lease holder may be just about to send the request.
         WHEN v_unresolved AND NOT v_is_holder AND evidence.result IN ('unknown', 'not_applied') THEN true
         -- Ignore a "closed" webhook for a direct debit that has been taken over. The holder may have cancelled the
         -- debit itself because the result was unknown, and that must not count as a decline. The holder's own report,
@@ -96,9 +96,8 @@ BEGIN
     END IF;
     attempt.spent := attempt.spent OR evidence.spent IS TRUE;
 
-    -- A webhook may report the result while the client's request has no stored response yet. Do not reschedule the
-    -- attempt in that case. It must keep its due_at, so that the reconciler stores the response if the holder does
-    -- not.
+    -- A webhook may report the result before the response to the client's request is stored. The attempt must then
+    -- keep its due_at, so that the reconciler stores the response if the server handling the request dies.
     reschedule := v_moved AND (v_is_holder OR NOT v_unresolved OR p_attempt.origin IN ('automatic', 'external'))
                   OR attempt.debiting AND NOT p_attempt.debiting;
 

@@ -26,8 +26,9 @@ BEGIN
     END IF;
     IF v_row.stalled_since < p_now - c_give_up THEN
         v_row.rechecks := 0;
-    -- A scheduled query normally uses up one recheck. But if another query was requested while this one ran, due_at is
-    -- already in the past. The recheck is then saved for that second query.
+    -- The column rechecks counts the status queries still to be made after a final state. A scheduled query normally
+    -- subtracts one. If somebody requested another query while this one ran, due_at is already in the past. The count
+    -- then stays the same, so that the requested query is still made.
     ELSIF v_row.stalled_since IS NULL AND p_scheduled AND v_row.due_at > p_now THEN
         v_row.rechecks := greatest(v_row.rechecks - 1, 0);
     END IF;

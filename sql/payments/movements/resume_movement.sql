@@ -1,6 +1,6 @@
 -- Hands an attempt to a new lease holder: a client's retry, the reconciler or an operator. The holder may send the
--- same reference again and then crash, so the attempt is recorded as in flight before anything is sent. If the holder
--- finishes with no request of its own in flight, decide_attempt restores the earlier sent_at.
+-- same reference again and then crash, so sent_at is set to the current time before anything is sent. If the holder
+-- finishes without leaving a request in flight, decide_attempt sets sent_at back to earlier_sent_at.
 --
 -- The caller holds the key, if there is one, and has locked the order.
 CREATE OR REPLACE FUNCTION payments.resume_movement(

@@ -1,6 +1,6 @@
--- Lists the keys that may look in doubt but need no operator. Their charge or refund is already pending, succeeded or
--- failed. At most the response is missing, and the reconciler will store it. The operator's list of keys in doubt
--- leaves these keys out.
+-- Lists the keys to leave out of the operator's list of keys in doubt. Such a key may have no stored response, but its
+-- charge or refund is already pending, succeeded or failed. The reconciler will store the response, so no operator is
+-- needed.
 CREATE OR REPLACE FUNCTION payments.operator_decided()
 RETURNS TABLE (
     scope text,

@@ -37,9 +37,9 @@ BEGIN
         WHEN v_case.resolved_at IS NOT NULL THEN 'resolved'
         WHEN v_state ->> 'extra' <> 'refundable' THEN v_state ->> 'extra'
         WHEN (v_state ->> 'returned')::bigint IS DISTINCT FROM p_returned THEN 'changed'
-        -- Lost commits may have included a refund of either of the order's two payments, so refuse the request while
-        -- the recovery window is open. Once the window applies only to unchecked orders (narrowed_at, see
-        -- track_recovery), refuse it only if this order has not been looked up at the providers.
+        -- Lost commits may have included a refund of either of the order's two payments, so refuse the request during
+        -- the recovery window. A window that outlasts its minimum length is limited to what is still unchecked
+        -- (narrowed_at). From then on, refuse only if this order still needs a look-up at the providers.
         WHEN v_charge.created_at < (payments.get_recovery()).detected_at
              AND ((payments.get_recovery()).narrowed_at IS NULL
                   OR payments.needs_lookup(p_merchant => p_merchant, p_order_id => v_case.order_id, p_provider => '*')) THEN 'recovering'

@@ -17,8 +17,8 @@ AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
     v_now      timestamptz := clock_timestamp();
-    -- Skip events that will be due within one lease anyway. That includes every event whose first delivery is in
-    -- progress, so the query below reads no rows while the endpoint is healthy.
+    -- Skip events that are due within c_lease anyway. An event whose first delivery is running is one of those. So
+    -- while the merchant's endpoint is healthy, the query below reads no rows.
     v_after    timestamptz := greatest(p_after, v_now + c_lease);
     v_orders   text[];
     v_last     timestamptz;

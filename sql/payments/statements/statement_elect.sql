@@ -39,8 +39,8 @@ BEGIN
     )
     SELECT array_agg(DISTINCT c.day), array_agg(c.movement_id) INTO v_days, v_movements FROM changed AS c;
 
-    -- Whether a line is a discrepancy depends on the line that reverses it, and the other way round. If one of the two
-    -- has changed, set difference to unsettled, which makes statement_settle match both again.
+    -- If line B reverses line A, whether either is a discrepancy depends on the other. When one of them changes, set
+    -- difference to unsettled, so that statement_settle matches both again.
     UPDATE payments.statement_lines AS l
        SET difference = 'unsettled'
      WHERE l.movement_id = ANY (v_movements) AND l.movement_id IS NOT NULL AND l.account = p_import.account

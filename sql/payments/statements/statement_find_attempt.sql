@@ -65,8 +65,9 @@ BEGIN
              WHERE m.merchant = v_charge.merchant AND m.order_id = v_charge.order_id AND m.of_id = v_charge.movement_id
                AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual' AND m.amount >= abs(p_line.amount)
                AND (m.amount = -p_line.amount AND (m.idempotency_key = '' OR p_line.refund_no = '')
-                    -- A row without a trade_no was made from the refunded total. Its origin is external, unless it is
-                    -- a full refund that a client's retry has taken over (adopt_refund).
+                    -- A refund row without a trade_no was made from the total that the provider reported as refunded.
+                    -- Such a row has the origin external. The exception is a full refund that a client's retry has
+                    -- since taken over (adopt_refund).
                     OR m.trade_no IS NULL AND (m.origin = 'external' OR m.origin <> 'legacy' AND m.amount = v_charge.amount))
              ORDER BY m.amount, m.created_at
         LOOP

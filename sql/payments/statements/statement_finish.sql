@@ -75,8 +75,8 @@ BEGIN
         IF NOT p_account_checked AND p_account_number IS NULL AND p_replaces IS NULL AND payments.statement_is_stray(p_import => v_import) THEN
             RETURN 'other_account';
         END IF;
-        -- A mirrored line is left out of the sums, because it repeats a line of the payments report. But the fee of a
-        -- transfer or a payout appears only in the funds report, so it must not be marked as mirrored.
+        -- Most lines of a funds report repeat a line of the payments report. They are stored as mirrored, which keeps
+        -- them out of the sums. The fee of a transfer or payout appears only in the funds report, so clear its flag.
         v_sources := ARRAY(
             SELECT l.trade_no FROM payments.statement_lines AS l
              WHERE l.day BETWEEN p_first_day AND p_last_day AND l.provider = p_provider AND l.import_id = p_import_id

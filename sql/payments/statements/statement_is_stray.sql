@@ -1,6 +1,6 @@
 -- Reports whether a funds report seems to belong to another account. A WeChat Pay merchant has a basic account, which
--- takes the payments, and may have an operating account and a fee account. A funds report does not say which of them it
--- covers. Mixing their reports would corrupt every balance.
+-- takes the payments, and may have an operating account and a fee account. A funds report does not name its account.
+-- Importing reports of different accounts together would corrupt every balance.
 CREATE OR REPLACE FUNCTION payments.statement_is_stray(p_import payments.statement_imports)
 RETURNS boolean
 LANGUAGE plpgsql

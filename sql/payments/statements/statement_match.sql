@@ -37,8 +37,8 @@ BEGIN
                 v_line.difference := 'paid_twice';
             END IF;
         ELSIF NOT v_foreign THEN
-            -- The line carries no charge ID (mark). If no reference prefix is configured either, a reference that
-            -- equals one of our order IDs may be ours, so the line is not attributed to another system.
+            -- The line carries no charge ID (mark), so only its reference can show that it is ours. If no reference
+            -- prefix is configured, a reference that equals one of our order IDs counts as ours.
             v_foreign := (p_line.ours OR p_line.mark IS NULL AND v_prefix = '' AND p_line.number = v_order.order_id) IS NOT TRUE;
         END IF;
     ELSIF v_match.outcome = 'other_payment' THEN

@@ -36,10 +36,9 @@ BEGIN
         RETURN true;
     END IF;
 
-    -- An unknown refund may be one that payonce sent automatically, for example because the order was cancelled. If
-    -- lost commits included both the cancel and the refund, the order now counts as paid by this charge. A case then
-    -- opens below. It opens even while the refund is pending, because the shop must not deliver an order whose money
-    -- is being returned.
+    -- The unknown refund may be payonce's own. For example, a payment arrived for a cancelled order and was refunded
+    -- automatically, and then a failover lost both the cancel and the refund. The order now looks paid, so a case
+    -- opens below. It opens even while the refund is pending, because the shop must not deliver the order.
     v_returned := v_match.outcome = 'unknown_refund' AND v_evidence.result IN ('pending', 'succeeded')
                   AND v_name = payments.derive_automatic_refund_id(p_charge => p_charge);
     IF p_event = 'refund_full' AND v_refund.movement_id IS NULL AND p_charge.rechecks > 0
@@ -62,8 +61,9 @@ BEGIN
     END IF;
 
     IF v_match.outcome = 'unknown_refund' THEN
-        -- When a refund came back and was retried, an earlier version of payonce reused its row and overwrote the
-        -- reference. An event under the old reference is about the try that came back, so ignore it.
+        -- A refund under reference A failed after it was accepted, and was retried under reference B. An earlier
+        -- version of payonce reused the row, and overwrote A with B. An event for A is about the failed try, so ignore
+        -- it.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.movement_id = v_name AND m.of_id = p_charge.movement_id AND m.key_hash IS NULL;
         IF FOUND THEN
@@ -80,8 +80,8 @@ BEGIN
                       AND r.kind = 'refund' AND r.status = 'succeeded' AND r.amount = p_evidence.refund_amount
                       AND (r.origin = 'external' AND r.trade_no IS NULL
                            OR r.origin = 'legacy' AND starts_with(coalesce(r.trade_no, r.number), 'webhook:')
-                           -- A row that was made from the refunded total has another origin once a client's retry has
-                           -- taken it over (adopt_refund).
+                           -- A client's retry may have taken over a full refund that was recorded from the refunded
+                           -- total (adopt_refund). Its origin is then no longer external.
                            OR r.trade_no IS NULL AND r.amount = p_charge.amount AND v_evidence.result = 'succeeded'))
         RETURNING m.* INTO v_refund;
         IF NOT FOUND AND v_evidence.result IN ('pending', 'succeeded') THEN

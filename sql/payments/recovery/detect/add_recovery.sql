@@ -1,5 +1,6 @@
--- Opens a recovery window, or makes a provisional window final (see decide_recovery), and sends merchants the event
--- recovery_started. If an earlier window is still open, the new window replaces it and covers its period too.
+-- Opens a recovery window, and sends merchants the event recovery_started. The window may already exist provisionally,
+-- while the servers check whether a crash lost their commits (decide_recovery). It then becomes final. If an earlier
+-- window is still open, the new window replaces it and normally covers its period too.
 --
 -- The caller has locked the row of guard.continuity.
 CREATE OR REPLACE FUNCTION payments.add_recovery(p_detected_at timestamptz, p_since timestamptz)
@@ -14,8 +15,8 @@ DECLARE
     v_merchant text;
     v_window   payments.recovery;
 BEGIN
-    -- An earlier window that was narrowed (see track_recovery) does not extend the new window's period. Its unfinished
-    -- work is still queued in recovery_lists and order_lookups, so nothing is missed.
+    -- Include the period of an earlier open window, unless that window only waits for its last unchecked accounts and
+    -- orders (narrowed_at). Those are still queued in recovery_lists and order_lookups, so nothing is missed.
     SELECT least(p_since, p_detected_at, min(r.since)) INTO v_since FROM payments.recoveries AS r WHERE r.ended_at IS NULL AND r.narrowed_at IS NULL;
     INSERT INTO payments.recoveries AS r (detected_at, since) VALUES (p_detected_at, v_since)
     ON CONFLICT (detected_at) DO UPDATE SET awaited = NULL WHERE r.awaited IS NOT NULL;

@@ -16,11 +16,11 @@ SET search_path = pg_catalog, pg_temp
 SET jit = off
 AS $function$
 DECLARE
-    -- A server need not check its commits if its last check-in is this much older than the newest check-in of any
-    -- server. A server checks in before it moves money, so such a server was not moving any at the time of the crash.
+    -- Do not wait for a server whose last heartbeat is this much older than the newest heartbeat of any server. A
+    -- server sends a heartbeat (check_in) before it moves money, so the silent server was moving none at the crash.
     c_silence    CONSTANT interval := interval '30 seconds';
-    -- If no server has checked in for this long, the database may be an old copy, and other servers that it does not
-    -- know may have run since. The known servers then cannot prove that nothing was lost.
+    -- If the newest heartbeat is this old, the database may have been restored from an old copy. Servers that started
+    -- after the copy was taken are missing from it, so the listed servers cannot prove that nothing was lost.
     c_max_outage CONSTANT interval := interval '15 minutes';
     v_now        timestamptz := clock_timestamp();
     v_signal     guard.continuity;

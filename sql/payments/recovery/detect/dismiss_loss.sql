@@ -1,5 +1,5 @@
--- Clears the guard's signal that commits may have been lost, and deletes the provisional recovery window for that
--- signal (see decide_recovery). A window that is still open from an earlier loss stays open.
+-- Clears the guard's signal that commits may have been lost. It also deletes the recovery window that was opened as a
+-- precaution while the servers checked their commits (decide_recovery). A window from an earlier loss stays open.
 --
 -- The caller has locked the row of guard.continuity.
 CREATE OR REPLACE FUNCTION payments.dismiss_loss()

@@ -21,7 +21,9 @@ BEGIN
     IF payments.get_node_role() = 'coordinator' THEN -- it stores no payments
         RETURN NULL;
     END IF;
-    -- After a crash, the payonce servers have 10 seconds to check in. After that, the provisional window becomes final.
+    -- After a database crash, the payonce servers have 10 seconds to confirm that their commits survived (check_in).
+    -- Until then, the window lists them in awaited and can still be withdrawn. If a server has not confirmed in time,
+    -- decide_recovery assumes that commits were lost.
     IF v_window.awaited IS NOT NULL AND clock_timestamp() < v_detected_at + interval '10 seconds' THEN
         RETURN v_window;
     END IF;

@@ -23,18 +23,18 @@ DECLARE
                                          p_waits ->> p_charge.provider, '10 minutes')::interval;
 BEGIN
     PERFORM payments.get_recovery();
-    -- If the charge was created before the end of any recovery window, the provider must be queried before each refund
-    -- (ask_first). A charge that was created during the window counts, because it may be a lost charge that was stored
-    -- again. A window that an operator declared harmless counts too, because the operator may be wrong and the query
-    -- costs only one call.
+    -- Lost commits may hide a refund of any charge that was created before a recovery window ended. The provider must
+    -- then be queried before each refund (ask_first). This includes a charge from during the window, which may be a
+    -- lost charge that was stored again. It applies even if an operator declared that nothing was lost, because the
+    -- operator may be wrong and the query costs only one call.
     SELECT bool_or(p_charge.created_at < coalesce(r.ended_at, 'infinity')) IS TRUE,
            max(r.detected_at) FILTER (WHERE r.verdict IS DISTINCT FROM 'harmless')
       INTO ask_first, lost_at
       FROM payments.recoveries AS r
      WHERE r.detected_at > '-infinity';
-    -- A lost refund request can concern only a payment from before the loss. A charge that was created soon after the
-    -- loss counts too, if no report of its payment carried our charge ID (unmarked). Such a charge may have reused a
-    -- lost charge's reference, and the payment may really be the lost charge's.
+    -- Only a payment from before the loss can have a refund request whose record was lost. But a charge created soon
+    -- after the loss may have reused a lost charge's reference, so its payment may really be the lost charge's.
+    -- Include such a charge if no report of its payment carried our charge ID (unmarked).
     in_flight_until := CASE WHEN p_charge.created_at < lost_at OR p_charge.unmarked AND p_charge.created_at < lost_at + c_wait
                             THEN lost_at + c_wait END;
     needs_client := (p_refund.origin = 'client' AND p_refund.created_at < lost_at) IS TRUE;
