@@ -57,8 +57,8 @@ type Options struct {
 	tamper string
 }
 
-// lease is the shortest lease that a server accepts with the run's provider deadline of 2 seconds. A short lease lets
-// other servers soon take over the keys of a dead or paused server.
+// lease is the shortest lease that payonce accepts when provider calls time out after 2 seconds, as they do in a run.
+// It is short so that the keys of a dead or paused server are soon taken over.
 const lease = 12 * time.Second
 
 // stock is the initial quantity of each item. The item "rare" sells out during a run.

@@ -36,7 +36,7 @@ const (
 	// replicationLag is how far an asynchronous standby is behind.
 	replicationLag = 2 * time.Second
 
-	// givenUp is long enough for a payonce server to time out while it waits for a commit.
+	// givenUp is a delay after which a payonce server has stopped waiting for a commit and timed out.
 	givenUp = 3 * time.Second
 )
 
@@ -85,7 +85,7 @@ func (d *database) open(ctx context.Context, servers int) error {
 	for range servers {
 		links := make([]*toxiproxy.Proxy, d.failover.places())
 		for place := range links {
-			// Until a PostgreSQL server runs in this place, the proxy points to a closed port.
+			// Until a PostgreSQL server is started in this slot, the slot's proxy points to a closed port.
 			links[place] = toxiproxy.NewProxy(d.api, fmt.Sprintf("server %d to place %d", len(d.links), place), "127.0.0.1:0", freeport.Closed())
 		}
 		links[0].Upstream = d.places[0].Address()
@@ -123,8 +123,8 @@ func (d *database) folder() (string, error) {
 	return folder, nil
 }
 
-// makeStandby creates a standby in the free place, and points the servers' proxies to it. The caller holds mu, unless
-// nothing else is running yet.
+// makeStandby creates a standby in the slot that the primary does not use, and points that slot's proxies to it. The
+// caller holds mu, unless nothing else is running yet.
 func (d *database) makeStandby(ctx context.Context) error {
 	place := 1 - d.primary
 	folder, err := d.folder()
@@ -188,8 +188,8 @@ func addToxic(link *toxiproxy.Proxy, kind, stream string, attributes map[string]
 // ownerURL returns the URL for connecting directly to the primary, without proxies, as the owner of the schemas.
 func (d *database) ownerURL() string { return d.places[d.primary].URL() }
 
-// serverURL returns a payonce server's database URL. The URL has one host for each place, which leads through that
-// server's own relay and proxy.
+// serverURL returns a payonce server's database URL. The URL lists the hosts of the primary and of the standby, if
+// any. Each is reached through that payonce server's own relay and proxy.
 func (d *database) serverURL(server int) string {
 	hosts := make([]string, 0, len(d.links[server]))
 	for _, front := range d.relays[server] {

@@ -131,9 +131,9 @@ var providerFaults = map[string][]string{
 	"refund": {"error_before", "error_after", "drop_after", "delay", "decline"},
 }
 
-// armProvider makes a provider's next calls fail or respond late. A delay may outlast payonce's provider deadline, so
-// that the money moves after payonce has already queried the status. Every delay stays below twice that deadline,
-// which is how long payonce allows for a late call to take effect.
+// armProvider makes a provider's next calls fail or respond late. A delay may be longer than payonce's timeout for the
+// call, so the money can move after payonce has already queried the status. payonce assumes that a call takes effect
+// within twice that timeout, so every delay is shorter than that.
 func (m *monkey) armProvider(context.Context) {
 	op := []string{"charge", "charge", "charge", "query", "query", "refund"}[m.random.IntN(6)]
 	faults := providerFaults[op]

@@ -33,9 +33,9 @@ type Report struct {
 	// Cases counts the cases that need manual review, by kind.
 	Cases    map[string]int   `json:"cases"`
 	Verdicts []ledger.Verdict `json:"verdicts"`
-	// Exposed counts the orders that were active while commits were lost.
+	// Exposed counts the orders that had activity in a period whose commits a failover lost.
 	Exposed int `json:"exposed,omitempty"`
-	// Exemptions lists every exemption that the checker applied. Nil means that the run did not record them.
+	// Exemptions lists the violations that the checker excused. Nil means that the run did not record them.
 	Exemptions []ledger.Exemption `json:"exemptions"`
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// actionKinds lists the kinds of action. For each kind, a history picks one of the listed weights at random. That
-// weight sets how often the action occurs in the history, relative to the other kinds.
+// actionKinds lists the kinds of action, each with its possible weights. A history (one simulated run) picks one
+// weight for each kind at random. The higher the weight, the more often that kind of action occurs in the history.
 var actionKinds = []struct {
 	name    string
 	weights []int

@@ -25,8 +25,8 @@ func (w *world) checkOpenAdvice() {
 	}
 }
 
-// checkAdvice returns the harm that following a case's advice would do, if any. Harmful advice is a violation only if payonce
-// has been notified of everything that happened to the payment.
+// checkAdvice returns the harm that an operator would do by following a case's advice, or "". It also reports that
+// harm as a violation, unless payonce has not been told of everything that happened to the payment.
 func (w *world) checkAdvice(k task) string {
 	t, harm := k.trade, w.findHarm(k)
 	// The operator may have repaid this refund by a bank transfer whose record was lost. The provider's dashboard does
@@ -45,8 +45,8 @@ func (w *world) checkAdvice(k task) string {
 func (w *world) findHarm(k task) string {
 	t, i := k.trade, w.findRefund(k.trade.order, k.amount)
 	isRefunded := t.Paid-t.Disputed > t.left()
-	// Advice to refund a payment that is already fully refunded is harmful. A paid_twice case is excused: its payment
-	// is known only from a statement, so payonce has no charge for it and never learns of its refunds.
+	// It is harmful to advise refunding a payment that is already fully refunded. A paid_twice case is the exception.
+	// payonce knows that case's payment only from a statement, and so never learns that it was refunded.
 	refundsTheRest := k.Kind != "paid_twice" && slices.Contains([]casetext.Action{
 		casetext.RefundExtra, casetext.RefundAtProvider, casetext.ComparePayments, casetext.DeliverOrRefund,
 	}, k.action)

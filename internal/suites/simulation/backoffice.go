@@ -11,9 +11,9 @@ import (
 // backOfficeKinds are the kinds of action that occur only in histories with the back-office theme.
 var backOfficeKinds = []string{"take a voucher", "start a refund in dashboard", "replace a refund in dashboard"}
 
-// withBackOffice changes a setup to concentrate on back-office work. Orders get paid, refunds stay pending or fail,
-// buyers open disputes and take vouchers, and staff work in the provider's dashboard. It uses its own random
-// generator, so that the seed's other random choices stay the same.
+// withBackOffice changes a setup to concentrate on what happens after a payment. Refunds stay pending or fail, buyers
+// open disputes or pay by voucher, and staff work in the provider's dashboard. It uses its own random generator, so
+// that the seed's other random choices stay the same.
 func (s setup) withBackOffice(seed uint64) setup {
 	r := newRandom(seed, "back office setup")
 	s.backOffice, s.providers, s.methods = true, pickSome(r, pick(r, 1, 1, 2), stripe, stripe, stripe, stripe, twoctwop, wechat), nil

@@ -73,13 +73,13 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 	case "earlier_payment":
 		return len(paid) > 0 && w.walletRules.OmitPassback && !w.lostAt.IsZero()
 	case "unverified_payment":
-		// An order with two payments justifies this case if commits may have been lost when the case was opened. That
-		// holds even if one payment has been refunded since. For a reopened case, use the time of its first opening.
+		// The case is justified if the order has two payments, and payonce had reason to suspect lost commits when it
+		// first opened the case. It does not matter whether one payment has been refunded since.
 		first := cases[slices.IndexFunc(cases, func(other ledger.Case) bool { return other.Kind == c.Kind && other.Detail.TradeNo == c.Detail.TradeNo })]
 		return len(paid) > 0 && w.walletRules.OmitPassback || len(paid) > 1 && w.wasLossPossible(first.OpenedAt)
 	case "refunded_at_provider":
-		// A failed (Bounced) refund also justifies this case at WeChat Pay, which reports a payment as refunded as
-		// soon as it has accepted the refund.
+		// WeChat Pay reports a payment as refunded as soon as it accepts a refund. So after lost commits, even a
+		// WeChat Pay refund that later failed (Bounced) justifies this case.
 		return some(func(t *trade) bool {
 			return t.staffRefunded || t.reversed || (t.Refunded > 0 || t.Bounced && t.Provider == wechat) && !w.lostAt.IsZero()
 		})
@@ -87,9 +87,9 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		if c.Detail.Excess != 0 {
 			return w.isTrueExcess(c)
 		}
-		// The last condition accepts a false alarm. A refund has failed without payonce knowing, and staff have made
-		// both a bank transfer and a dashboard refund. payonce still counts the failed refund, so the total seems to
-		// exceed the payment.
+		// The last condition tolerates a false alarm. Suppose that a refund fails and payonce is not told. Staff then
+		// repay the buyer, partly by bank transfer and partly in the provider's dashboard. payonce adds the failed
+		// refund to these two, and concludes that more than the payment was returned.
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
 			some(func(t *trade) bool { return slices.Contains(t.seemRepeated, c.Detail.Amount) }) ||
 			some(func(t *trade) bool { return t.repaidEarly || t.transferred > 0 && t.staffRefunded && t.Bounced })

@@ -119,21 +119,21 @@ type intent struct {
 	last             response
 
 	// moved counts how often the provider has applied this charge or refund, minus reversals. overdue counts how often
-	// it did so after the in-flight window.
+	// the provider applied it after the in-flight window had ended.
 	moved, overdue int
 	// movedOn lists the payments on which the intent's money has moved.
 	movedOn []*trade
-	// bounced means that this refund may have failed at the provider: some refund of its order failed, and afterwards
-	// the buyer did not have this refund's money.
+	// bounced means that this refund may have failed at the provider. It is set when any refund of the same order
+	// fails at a time when this refund is not paid out.
 	bounced bool
-	// handedOver means that finance staff have replaced this refund in the provider's dashboard. transferred means that the
-	// operator has repaid it by bank transfer.
+	// handedOver means that staff have taken over this refund, for example in the provider's dashboard, so the shop no
+	// longer retries it. transferred means that the operator has repaid the buyer by bank transfer.
 	handedOver, transferred bool
 	// repaidEarly means that the bank transfer was made while the refund was still pending. payonce then cannot prevent
 	// a second payout, and can only report it in a case.
 	repaidEarly bool
-	// startedOver means that the client has started this refund again under a new refund_id, and payonce has not
-	// accepted it yet. For a refund without a refund_id, a new key has the same effect.
+	// startedOver means that the client has resent this refund as a new refund, and has not yet got 201 for it. A
+	// refund counts as new if it has a new refund_id, or a new key and no refund_id.
 	startedOver bool
 }
 
@@ -261,8 +261,8 @@ const keyTTL = 23 * time.Hour
 
 // canRetry reports whether the documentation lets the client send the intent again.
 func (i *intent) canRetry() bool {
-	// Do not retry a refund that staff have replaced in the dashboard. If they have repaid it by bank transfer, a
-	// retry needs the same key or a refund_id. Without either, it would request a second refund.
+	// Do not retry a refund that staff have taken over. After a bank transfer, retry only if payonce can recognize the
+	// refund by its key or its refund_id. Otherwise the retry would ask for a second refund.
 	if i.handedOver || i.transferred && i.body["refund_id"] == nil && !i.last.wantsSameKey() {
 		return false
 	}

@@ -18,15 +18,17 @@ var exemptions = []struct {
 }{
 	{"lost commits", notPromisedAfterLoss.MatchString, (*world).hasLostCommits},
 	{"shared Alipay reference without mark", func(signature string) bool { return !promisedUnmarked.MatchString(signature) }, (*world).hasUnmarkedCollision},
-	// An unscanned Alipay code can be closed only by its merchant reference. Another installation may start using that
-	// reference before the close request arrives.
+	// Until its QR code is scanned, an Alipay charge can be closed only by its merchant reference. Another payonce
+	// installation may use the same reference while the close request is on its way. Alipay then closes that
+	// installation's trade.
 	{"shared Alipay reference", func(signature string) bool { return signature == "foreign_trade_closed_late/alipay" }, (*world).sharesAlipayReference},
 	{"a late second payout failed", func(signature string) bool { return signature == failedRepeat }, (*world).hasOverdueRefund},
 }
 
-// failedRepeat is the signature of a violation that arises as follows. The provider pays a refund out twice, a case
-// reports that, and the shop books both payouts. One payout then fails. No event reports the failure, because the
-// refund itself has still succeeded. The shop's refund total is therefore too high by exactly one payout.
+// failedRepeat names a violation that arises in these steps:
+//  1. The provider pays one refund out twice. A case reports that, and the shop records both payouts.
+//  2. One payout fails. payonce sends no webhook, because the other payout means that the refund still succeeded.
+//  3. The shop's refund total stays too high by one payout.
 const failedRepeat = "shop_state/failed_repeat"
 
 // hasOverdueRefund reports whether the provider has applied a refund of the order after its in-flight window.
@@ -43,9 +45,8 @@ func (w *world) hasOverdueRefund(o *order) bool {
 var notPromisedAfterLoss = regexp.MustCompile(
 	`^(confirmed_after_cancel|double_debit/(payment_code|bank_debit)|false_denial/charge|shop_state|refund_lost|false_case/(unknown_|paid_after_close))`)
 
-// Two installations may use the same Alipay reference while Alipay omits the mark (see hasUnmarkedCollision). The
-// other installation's payment then looks exactly like our own payment whose webhook was lost, so most violations are
-// excused. promisedUnmarked matches those that are not.
+// promisedUnmarked matches the violations that are not excused even if hasUnmarkedCollision is true. All others are
+// excused, because payonce then cannot tell another installation's Alipay payment from its own.
 var promisedUnmarked = regexp.MustCompile(`^foreign_payment_|/(wechat|stripe|2c2p)`)
 
 // touch notes that something happened to an order.

@@ -86,9 +86,9 @@ func (w *world) endRecovery() {
 	w.notef("verdict: %s", verdict)
 	w.count("verdict after a harmless failover:", string(verdict))
 	w.failover.ended, w.failover.endedAt, w.failover.harmless = true, clock.Now(), verdict == operator.Harmless
-	// Recovery may take a refund that staff made in the provider's dashboard for a lost refund of payonce's own. It
-	// then wrongly concludes that commits were lost. Excuse that, unless a webhook had already told payonce of the
-	// refund before the period that recovery checks.
+	// If staff made a refund in the provider's dashboard, recovery may mistake it for a refund whose record payonce
+	// has lost. Recovery then wrongly concludes that commits were lost. Excuse this mistake, unless payonce already
+	// had the refund's webhook before the start of the period that recovery checks.
 	looksLost := verdict == operator.Adopted && slices.ContainsFunc(w.trades, func(t *trade) bool {
 		return t.staffRefunded && t.order.shop.installation == in && (!w.isReported(t) || !t.reportedAt.Before(since))
 	})

@@ -43,13 +43,13 @@ type trouble struct {
 	fault string
 	// The fault leaves the first `skip` calls alone, and then hits the next `times` calls.
 	skip, times int
-	// aimed matters only for a fault that pspsim injects, which normally ignores skip and times. If aimed is set, they
-	// apply, and count the provider calls of all kinds.
+	// aimed makes a fault that pspsim injects obey skip and times, counting provider calls of every kind. Without
+	// aimed, such a fault hits the next calls of each operation, and none is skipped.
 	aimed bool
 	// holds allows webhooks to be delayed.
 	holds bool
-	// lateness is the delay after which the provider applies a postponed request, as a multiple of the request's
-	// in-flight window. A value above 1 means after the window.
+	// lateness says how late the provider applies a postponed request, in units of the request's in-flight window. For
+	// example, 0.5 is halfway through the window, and 2 is long after its end.
 	lateness float64
 	// window is the in-flight window of the request that is about to be postponed.
 	window time.Duration

@@ -15,12 +15,12 @@ import (
 
 const stepsPerHistory = 24
 
-// dice has two random numbers for each step: one chooses its action and one its faults. Zero means no action or no
-// faults, which lets rapid shrink a history.
+// dice holds two random numbers for each step of a history. One chooses the action, the other the faults. Zero means
+// "none", so the property-testing library rapid can simplify a failing history by setting numbers to zero.
 type dice [stepsPerHistory]struct{ action, faults uint64 }
 
-// rolls generates dice. It draws the last step first, so that rapid's shrinking removes later steps before the earlier
-// ones that they depend on.
+// rolls generates the random numbers of a history, last step first. When rapid simplifies a failing history, it then
+// removes late steps first, before the early steps that they depend on.
 var rolls = rapid.Custom(func(t *rapid.T) (d dice) {
 	for i := len(d) - 1; i >= 0; i-- {
 		d[i].action = rapid.Uint64().Draw(t, "action")
@@ -44,14 +44,14 @@ func (d dice) steps() (n int) {
 type history struct {
 	seed uint64
 	dice dice
-	// chosen records the action of each step in the first run, so that a step keeps its action when shrinking removes
-	// other steps.
+	// chosen records each step's action in the first run. A failing history is rerun with fewer steps to simplify it,
+	// and the remaining steps must then take the same actions.
 	chosen *[stepsPerHistory]choice
 	// stopAt is the signature of a violation, such as "double_refund/stripe". If that violation occurs, the history
 	// ends.
 	stopAt string
-	// ending is what the clients do after the faults stop. With any ending but refundsRetried, the history also gets
-	// database faults, and ends with checkProgress.
+	// ending is what the clients do after the faults stop. Unless it is refundsRetried, database faults are injected
+	// too, and checkProgress runs at the end of the history.
 	ending ending
 	theme  theme
 }

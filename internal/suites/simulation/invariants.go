@@ -37,9 +37,11 @@ func (w *world) checkDebit(t *trade) {
 func (w *world) checkMovement(t *trade, i *intent, by *request, overdue bool) {
 	isOtherPayment := !slices.Contains(i.movedOn, t)
 	i.movedOn = append(i.movedOn, t)
-	// Suppose that payment A was refunded and commits were then lost, after which payment B came to pay the order. The
-	// refund is then made again, on B. That is no duplicate: A is now an extra payment that must be returned in full,
-	// and its refund counts towards that.
+	// A refund may be paid out again on a different payment after lost commits. For example:
+	//  1. Payment A pays the order, and 20 of it is refunded.
+	//  2. The database loses these records, and payment B pays the order.
+	//  3. The shop retries the refund, and 20 of B is refunded.
+	// The buyer has not got too much: A has become an extra payment, which must be returned in full anyway.
 	if i.op == opRefund && i.moved > 0 && isOtherPayment && !w.lostAt.IsZero() {
 		return
 	}
@@ -74,7 +76,8 @@ func (w *world) checkResponse(i *intent) {
 	if (i.last.Problem == "order_mismatch" || i.last.Problem == "order_closed") && i.order.view.confirmed {
 		w.violateOrderf(i.order, "harmful_advice/payment_unreported", "%s got %s, although its order is paid", i.name, i.last)
 	}
-	// Even after a harmless failover, a refund may have to wait if its status query to the provider failed.
+	// If payonce suspects no lost commits, no request should have to wait for recovery. The exception is a refund
+	// whose status query to the provider failed.
 	if i.last.Problem == "recovery_in_progress" && !w.suspectsLoss() && (i.op != opRefund || !w.metFault(i)) {
 		w.violateOrderf(i.order, "needless_block/recovery", "%s has to wait, although the operator has declared that nothing was lost", i.name)
 	}
@@ -87,9 +90,9 @@ func (w *world) checkResponse(i *intent) {
 	}
 }
 
-// mayMeetBankDebit reports whether payonce was right to block a direct debit because of the order's Stripe payment
-// page. The buyer can start a bank debit on that page until payonce closes it. payonce may have failed to close it if
-// the last request made no provider call, or if a fault hit one of its calls.
+// mayMeetBankDebit reports whether the order may still have an open Stripe payment page, which justifies blocking
+// direct debit i. The buyer could start a bank debit on that page, and so pay twice. The page may still be open if i's
+// last request made no provider call, or if one of its calls failed.
 func (w *world) mayMeetBankDebit(i *intent) bool {
 	return i.method.direct && (i.requests[len(i.requests)-1].calls == 0 || w.metFault(i)) &&
 		slices.ContainsFunc(i.order.trades, func(t *trade) bool { return t.Provider == stripe && t.debit == nil })
@@ -100,8 +103,9 @@ func (w *world) metFault(i *intent) bool {
 	return i.requests[len(i.requests)-1].faulted || clock.Now().Sub(w.rateLimitedAt) < rateLimitPause
 }
 
-// wouldDebitAgain reports whether i is a direct debit that would charge its buyer a second time after a suspected
-// loss. The buyer has already paid at the same provider, and an open case asks an operator whose payment that is.
+// wouldDebitAgain reports whether direct debit i is rightly blocked because its buyer has already paid at the same
+// provider. This happens when commits may have been lost: payonce cannot tell whose that payment is, and an open case
+// asks an operator to decide.
 func (w *world) wouldDebitAgain(i *intent) bool {
 	return i.method.direct && w.suspectsLoss() && slices.ContainsFunc(i.order.payments(), func(t *trade) bool {
 		return t.Provider == i.provider() && slices.ContainsFunc(listCases(i.order.shop.installation), func(c ledger.Case) bool {
@@ -164,10 +168,9 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	if t != nil {
 		final.Paying = &t.Payment
 		final.SucceededRefunds = queryAll[int64](o.shop.installation.db, succeededRefundsSQL, recorded.PaidChargeID)[0]
-		// The order's refund total includes bank transfers, which the provider does not know of, so subtract them. The
-		// total is also capped at the order's amount. For example, with a price of 50, refunds of 40 and a transfer of
-		// 20, it is 50, and the subtraction would give 30. So at the cap, use at least the sum of the succeeded
-		// refunds.
+		// payonce's refund total includes bank transfers. The provider's total does not, so subtract them. But payonce
+		// caps its total at the price, so the result can be too low. With a price of 50, refunds of 40 and a transfer
+		// of 20, it would be 50 - 20 = 30, not 40. So at the cap, use at least the sum of the successful refunds.
 		if final.Refunded -= t.transferred; t.transferred > 0 && recorded.Refunded == price {
 			final.Refunded = max(final.Refunded, final.SucceededRefunds)
 		}
@@ -177,9 +180,9 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 		return found
 	}
 	returnedByStaff := t.Bounced && t.staffRefunded // after payonce's own refund had failed
-	// If payonce returned the payment that pays the order, a case must report that. Normally it is
-	// refunded_at_provider. After lost commits, recovery may have found the extra payment first and opened
-	// unverified_payment instead.
+	// If payonce refunded the order's own payment without being asked to, a case must report that. The case is
+	// normally refunded_at_provider. After lost commits it can be unverified_payment, if recovery first found another
+	// payment of the same order.
 	reported := final.HasOpenCase("refunded_at_provider") || !w.lostAt.IsZero() && final.HasOpenCase("unverified_payment")
 	// Reversing a payment made by WeChat Pay payment code is a violation even if a case reports it. It is excused only
 	// if WeChat Pay applied the reversal late, or the order lost commits.
@@ -214,8 +217,8 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 
 // checkFinalState runs after the faults have stopped and all deadlines have passed.
 func (w *world) checkFinalState(in *installation) {
-	// The order's refund total is capped at its amount, so it can hide a refund that failed. Therefore also read the
-	// statements if a shop has booked more refunds than the price.
+	// payonce caps an order's refund total at the price. If more than the price was refunded, one refund can fail
+	// without changing that total. So if a shop has recorded that much in refunds, import the statements too.
 	overbooked := slices.ContainsFunc(w.orders, func(o *order) bool { return sum(o.view.refunds) > price })
 	imports := w.readStatements || overbooked || len(w.findUnexplained(in)) > 0
 	if imports {
@@ -301,8 +304,9 @@ func (w *world) checkBackoff() {
 		}
 		return false
 	}
-	// Recovery has to read the providers' lists of payments, and retries an unread list at least every 15 seconds.
-	// With several unread lists, those retries can put a call into every 10-second round. So try shorter rounds too.
+	// The check passes if some 10-second round has no provider call. But recovery retries each provider's list of
+	// payments that it has not yet read, at least every 15 seconds. With several such lists, every round may have a
+	// call. In that case, check again with shorter rounds.
 	unread := queryAll[int](w.installations[0].db, "SELECT count(*) FROM payments.recovery_lists WHERE required AND NOT is_read")[0]
 	if !rests(10*time.Second) && (unread < 2 || !rests(15*time.Second/time.Duration(unread+2))) {
 		w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds", rounds)

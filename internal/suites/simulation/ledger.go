@@ -28,8 +28,8 @@ type order struct {
 	// debitUnwritten means that the direct debit's result may exist only in the server's memory, and not yet in the
 	// database.
 	debitUnwritten bool
-	// claimUnwritten means that a fault may have kept a request from ending its claim. The claim lasts until the server
-	// writes the result that it still has in memory, or else until the lease ends.
+	// claimUnwritten means that a database fault may have left a finished request's key claimed. The key stays claimed
+	// until the server stores the result that it holds in memory, or until the lease ends.
 	claimUnwritten bool
 	touchedAt      []time.Time
 	hadVoucher     bool
@@ -69,8 +69,8 @@ type trade struct {
 	// repaidEarly means that a bank transfer was recorded when payonce could not link it to a refund, because the
 	// refund was still pending or commits had been lost.
 	repaidEarly bool
-	// seemRepeated has the amount of each bank transfer that replaced a refund whose failure payonce had not yet been
-	// told of. To payonce, such a transfer looks like a second payout.
+	// seemRepeated has the amounts of the bank transfers that payonce may mistake for a second payout. That happens
+	// when a refund fails, and staff repay the buyer before payonce learns of the failure.
 	seemRepeated []int64
 	// reportedAt is when payonce last received a new webhook about the trade.
 	reportedAt time.Time
@@ -85,8 +85,8 @@ type trade struct {
 	staffRefunded bool
 	// reversedLate means that the provider applied payonce's reversal only after its in-flight window.
 	reversedLate bool
-	// returnedByOperator means that a case advised refunding this payment as an extra one, and the operator did so.
-	// payonce can give that advice if it does not know when the payment was made.
+	// returnedByOperator means that the operator refunded this payment because a case called it an extra payment. A
+	// case may say so if payonce does not know when the payment was made.
 	returnedByOperator bool
 }
 

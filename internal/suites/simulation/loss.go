@@ -67,14 +67,14 @@ func (w *world) backUp() {
 	w.backedUpAt = clock.Now()
 }
 
-// checkIn simulates the check-in with the database that a real server makes every second.
+// checkIn sends the heartbeat that a real server sends to its database every second, to detect lost commits.
 func (w *world) checkIn(in *installation) {
 	in.db.syncClock()
 	require.NoError(w.t, in.recovery.CheckIn(w.t.Context()))
 }
 
-// checkInMeanwhile makes the server check in whenever an operator's command sleeps. A real server would do that in the
-// background, but here nothing else runs until the command returns.
+// checkInMeanwhile sends the server's heartbeat (see checkIn) whenever an operator's command sleeps. A real server
+// sends it in the background, but in the simulation nothing else runs until the command returns.
 func (w *world) checkInMeanwhile(in *installation) (stop func()) {
 	clock.OnSleep = func(time.Duration) { w.checkIn(in) }
 	return func() { clock.OnSleep = w.sleep }
@@ -88,8 +88,9 @@ func (w *world) countWindows(in *installation) int {
 // a separate random generator, so that it does not change the steps of a seed.
 func (w *world) crashHarmlessly(r *rand.Rand) {
 	in := pick(r, w.installations...)
-	// Do not crash within a minute of a server restart, a loss or a failover. A server that has just died still counts
-	// as running but cannot confirm that nothing was lost, so a recovery window would rightly open.
+	// Do not crash within a minute of a server restart, a loss of commits or a failover. The database would still list
+	// the old server process as running, and expect it to confirm that no commits were lost. A dead process cannot
+	// confirm that, so a recovery window would rightly open.
 	if !chance(r, 0.08) || clock.Now().Sub(in.restartedAt) < time.Minute || clock.Now().Sub(w.lostAt) < time.Minute || clock.Now().Sub(w.failover.at) < time.Minute {
 		return
 	}
@@ -104,9 +105,9 @@ func (w *world) crashHarmlessly(r *rand.Rand) {
 	}
 }
 
-// importAfterLoss is called before the simulation skips ahead by the given duration. payonce searches statements for
-// lost payments only for 35 days after a loss of commits. So if day 34 falls within the skipped time, importAfterLoss
-// advances to that day and imports the statements. It returns how much of that time has passed.
+// importAfterLoss keeps a jump in simulated time from skipping a deadline: payonce searches statements for lost
+// payments only for 35 days after a loss of commits. If the jump would pass day 34, importAfterLoss advances the clock
+// to that day and imports the statements. It returns how far it has advanced the clock.
 func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	start, in := clock.Now(), w.installations[0]
 	for _, p := range w.lost {
@@ -125,9 +126,9 @@ func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	return min(clock.Now().Sub(start), wait)
 }
 
-// refundedOnlyExtraPayment reports whether refund i went only to a payment that no longer pays its order. For example,
-// payment A was refunded, commits were lost, and payment B then came to pay the order. A must be returned in full
-// anyway, so a response may correctly say that the order was not refunded.
+// refundedOnlyExtraPayment reports whether refund i was made only on a payment that no longer pays its order. For
+// example, payment A is partly refunded, the database loses those records, and payment B then pays the order. A is now
+// an extra payment, so payonce may correctly respond that the order was not refunded.
 func (w *world) refundedOnlyExtraPayment(i *intent) bool {
 	if i.op != opRefund || w.lostAt.IsZero() || !w.hasLostCommits(i.order) {
 		return false

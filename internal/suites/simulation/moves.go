@@ -69,7 +69,8 @@ func (p path) endsWith(kinds ...string) bool {
 	return len(p.moves) > 0 && slices.Contains(kinds, p.moves[len(p.moves)-1].kind)
 }
 
-// awaitsPassword reports whether the path's only charge asks for a password that its buyer could still type.
+// awaitsPassword reports whether the path's only charge is a payment code that the buyer can still confirm with their
+// password.
 func (p path) awaitsPassword() bool {
 	return p.moves[0].method.name == passwordCode && p.count(opCharge) == 1 && p.count(payLast, waitDay) == 0
 }

@@ -17,7 +17,7 @@ var mutations = []struct {
 	rule, function, original, broken, violation string
 	// relevant saves time by skipping the seeds whose setup does not exercise the rule.
 	relevant func(setup) bool
-	// The search starts at the seed that last found the mutation.
+	// seed is where the search starts. It is the last seed known to expose this bug.
 	seed uint64
 }{
 	{
@@ -130,7 +130,8 @@ func TestBrokenRulesOfMessagesAreFound(t *testing.T) {
 	}, func(s setup) bool { return s.losses > 0 })
 }
 
-// mutation replaces a part of an installed SQL function. The search for its violation starts at the seed that last found it.
+// mutation is a deliberate bug, made by replacing part of an installed SQL function. The search for a history that
+// exposes the bug starts at the last seed known to do so.
 type mutation struct {
 	rule, function, original, broken, violation string
 	seed                                        uint64

@@ -67,8 +67,8 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 	w.runAs(cause{shop: s, request: w.cause.request}, func() { response, err = servertest.Serve(w.pspHandler, r) }) //nolint:bodyclose // the caller closes it
 	disarm()
 	w.checkRetryAfter(s, r, response)
-	// WeChat Pay responds 429 to refunds of one payment that come too close together. payonce normally queues them,
-	// but not in a recovery window. Set leased, so that checkProgress allows for the delay that a 429 causes.
+	// WeChat Pay responds 429 if two refunds of one payment come too close together. payonce normally spaces them out,
+	// but not in a recovery window. After such a 429, let checkProgress allow the same delay as for an expiring lease.
 	w.leased = w.leased || w.hasRecovered() && response != nil && response.StatusCode == http.StatusTooManyRequests
 	if canCrash && w.strikes(crashAfter) {
 		w.crash()

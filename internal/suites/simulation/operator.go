@@ -51,8 +51,8 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 			k.trade = o.view.payment
 		}
 	}
-	// The advice RepayOutside or CheckTransfers can also come down to repaying a failed refund. When it does, handle
-	// and check it as RefundAgain.
+	// Two other kinds of advice can also mean "repay this failed refund": RepayOutside if nothing is disputed, and
+	// CheckTransfers if no transfer's record was lost. Treat both as RefundAgain.
 	k.isFinal = k.action == casetext.RepayOutside && k.Kind == "refund_failed" && k.State.Disputed == 0
 	if k.isFinal || k.action == casetext.CheckTransfers && (k.trade == nil || len(w.listLostTransfers(k.trade)) == 0) {
 		k.action = casetext.RefundAgain
@@ -139,12 +139,12 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 	}
 }
 
-// isSeparateRefund is called after the operator has repaid refund i by bank transfer. It reports whether payonce
-// treats the transfer and the refund as unrelated, in which case the shop must stop retrying the refund. replacedID is
-// the refund to which payonce has linked the transfer.
+// isSeparateRefund reports whether a retry of refund i could rightly be paid out, although the operator has just
+// repaid the buyer by bank transfer. That is so if payonce had no way to link the transfer to the refund. The shop
+// must then stop retrying. replacedID is the refund that payonce did link the transfer to.
 //
-// If the refund is still recorded as failed, payonce should have linked the transfer to it, so the result is false.
-// The shop then keeps retrying, and a second payout counts as a violation.
+// If payonce records the refund as failed, it should have made the link. The shop then keeps retrying, so that a
+// missing link shows up as a second payout.
 func (w *world) isSeparateRefund(i *intent, replacedID string) bool {
 	id, hasID := i.body["refund_id"].(string)
 	return i.startedOver || hasID && id != replacedID && w.get(i.order.shop, "refunds", id).Status != "failed"

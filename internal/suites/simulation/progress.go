@@ -71,9 +71,9 @@ func (w *world) noteFault(fault string) {
 	if sent != nil && sent.intent.method.direct && (!inDatabase || isCrash(fault)) && fault != responseLost {
 		sent.intent.order.debitUnknown = true
 	}
-	// An unpaid charge by WeChat Pay payment code blocks its order until the reconciler has reversed it. The
-	// reconciler backs off after a fault, so the buyer may have to wait longer. Allow that longer wait only after a
-	// fault in a call about this payment, or after WeChat Pay's rate limit, which pauses all calls.
+	// An unpaid charge by WeChat Pay payment code blocks its order until the reconciler reverses the charge. A fault
+	// can delay the reversal, so let the buyer wait longer. Only two faults count: one in a call about this charge,
+	// and a WeChat Pay rate limit, which pauses all calls.
 	isPaused := fault == "rate_limit" && strings.Contains(w.calling, "/v3/")
 	for _, t := range w.trades {
 		if sent == nil && t.Provider == wechat && t.debit != nil && t.Paid == 0 && (isPaused || strings.Contains(w.calling, t.OutTradeNo)) {
@@ -82,8 +82,8 @@ func (w *world) noteFault(fault string) {
 	}
 }
 
-// A database fault can leave a server with results in memory that it has yet to write. Call endLeftovers once the
-// server has written them or has died. If it died, the results are lost, and clients may have to wait longer.
+// endLeftovers records that a server no longer holds results in memory that a database fault kept it from storing.
+// Either it has stored them, or it has died. If it died, the results are lost, and clients may have to wait longer.
 func (w *world) endLeftovers(in *installation, died bool) {
 	for _, o := range w.orders {
 		if o.shop.installation == in && o.claimUnwritten {
@@ -254,9 +254,9 @@ func (w *world) watchReservation(i *intent) (check func()) {
 		shown.intent.method.provider == i.method.provider && shown.intent.method.name == i.method.name {
 		return func() {}
 	}
-	// The request counts as a change of payment method only if the earlier offer can still be paid. 2C2P needs an
-	// extra condition, because its trades cannot be closed and so stay open after their page has expired. Such a trade
-	// can be paid only if the buyer has already taken a voucher.
+	// The buyer changes the payment method only if the earlier QR code or page can still be paid. A 2C2P trade cannot
+	// be closed, so it looks payable even after its page has expired. By then it can really be paid only with a
+	// voucher that the buyer already has.
 	t := cmp.Or(shown.opened, w.tradeBehind(shown.next))
 	if t == nil || !t.Payable || t.Provider == twoctwop && t.LinkExpired && !t.awaitsFunds() {
 		return func() {}

@@ -16,7 +16,7 @@ import (
 // renewalKinds are the actions that only histories with renewals have.
 var renewalKinds = []string{"change the price", "change the card"}
 
-// renewalCards are saved cards that are debited immediately, after days, or not at all.
+// renewalCards are the saved test cards for renewals. One pays immediately, one takes days, and two are declined.
 var renewalCards = []method{
 	directDebits[0],
 	{stripe, "slow renewal", true, map[string]any{"payment_method": "pm_card_indiaRecurringMandateSetupAndRenewalsSuccess", "off_session": true}},

@@ -97,8 +97,8 @@ type setup struct {
 	// neighbor adds a second installation with the same provider accounts and order IDs. prefixes gives each shop its
 	// own prefix for references.
 	neighbor, prefixes bool
-	// listed names the additional merchants in the first installation's merchants file. They too have the same accounts
-	// and order ids.
+	// listed names the additional merchants in the first installation's merchants file. All of them use the same
+	// provider accounts and order IDs as the default merchant.
 	listed         []string
 	stripeVersion  string
 	readStatements bool

@@ -245,8 +245,8 @@ func (w *world) checkShop(o *order, recorded response) {
 	}
 }
 
-// sumFailedRepeats adds up the duplicate refunds that have failed in the provider's ledger. It counts only those that
-// refunded_twice cases have reported.
+// sumFailedRepeats adds up the second payouts of refunds that were paid out twice, where one payout later failed. It
+// counts only the amounts that refunded_twice cases have reported.
 func (t *trade) sumFailedRepeats(reported []int64) (total int64) {
 	cases, payouts, failures := map[int64]int64{}, map[int64]int64{}, map[int64]int64{}
 	for _, amount := range reported {

@@ -58,8 +58,8 @@ func (l *link) attach(config *pgx.ConnConfig) {
 
 var calledFunction = regexp.MustCompile(`payments\.(\w+)\(`)
 
-// TraceQueryStart chooses the fault for a call. It skips the API key check: that check is cached by the real clock, so
-// it runs at unpredictable times, and a fault in it would make histories unrepeatable.
+// TraceQueryStart chooses the fault for a database call. It never chooses one for the lookup of an API key. That
+// lookup's cache expires in real time, not simulated time, so a fault in it could not be reproduced from the seed.
 func (l *link) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
 	if l.intercept == nil {
 		return ctx

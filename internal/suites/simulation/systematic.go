@@ -12,7 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// call is a call to a provider or to the database in the last move of a path.
+// call is a provider call or database call into which the systematic search can inject a fault. Only the calls in the
+// last step of a path are used.
 type call struct {
 	// provider is empty for the database. name is the provider's operation, or the SQL function.
 	provider, name string
@@ -49,8 +50,8 @@ type search struct {
 	part, parts int
 }
 
-// walk makes a path's moves, and injects the fault `last` during the final move. It calls the function `before` just
-// ahead of that move.
+// walk runs the steps (moves) of a path, and injects the given fault into the last step. It runs the callback just
+// before that step.
 func (l *lab) walk(p path, last trouble, before func(*world)) *world {
 	w := l.newWorld(1, p.setup())
 	for n := range p.moves {
@@ -145,8 +146,8 @@ func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
 				}
 			}
 		}
-		// To save time, do not extend a path that ends in a second charge and has revealed no new call to inject a
-		// fault into. Most pairs of payment methods behave alike in later moves.
+		// To save time, stop extending a path if its last step is a second charge that made no new kind of call. Most
+		// pairs of payment methods behave alike from then on.
 		isWorthExtending := p.count(opCharge) == 1 || len(injections) > 0 || !p.endsWith(opCharge)
 		if isWorthExtending && isNew(w.describeState(), p.losesWebhooks, p.count(waitDay), p.count(loseAll, loseLast), p.count(failOver)) {
 			for _, m := range w.listMoves(p, allowed) {
@@ -171,8 +172,8 @@ func countCalls(calls []call, matches func(call) bool) (n int) {
 	return n
 }
 
-// fact describes the state of one order, movement or trade, for describeSituation. The field detail matters only for a
-// call to the fact's provider.
+// fact describes the state of one order, movement or trade. describeSituation uses the detail field only when it
+// describes a call to the same provider.
 type fact struct{ provider, text, detail string }
 
 const factsSQL = `
@@ -224,7 +225,8 @@ func (w *world) listFaults(p path, c call) []string {
 		faults = append(faults, crashAfter, webhookFirst) // A crash before this call needs no test, because it equals a crash after the preceding commit.
 	}
 	for _, fault := range append([]string{"stale"}, providerFaults...) {
-		// A query changes nothing, so a fault after it was applied is the same as a fault before.
+		// A status query changes nothing at the provider. So it makes no difference whether a fault hits before or
+		// after the provider handles it.
 		isRedundant := c.name == opQuery && (strings.HasSuffix(fault, "_after") || strings.HasSuffix(fault, "_then_apply"))
 		if !isRedundant && w.psp.Arm(pspsim.Fault{Provider: c.provider, Op: c.name, Fault: fault}) == nil {
 			faults = append(faults, fault)

@@ -87,7 +87,7 @@ type world struct {
 	calls     []call
 }
 
-// cause says who triggered what the simulated provider is doing. The zero value means a buyer or a bank.
+// cause says who made the simulated provider do what it is doing now. The zero value means a buyer or a bank.
 type cause struct {
 	// shop is the merchant whose adapter made the call.
 	shop    *shop

@@ -174,8 +174,9 @@ func TestUnpaidRefundNeedsAPendingResponseAWebhookAndACause(t *testing.T) {
 	require.True(t, excuse("pending"))
 }
 
-// After a database crash, a recovery window stays provisional for up to 10 seconds while it waits for a stopped server
-// to check in. Its merchant webhook is sent only afterwards, so the checker must count it as unfinished work.
+// After a database crash, payonce waits up to 10 seconds for the servers to confirm that no commits were lost. During
+// that wait, the recovery window is "provisional" and its merchant webhook has not been sent. The checker must
+// therefore count the window as unfinished work.
 func TestAProvisionalWindowIsNotSettled(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)
@@ -191,8 +192,9 @@ func TestAProvisionalWindowIsNotSettled(t *testing.T) {
 	require.Empty(t, checkAfter("SELECT payments.add_recovery(detected_at, since) FROM payments.recoveries"))
 }
 
-// Order 1 was paid twice and lost commits. Order 2 lost none. Neither order's confirmation webhook was delivered. The
-// loss excuses only order 1's missing webhook. Its double payment and order 2's missing webhook remain violations.
+// Order 1 was paid twice, and the database lost some of its commits. Order 2 lost no commits. Neither order's
+// confirmation webhook was delivered. The checker must excuse only order 1's missing webhook. It must still report the
+// double payment and order 2's missing webhook.
 func TestLostCommitsExcuseOneOrderAndNoDoublePayment(t *testing.T) {
 	t.Parallel()
 	e := inventEvidence(t, pgtest.New(t).Conn(t), openCaseSQL("oversold", paidTwice, "A"), "")

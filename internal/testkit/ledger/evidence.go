@@ -39,7 +39,8 @@ type Database struct {
 	Cases  []Case
 	// Events names each merchant webhook that should have been sent, in the form "ORDER KIND REFERENCE".
 	Events []string
-	// Refunds is indexed by "ORDER refund_failed REFUND_ID", the name that the refund's failure webhook would have.
+	// Refunds holds the recorded refunds. Each key has the form "ORDER refund_failed REFUND_ID", so that a refund can
+	// be looked up by the name of its refund_failed webhook.
 	Refunds map[string]struct {
 		OrderID, ID string
 		// Cases counts the refund's refund_failed cases, including resolved ones.

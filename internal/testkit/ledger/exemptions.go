@@ -19,16 +19,16 @@ type Exemption struct {
 	Detail  string `json:"detail"`
 }
 
-// These are the rules under which the checker accepts a violation. It does not take payonce's word for the cause. Each
-// rule also needs a fact from the providers, or from the test's log of the faults that it injected.
+// These are the rules under which the checker excuses a violation. payonce's own records are never enough for that.
+// Each rule also needs evidence from the providers, or from the test's log of injected faults.
 const (
 	// ruleCase accepts an excess payment that has not been refunded, if an open case names it.
 	ruleCase = "excess payment with a case"
 	// ruleDeclined accepts a second_payment case if the provider declined the automatic refund of that payment. It
 	// does not apply to direct debits.
 	ruleDeclined = "automatic refund declined"
-	// ruleOutage accepts an unverified_payment case if the database crashed or failed over during the charge. payonce
-	// then cannot rule out that it has lost the record of a refund of that payment.
+	// ruleOutage accepts an unverified_payment case if the database crashed or failed over during the charge. The
+	// payment may then have been refunded in commits that were lost, so payonce is right to ask an operator.
 	ruleOutage = "charge across a database outage"
 	// ruleRefundFailed accepts the refund_failed webhooks of a refund in two situations:
 	//   - An attempt is recorded as failed, or the provider declined a refund of the order. Each attempt may then have

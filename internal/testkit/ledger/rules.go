@@ -21,8 +21,9 @@ type Case struct {
 		TradeNo  string `json:"trade_no"`
 		Amount   int64  `json:"amount"`
 		Excess   int64  `json:"excess"`
-		// Announced belongs to a refunded_twice case. It is false if both payouts had the same refund_id. A shop
-		// records one amount for each refund_id, so it learns of the second payout only from this case.
+		// Announced is set only in a refunded_twice case. It says whether the shop can see the second payout in its
+		// refund webhooks. It is false if both payouts had the same refund_id, because a shop records one amount per
+		// refund_id.
 		Announced *bool `json:"announced"`
 	} `json:"detail"`
 	// Charge is the attempt that the case refers to, if any.
@@ -101,8 +102,8 @@ func (r Rules) Compare(o Order, report func(signature, format string, args ...an
 	}
 	explained := o.HasOpenCase("unknown_refund", "refunded_at_provider")
 	if o.Refunded > p.Refunded {
-		// payonce's refund total is higher than the provider's. A refund that failed at the provider can explain this,
-		// but only if payonce still records it as successful and has an open refund_failed case.
+		// payonce's refund total is higher than the provider's. An open missing_refund case explains that. So does an
+		// open refund_failed case, if payonce still records the failed refund as successful.
 		explained = o.HasOpenCase("missing_refund") || o.SucceededRefunds > p.Refunded && o.HasOpenCase("refund_failed")
 	}
 	if o.Refunded != p.Refunded && !explained {
