@@ -27,8 +27,9 @@ type attempt struct {
 
 	fence    string
 	tookOver bool
-	// tenant is the result of the route's TenantSchema function. schema is the name of the database schema that the
-	// handler runs in, which is stored with the claim. schema is nil on a route without a transaction.
+	// tenant is the schema name that the route's TenantSchema function returned.
+	// schema is the schema in which the handler's transaction runs, with or without TenantSchema. It is stored with
+	// the claim. It is nil on a route without a transaction.
 	tenant string
 	schema any
 	// usesGuardPool means that the guard calls its SQL functions on its own pool, instead of on the route's connection.

@@ -51,10 +51,10 @@ func (a *attempt) close(ctx context.Context, response record, result Result) *ou
 	return &got
 }
 
-// closeTransaction records the response in the database. For a success it also commits the handler's writes, and
-// otherwise it rolls them back. It then releases the connection. It returns false if the response may not be recorded
-// yet, or if the standby has not confirmed it. For a request with a key, the caller must then record it in a separate
-// call.
+// closeTransaction records the response in the database, and releases the connection. The handler's writes commit if
+// the response is a success, and roll back otherwise.
+// It returns false if it cannot be sure that the response is recorded, and confirmed by any synchronous standby. If
+// the request has a key, the caller must then record the response in a separate call.
 func (a *attempt) closeTransaction(ctx context.Context, response record, result Result, state string, got *outcome) bool {
 	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 	defer cancel()
@@ -66,8 +66,8 @@ func (a *attempt) closeTransaction(ctx context.Context, response record, result 
 			last = append(last, a.describe(response, result, "committing", got))
 		}
 		err := a.tx.commit(ctx, last...)
-		// If the request has no key and the pool is the application's, accept a commit that no standby confirmed.
-		// Without the guard, the application would accept that commit too.
+		// errUnconfirmed means that the transaction committed, but the synchronous standby did not confirm it. For a
+		// request without a key on the application's pool, that counts as a success, as it would without the guard.
 		if err == nil || errors.Is(err, errUnconfirmed) && !hasKey && !a.route.ownsPool {
 			return !a.usesGuardPool || a.server != nil
 		}

@@ -112,9 +112,9 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 		defer conn.Release()
 		sent++
 		err = sendPipeline(ctx, conn.Conn(), []statement{query})
-		// The guard's own pool does not ping idle connections. If this connection was lost, the idle ones probably
-		// were too, so close them all. The exception is the type Legacy, for which g.transactions is nil: there, the
-		// pool belongs to the application.
+		// If this connection was lost, the pool's idle connections probably were too. The guard's own pool does not
+		// ping them before use, so close them all. Skip this if the pool belongs to the application. That is the case
+		// for the Legacy middleware, where g.transactions is nil.
 		if g.transactions != nil && conn.Conn().IsClosed() && ctx.Err() == nil {
 			g.claims.Reset()
 		}

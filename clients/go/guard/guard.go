@@ -32,8 +32,8 @@ type Guard struct {
 	claimTimeout atomic.Int64
 	schema       string
 	statements   map[string]string
-	// openHere is the SQL that claims a key on a route's own connection. It is the contract's statement open_here,
-	// with mustBeginLate as an extra result column.
+	// openHere is the SQL that claims a key on the connection that the handler will use. It is the statement
+	// open_here, which all payonce packages share, plus a result column for the expression mustBeginLate.
 	openHere string
 	// joined is the configuration of the application's pool, or nil (see followPool). The guard's own pools call its
 	// BeforeConnect hook for each new connection, for example to get a password.

@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 )
 
-// bytesMark is put before a stored header value that cannot be stored as plain UTF-8. Each character after it stands
-// for one byte. A value without it is plain UTF-8, which is also what earlier versions stored. The mark is a Unicode
-// noncharacter, so ordinary text never contains it.
+// bytesMark is a prefix for header values that cannot be stored as plain UTF-8. After the prefix, each character
+// stands for one byte of the value. A stored value without the prefix is plain UTF-8, as in rows from earlier
+// versions. The prefix is a Unicode noncharacter, so ordinary text never contains it.
 const bytesMark = "\uFDD0"
 
 // encodeHeaderValue converts a header's bytes to text that PostgreSQL can store in JSON.

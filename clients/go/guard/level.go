@@ -13,8 +13,9 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// checkHealth is SQL that fails if the transaction is in an error state. It is for committing a nested transaction that
-// has no savepoint to RELEASE. The handler then gets the error that RELEASE would have given.
+// checkHealth is SQL that fails if an earlier error has aborted the transaction. Committing a nested transaction
+// normally runs RELEASE, which fails in that case. A nested transaction without a savepoint runs checkHealth instead,
+// so that the handler gets the same error.
 const checkHealth = "SAVEPOINT payonce_check; RELEASE payonce_check"
 
 var (
@@ -33,13 +34,13 @@ type level struct {
 	errDone       error
 	nested, ended bool
 	// savepoint is the name of a nested transaction's savepoint. It is empty if this level began before the handler's
-	// first statement. Rolling such a level back restarts the whole transaction, because there is no earlier work to
-	// keep.
-	// restarts is the value of tx.restarts when this level began. A later restart ends a level that has no savepoint.
+	// first statement. There is then no earlier work to keep, so a rollback simply restarts the whole transaction.
+	// restarts is the value of tx.restarts when this level began. If the two differ and the level has no savepoint,
+	// the transaction has since been restarted, and this level has ended.
 	savepoint string
 	restarts  int
-	// wasSealed means that the handler's COMMIT statements were already blocked (see seal) when the savepoint was set.
-	// They then stay blocked after a rollback to that savepoint.
+	// wasSealed is the value of tx.isSealed when the savepoint was set. "Sealed" means that a COMMIT from the handler
+	// would fail. A rollback to the savepoint undoes any later sealing, so tx.isSealed is then reset to this value.
 	wasSealed bool
 	// root is the outermost nested transaction that contains this level. It may be this level itself.
 	root *level
@@ -118,9 +119,10 @@ func (l *level) interceptRollback(text string) string {
 	return l.tx.commands.undo
 }
 
-// nest begins a nested transaction. Other goroutines must wait until the outermost nested transaction has ended,
-// because they share its connection. If isolation is set, nest also sets the isolation level. PostgreSQL lets that
-// level change only before the request's first query.
+// nest begins a nested transaction. The handler's goroutines share one connection, so the other goroutines must wait
+// until the outermost nested transaction has ended.
+// nest also sets the isolation level, if one is given. PostgreSQL allows a change only before the request's first
+// query.
 func (l *level) nest(ctx context.Context, isolation string) (*level, error) {
 	endTurn := func() {}
 	if !l.nested {

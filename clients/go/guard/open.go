@@ -10,13 +10,15 @@ import (
 	"time"
 )
 
-// mustBeginLate is an SQL expression that is true if the route's transaction should begin only at the handler's first
-// statement. Beginning it together with the claim is harmful in two cases:
+// mustBeginLate is an SQL expression. It is true if BEGIN should wait for the handler's first statement, instead of
+// being sent with the claim. There are two cases:
 //
-// If idle_in_transaction_session_timeout is set, the transaction could time out while the handler calls a provider.
+// First, idle_in_transaction_session_timeout is set. An open transaction could time out while the handler calls a
+// provider.
 //
-// Above READ COMMITTED, the transaction would take its snapshot too early. But if idle_session_timeout is set, this
-// case is ignored, because PostgreSQL could close a connection that waits without a transaction.
+// Second, the default isolation level is above READ COMMITTED, and idle_session_timeout is off. The transaction would
+// take its snapshot before the handler could lock a table. With idle_session_timeout on, BEGIN does not wait, because
+// PostgreSQL could close a connection that is idle outside a transaction.
 const mustBeginLate = `pg_catalog.current_setting('idle_in_transaction_session_timeout') <> '0'
 	OR pg_catalog.current_setting('default_transaction_isolation') <> 'read committed' AND pg_catalog.current_setting('idle_session_timeout') = '0'`
 

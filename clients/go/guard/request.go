@@ -27,9 +27,10 @@ var (
 type request struct {
 	key, target string
 	body        []byte
-	// hash is the body's hash. It leaves out what may change on a retry, such as a multipart boundary.
-	// rawHash is normally the hash of the unchanged body, and the guard accepts it too. A key that was stored before
-	// the route got a Fingerprint option therefore still matches its retry.
+	// hash identifies the body. It leaves out what may change on a retry, such as a multipart boundary.
+	// rawHash is a second hash that the stored key may match, normally that of the body's exact bytes. Suppose that a
+	// key is stored, and the route then gets a Fingerprint option. The retry has a different hash, but rawHash
+	// matches.
 	hash, rawHash [sha256.Size]byte
 }
 

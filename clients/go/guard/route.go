@@ -34,13 +34,13 @@ type Route struct {
 	invalid error
 }
 
-// memory is the state that a route keeps between requests. Jobs have no lasting route, so all calls of the function Run
-// with the same guard share one memory.
+// memory is the state that a route keeps between requests. Run creates a new Route for every job, so all jobs of a
+// guard share one memory.
 type memory struct {
 	warned, warnedUnused, warnedScope sync.Once
-	// beginsLate is true if the previous request had to postpone its BEGIN until the handler's first statement (see
-	// mustBeginLate). The next request will probably have to do the same. It therefore sends no BEGIN with its claim,
-	// which saves rolling that BEGIN back. This is only an optimization.
+	// beginsLate is an optimization. A request normally sends BEGIN together with its claim. If the database's
+	// settings turn out to require a later BEGIN (see mustBeginLate), the request rolls back and sets beginsLate. The
+	// next requests then send no BEGIN with their claim, and need no rollback.
 	beginsLate atomic.Bool
 }
 

@@ -108,8 +108,8 @@ func isStorable(text string) bool {
 	return text != "" && utf8.RuneCountInString(text) <= maxKeyLength && utf8.ValidString(text) && !strings.Contains(text, "\x00")
 }
 
-// performJob calls work and records how it ended. Normally `instead` is nil, and Run returns value and err. Otherwise
-// `instead` is what Run must report in their place, such as a replay or a lost lease.
+// performJob calls work and records how it ended. It normally returns work's value and error, and a nil outcome. If
+// the outcome is not nil, Run must report that outcome instead, for example a replay or a lost lease.
 func performJob[T any](ctx context.Context, a *attempt, work func(context.Context, *Claim) (T, error)) (value T, instead *outcome, err error) {
 	closing, hasSucceeded := context.WithoutCancel(ctx), false
 	defer func() { // This also runs after a panic.

@@ -33,9 +33,9 @@ func WatchConn(ctx context.Context, conn *sql.Conn) (stop func()) {
 	return watchSelfWait(ctx, listHolders(), findServer(&sqlConnection{pooled: conn}))
 }
 
-// listHolders returns the attempts whose handlers are on the current goroutine's stack. If this goroutine waited for a
-// lock of their transactions, it would deadlock, because those transactions end only after the handlers return.
-// Handlers on other goroutines are not listed, because they can finish without this goroutine.
+// listHolders returns the attempts whose handlers are running on the current goroutine. Their transactions keep their
+// locks until the handlers return, so this goroutine would wait forever for such a lock. Handlers on other goroutines
+// are not listed, because they can finish and release their locks meanwhile.
 func listHolders() (holders []*attempt) {
 	for _, claim := range goroutine.ListMarks[*Claim]() {
 		if claim.attempt.server != nil {

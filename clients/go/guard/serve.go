@@ -28,7 +28,8 @@ type Attempt struct {
 	// failed means that the handler returned an error or panicked. responded means that the handler had written a response
 	// when it returned.
 	failed, responded bool
-	// wasCancelled means that limitOrphan has interrupted the handler.
+	// wasCancelled means that the guard cancelled the handler's context, because the client had disconnected and the
+	// lease had expired (see limitOrphan).
 	wasCancelled bool
 }
 

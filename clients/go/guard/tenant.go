@@ -52,8 +52,9 @@ func (t *transaction) selectTenant(tenant string) []statement {
 	return []statement{{text: prependSchema, args: []any{tenant}, into: []any{&t.searchPath}}}
 }
 
-// listSearchPath returns a SET command for the tenant's search_path, which selectTenant has looked up earlier. It is
-// for a transaction that must not take its snapshot yet: the query of selectTenant would take it, and SET does not.
+// listSearchPath returns a SET command that applies the tenant's search_path, as selectTenant read it earlier. Use it
+// when the transaction must not take its snapshot yet. selectTenant runs a SELECT, which takes the snapshot, but SET
+// does not.
 func (t *transaction) listSearchPath() []string {
 	var names []string
 	for _, name := range schemaName.FindAllString(t.searchPath, -1) {

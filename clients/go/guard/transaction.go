@@ -28,9 +28,9 @@ var (
 		undo: "ROLLBACK TO payonce_test", rollback: "ROLLBACK TO payonce_test; RELEASE payonce_test",
 	}
 
-	// seal makes any later COMMIT in the transaction fail, so that the handler cannot commit. The guard runs unseal just
-	// before its own commit. unseal fails if the handler has ended the sealed transaction, for example with ROLLBACK, and
-	// the request then cannot succeed.
+	// seal is a statement that makes any later COMMIT in the transaction fail, so that the handler cannot commit.
+	// unseal allows COMMIT again, and the guard runs it just before its own commit. If the handler has ended the
+	// transaction, for example with ROLLBACK, unseal fails, and so does the request.
 	seal   = statement{text: contract.Statements["seal"]}
 	unseal = statement{text: contract.Statements["unseal"]}
 
@@ -48,8 +48,8 @@ type transaction struct {
 	turns      turns
 
 	mu sync.Mutex // protects the fields below, which several of the handler's goroutines may use
-	// isOpen means that a transaction is open in PostgreSQL, and isSealed that seal has run in it. hasWork means that the
-	// handler has run a statement in it.
+	// isOpen means that a transaction is open in PostgreSQL. isSealed means that a COMMIT in it would fail (see seal).
+	// hasWork means that the handler has run a statement in it.
 	isOpen, isSealed, hasWork bool
 	// isExposed means that the handler can run statements that the guard does not see, for example through a prepared
 	// statement or the raw connection.
@@ -77,8 +77,8 @@ func newTransaction(conn connection, inTest bool) *transaction {
 	return t
 }
 
-// send runs a batch of statements. Afterwards the connection is in a sealed transaction if staysOpen is true, and
-// otherwise in no transaction.
+// send runs a batch of statements, and records the connection's new state. Pass true for staysOpen if the batch leaves
+// a transaction open with COMMIT blocked (see seal). Pass false if it leaves no transaction open.
 func (t *transaction) send(ctx context.Context, staysOpen bool, batch ...statement) error {
 	err := sendBatch(ctx, t.conn, batch...)
 	t.isOpen, t.isSealed = staysOpen || err != nil, staysOpen
@@ -106,9 +106,9 @@ func (t *transaction) listCall(queries ...statement) (batch []statement) {
 	return slices.Concat(batch, []statement{{text: t.commands.beginCall}}, queries, []statement{{text: t.commands.commit}})
 }
 
-// prepareFor runs before each statement of the handler, and makes sure that the transaction is open and sealed against
-// commits. Sealing takes the transaction's snapshot, so it is skipped before LOCK, SET and SHOW, which take none. The
-// handler can therefore lock tables and set the isolation level before its first query.
+// prepareFor runs before each statement of the handler. It begins the transaction if necessary, and runs seal, which
+// blocks COMMIT. seal also takes the transaction's snapshot. prepareFor therefore postpones it while the
+// handler runs only LOCK, SET or SHOW. This lets the handler lock tables and set the isolation level first.
 func (t *transaction) prepareFor(ctx context.Context, text string) error {
 	if t.isSealed && t.hasWork {
 		return nil

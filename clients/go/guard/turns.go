@@ -21,8 +21,9 @@ type turn struct {
 	isStuck atomic.Bool
 }
 
-// take waits until no other goroutine has the turn, and takes it. After a timeout, it returns without the turn. end
-// gives the turn up, and may be called more than once.
+// take gives this goroutine exclusive use of the transaction, called the turn. It waits while another goroutine has
+// the turn. If that wait times out, take returns anyway, without the turn. Call end to give the turn up. Calling end
+// again does nothing.
 func (t *turns) take(ctx context.Context) (end func()) {
 	own := &turn{owner: goroutine.ReadID(), ended: make(chan struct{})}
 	for !t.current.CompareAndSwap(nil, own) {
@@ -33,9 +34,8 @@ func (t *turns) take(ctx context.Context) (end func()) {
 	return t.newEnd(own)
 }
 
-// takeLast is like take, but faster if the turn is free, because it skips the slow lookup of the goroutine's ID. take
-// needs that ID to recognize a goroutine that already has the turn. After takeLast, the goroutine must therefore not
-// call take before it has called end.
+// takeLast is a faster take. If the turn is free, it skips the slow lookup of the goroutine's ID. Do not call take
+// between takeLast and end: without the ID, take cannot tell that this goroutine already has the turn, and would wait.
 func (t *turns) takeLast(ctx context.Context) (end func()) {
 	if own := (&turn{ended: make(chan struct{})}); t.current.CompareAndSwap(nil, own) {
 		return t.newEnd(own)

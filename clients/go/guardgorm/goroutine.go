@@ -13,8 +13,8 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
-// handler describes a running guarded handler. If a statement runs without the request's context, the router looks up
-// the handler by the current goroutine.
+// handler describes a running guarded handler. A GORM statement may lack the request's context. The guard then finds
+// the statement's request by looking up the handler that runs on the current goroutine.
 type handler struct {
 	tx       *guard.SQLTx
 	joinsAll bool

@@ -92,10 +92,10 @@ func findTransaction(tx *gorm.DB) (guard.SQLTransaction, error) {
 	return nil, errors.Join(tx.Error, errors.New("this call needs a transaction: use it inside db.Transaction"))
 }
 
-// findPool returns the pool on which a statement should run. A statement that belongs in a route's transaction must go
-// through the router. Two kinds of GORM session would bypass the router, so findPool overrides their pool: a session
-// that was created before Join, and a session with PrepareStmt, whose cached statements are tied to the underlying
-// pool.
+// findPool returns the pool on which a statement should run. The type router is the pool that sends statements to the
+// route's transaction. Two kinds of GORM session would bypass it, so findPool overrides their pool:
+//   - A session that was created before Join.
+//   - A session with PrepareStmt, whose cached statements are tied to the underlying pool.
 func findPool(db *gorm.DB) gorm.ConnPool {
 	pool := db.Statement.ConnPool
 	r, ok := db.Plugins[pluginName].(*router)
@@ -141,7 +141,7 @@ func (r *router) isViewOfPool(pool gorm.ConnPool) bool {
 	return pool == gorm.ConnPool(r) || pool == gorm.ConnPool(r.base)
 }
 
-// checkPool logs a handler's statement if it is about to run on a connection that bypasses the router.
+// checkPool logs a handler's statement that is about to run on a separate connection, outside the route's transaction.
 func (r *router) checkPool(db *gorm.DB) {
 	switch db.Statement.ConnPool.(type) {
 	case *router, *savepoint:

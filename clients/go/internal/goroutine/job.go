@@ -2,8 +2,9 @@ package goroutine
 
 import "sync/atomic"
 
-// Job is attached to a goroutine, with Mark, while the goroutine runs the function passed to guard.Run. A job's result
-// commits independently, so the job must not use the transaction of a handler that called it.
+// Job records that a goroutine is running the function passed to guard.Run (see MarkJob). If a handler starts a job,
+// the job must not use the handler's transaction. That transaction could roll back after the job's result has
+// committed.
 type Job struct{ began Moment }
 
 // Moment is a counter value that tells in which order jobs and transactions began.

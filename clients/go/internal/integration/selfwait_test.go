@@ -81,8 +81,9 @@ func TestStatementThatWaitsForItsOwnRequestIsCancelled(t *testing.T) {
 	})
 }
 
-// The guard must not cancel a wait that will end by itself. The test has two. The handler waits for a lock of an
-// unrelated session. A background goroutine waits for the request's lock, which is released when the request ends.
+// The guard cancels a statement that would wait forever for a lock. It must not cancel these two waits, which do end:
+//   - The handler waits for a lock of an unrelated session.
+//   - A background goroutine waits for the request's lock, which is released when the request ends.
 func TestWaitThatWillEndIsNotCancelled(t *testing.T) {
 	f := newFixture(t)
 	pool, own, other, log := f.openPool("3"), f.addLedger("public", "1"), f.addLedger("public", "1"), f.captureLog()

@@ -85,9 +85,10 @@ func TestLockComesBeforeTheSnapshot(t *testing.T) {
 	}
 }
 
-// Eight REPEATABLE READ requests are in progress together, and then update the same row one after another. If the guard
-// took their snapshots early, those updates would fail. The test runs two rounds. In the second, the route's beginsLate
-// flag is already set, so no request sends BEGIN with its claim.
+// Eight REPEATABLE READ requests all start, and then update the same row one after another. Each must take its
+// snapshot only at its UPDATE. With an earlier snapshot, all but the first would get a serialization failure.
+// The test runs twice, because the route remembers that it must postpone BEGIN (see beginsLate). The second round
+// covers requests that send no BEGIN with their claim.
 func TestEightBuyersPayOnce(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		db, stock := open(8, isolation, "repeatable read"), f.addLedger("public", "16")
@@ -144,8 +145,8 @@ func TestHandlerRunsAtTheTopLevel(t *testing.T) {
 	})
 }
 
-// The guard "seals" the transaction, so that a COMMIT from the handler fails. That must also hold if the handler first
-// runs SET, which postpones the seal, or rolls back, which removes it.
+// A COMMIT from the handler must always fail. The guard blocks it by running a statement called the seal. This test
+// covers two ways to miss the seal: a SET makes the guard postpone it, and a rollback undoes it.
 func TestNoStatementEscapesTheSeal(t *testing.T) {
 	for name, prelude := range map[string]func(context.Context, layer){
 		"first statement": func(context.Context, layer) {},

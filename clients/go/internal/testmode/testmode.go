@@ -1,5 +1,5 @@
-// Package testmode connects package guardtest to the packages that it controls. It is internal,
-// so a program cannot turn the stand-in on in any other way.
+// Package testmode holds the switches that package guardtest sets, such as the stand-in, which replaces the guard with
+// a fake. The package is internal, so an application can set them only through guardtest.
 package testmode
 
 import (

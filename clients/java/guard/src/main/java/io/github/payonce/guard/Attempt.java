@@ -21,8 +21,8 @@ abstract class Attempt {
     private boolean unused;
 
     /**
-     * Identifies a request. If the route has a custom fingerprint, previousHash is the hash of the raw body, so that keys stored before the
-     * fingerprint was set still replay.
+     * Identifies a request. If the route has a custom fingerprint, {@code previousHash} is the hash of the raw body. A key that was stored before
+     * the route got its fingerprint has that hash, so its retries still get a replay.
      */
     record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash) { }
 
@@ -165,8 +165,8 @@ abstract class Attempt {
     }
 
     /**
-     * Records whether the handler has used the transaction, because that cannot be seen after a rollback. A {@link StandInAttempt} has no route and
-     * stores no key, so it records nothing.
+     * Remembers whether the handler has used the transaction. Call it before a rollback, which erases that information. It does nothing without a
+     * route, as in a test's {@link StandInAttempt}.
      */
     final void noteUse() {
         if (connection != null && route != null) {

@@ -16,11 +16,15 @@ import java.util.concurrent.locks.ReentrantLock;
 /**
  * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
  *
- * <p>Normally the claim is a committed row. If no statement has run in the route's transaction yet, the guard writes the row on that connection.
- * Otherwise it uses its own pool. With the option recovers or durableClaim, it always uses its own pool.
+ * <p>With the option recovers or durableClaim, the guard commits the claim on its own pool before the transaction begins. Otherwise it depends on
+ * the route's transaction:
  *
- * <p>Above READ COMMITTED, a transaction that has run a statement would never see the new row, so the guard restarts it. If it cannot be restarted,
- * the guard claims the key with a {@link KeyLock} instead. With recovers or durableClaim this cannot happen, because the claim comes first.
+ * <ul>
+ * <li>If no statement has run in it, the guard commits the claim on the same connection.
+ * <li>If a statement has run under READ COMMITTED, the guard commits the claim on its own pool.
+ * <li>If a statement has run at a higher level, the transaction's snapshot would hide the claim. The guard claims on its own pool and restarts the
+ * transaction. If a restart is impossible, it holds a {@link KeyLock} instead of committing a claim.
+ * </ul>
  */
 final class DatabaseAttempt extends Attempt {
     /**
@@ -44,15 +48,16 @@ final class DatabaseAttempt extends Attempt {
     private static final SecureRandom RANDOM = new SecureRandom();
     private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
     /**
-     * Whether the previous request had to postpone the seal, the statement that keeps a handler from committing (see {@link HandlerConnection}). The
-     * guard assumes that the next request will be the same. A wrong guess costs only a round trip.
+     * An optimization. The guard normally sends the statement that blocks the handler's COMMIT together with the claim. Some database settings
+     * require sending it later (see {@link HandlerConnection}). This flag is true if the previous request found such settings, and the next request
+     * then assumes the same. A wrong guess costs only a round trip.
      */
     private static volatile boolean sealedLate;
 
     static {
         TIMERS.setRemoveOnCancelPolicy(true);
-        // An optimization. The executor wakes a thread whenever a new task is due before all others. This empty task is always due within 5 seconds,
-        // and a lease extension typically after 20. Scheduling an extension therefore wakes no thread.
+        // An optimization. Scheduling a task wakes a thread of the executor only if that task is due before all others. This empty task is always
+        // due within 5 seconds, and a lease extension is typically due in 20 seconds. Scheduling an extension therefore wakes no thread.
         TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
     }
 

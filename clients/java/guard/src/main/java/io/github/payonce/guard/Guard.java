@@ -26,8 +26,8 @@ public final class Guard {
     static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
     private static final long BUSY_TIMEOUT_MS = 10_000;
     /**
-     * How many of the guard's statements are running. It explains a timeout while getting a connection. If statements are running, the pool may be
-     * full. If none are, the database is unreachable.
+     * The number of the guard's statements that are running. The guard reads it when a wait for a connection times out. If statements are running,
+     * the pool may be full. If none are, the guard assumes that the database is unreachable.
      */
     private static final AtomicInteger RUNNING = new AtomicInteger();
 

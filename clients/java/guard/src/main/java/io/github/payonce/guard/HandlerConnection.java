@@ -27,8 +27,9 @@ final class HandlerConnection {
         "(?is)(?:\\s|/\\*.*?\\*/|--[^\\n]*)*+(?:lock|set|show)\\b(?!.*\\b(?:commit|end|rollback|abort|savepoint)\\b)");
     private static final Pattern SET_ISOLATION = Pattern.compile("(?is)\\s*set\\s+transaction\\s.*\\bisolation\\b");
     /**
-     * Before these methods run, the guard must seal the transaction, which makes any COMMIT fail. The first three let the handler commit without the
-     * proxy seeing it. After setSavepoint, a rollback to the savepoint would remove a seal that was placed later.
+     * Before the handler calls one of these methods, the guard must "seal" the transaction, which makes any COMMIT fail. With unwrap, getConnection
+     * or setAutoCommit, the handler could commit without this proxy noticing. For setSavepoint the order matters: if the seal came after the
+     * savepoint, a rollback to the savepoint would undo it.
      */
     private static final Set<String> NEED_SEAL = Set.of("unwrap", "getConnection", "setAutoCommit", "setSavepoint");
     /** The interfaces that a proxy must implement, because a handler may cast a connection or a statement to an interface of its driver. */
@@ -44,7 +45,7 @@ final class HandlerConnection {
     private final Connection target;
     private final DatabaseAttempt attempt;
     private boolean awaitsSeal;
-    /** True if nothing but the seal has run in the transaction, so that it can safely be restarted. */
+    /** True if the transaction can safely be restarted, because its only statement so far is the one with which the guard blocks COMMIT. */
     private boolean isFresh;
     private boolean rolledBack;
 
@@ -59,9 +60,12 @@ final class HandlerConnection {
     }
 
     /**
-     * Seals the transaction, so that the handler cannot commit, and returns false. If the seal must wait for the handler's first statement, it
-     * returns true instead. wasIdle means that only the guard has used the transaction so far. isSealed means that the guard has already sent the
-     * seal.
+     * Seals the transaction, so that the handler cannot commit. With some database settings, it postpones that until the handler's first statement.
+     *
+     * @param settings the transaction's isolation level and idle timeout
+     * @param wasIdle whether only the guard has used the transaction so far
+     * @param isSealed whether the guard has already sealed the transaction
+     * @return whether sealing was postponed
      */
     boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {
         boolean isWatched = attempt.transaction.lend(proxy);
@@ -87,8 +91,8 @@ final class HandlerConnection {
     }
 
     /**
-     * Returns the SQL that removes the seal, the statement that keeps the handler from committing. That SQL fails if the handler has ended the
-     * transaction. The transaction is not sealed again after this call.
+     * Returns the SQL that allows COMMIT again, or "" if the guard has not blocked COMMIT yet. That SQL fails if the handler has ended the
+     * transaction. After this call, the guard does not block COMMIT again.
      */
     String formatUnseal() {
         String sql = awaitsSeal ? "" : Contract.UNSEAL + "; ";

@@ -55,8 +55,8 @@ final class JdbcTransaction implements Transaction {
     }
 
     /**
-     * A test's DataSource may intercept commit() to roll everything back later, and a COMMIT statement would bypass that. Such a DataSource hands out
-     * connections with auto-commit off, so this method returns false for those.
+     * Returns false if the connection came with auto-commit off. Such a connection may come from a test's DataSource, which intercepts commit() so
+     * that it can roll everything back later. A COMMIT statement would bypass that, and really commit.
      */
     @Override
     public boolean allowsCommitStatement() {

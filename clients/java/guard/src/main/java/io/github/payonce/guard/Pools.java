@@ -53,7 +53,7 @@ final class Pools {
             if (e instanceof InterruptedException) {
                 Thread.currentThread().interrupt();
             }
-            // If the connection arrived right at the deadline, cancel returns false. The caller then gets the connection, which would otherwise leak.
+            // A connection may arrive just after the timeout, and cancel then returns false. Return that connection to the caller, or it would leak.
             if (result.cancel(false) || result.isCompletedExceptionally()) {
                 worker.cancel(true);
                 throw new SQLException("got no database connection in time", e);

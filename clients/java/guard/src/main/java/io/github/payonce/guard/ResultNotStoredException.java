@@ -1,6 +1,9 @@
 package io.github.payonce.guard;
 
-/** The work is done, but its result was too large or could not be encoded or decoded. Acknowledge the message. */
+/**
+ * The work is done, but its result was too large or could not be encoded or decoded. Do not retry. If the job came from a queue, acknowledge its
+ * message.
+ */
 public final class ResultNotStoredException extends RunException {
     private static final long serialVersionUID = 1;
 

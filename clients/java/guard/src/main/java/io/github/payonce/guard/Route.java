@@ -14,7 +14,7 @@ public record Route(boolean recovers, boolean optional, Duration lease, Duration
         this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
     }
 
-    /** Returns this route with the option durableClaim. */
+    /** Returns a copy of this route that commits its claim on the guard's pool before the transaction begins. */
     public Route withDurableClaim() {
         return new Route(recovers, optional, lease, ttl, limit, store, classify, store408);
     }

@@ -27,7 +27,10 @@ public interface Transaction {
     default void attach(Claim claim) {
     }
 
-    /** Returns whether statements have already run in the transaction. If so, the claim cannot be committed on its connection. */
+    /**
+     * Returns whether statements have already run in the transaction. If so, the guard must claim the key on another connection, because committing
+     * the claim on this one would commit those statements too.
+     */
     default boolean hasEarlierWork(Connection connection) throws SQLException {
         return !PgDriver.readTransactionState(connection).equals("IDLE");
     }

@@ -99,7 +99,10 @@ public class GuardTemplate implements DisposableBean {
         pools.close();
     }
 
-    /** Deletes all keys for a test. It refuses if the test has replaced the DataSource but payonce.url still points to the real database. */
+    /**
+     * Deletes all keys for a test. It refuses if the test has replaced the DataSource but payonce.url still points to the real database, because it
+     * would then delete real keys.
+     */
     void resetKeys() throws SQLException {
         DataSource keys = pools.find(false);
         if (pools.hasOwnAddress() && dataSource != null) {

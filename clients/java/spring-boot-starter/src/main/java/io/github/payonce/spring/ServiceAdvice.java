@@ -21,8 +21,9 @@ import org.springframework.transaction.interceptor.TransactionInterceptor;
 /** Notifies the transaction of the current route or job whenever a Transactional method is called. */
 record ServiceAdvice(TransactionAttributeSource attributes) implements MethodInterceptor {
     /**
-     * Changes a proxy's advice in two ways. On a guarded method, it moves Spring's transaction advice inside the guard's advice, so that the method
-     * joins the route's transaction. On every Transactional method, it adds a ServiceAdvice just inside the transaction advice.
+     * Changes the interceptors of a Spring proxy in two ways. For a guarded method, the guard is made to run before Spring's transaction
+     * interceptor, so that the method joins the route's transaction. For every Transactional method, a ServiceAdvice is added right after the
+     * transaction interceptor.
      */
     static void adapt(Advised proxy) {
         Class<?> type = AopUtils.getTargetClass(proxy);

@@ -48,7 +48,9 @@ class SpringTransaction implements Transaction {
     private Claim claim;
     private TransactionStatus status;
     private Connection connection;
-    /** The ConnectionHolder that the guard has bound in place of the transaction manager's, or null. */
+    /**
+     * Holds the guard's wrapper of the connection, which Spring hands out in place of the real one. It is null unless {@link #lend} has succeeded.
+     */
     private ConnectionHolder lent;
     private boolean hadSession;
     private boolean flushed;
@@ -213,8 +215,8 @@ class SpringTransaction implements Transaction {
     }
 
     /**
-     * Runs a job in this transaction. If this transaction has suspended another one, outerConnection is the suspended transaction's connection.
-     * Otherwise it is null.
+     * Runs a job in this transaction. If the job was called from inside another transaction, {@code outerConnection} is that transaction's
+     * connection, and otherwise it is null. The guard cancels any statement of the job that would wait forever for a lock of that connection.
      */
     <T, E extends Exception> T runJob(Job<T, E> job, Connection outerConnection) throws E {
         Runnable stop;
@@ -237,7 +239,10 @@ class SpringTransaction implements Transaction {
     void warn(String message) {
     }
 
-    /** Returns whether the handler locked a table after the guard had taken the snapshot. The handler's reads may then be stale despite the lock. */
+    /**
+     * Returns whether the handler locked a table after the guard had taken the snapshot. The handler's reads may then be stale despite the lock. It
+     * is always false if the handler uses the guard's connection wrapper (see {@link #lend}), because the guard then postpones the snapshot.
+     */
     boolean hasLockedAfterSnapshot() throws SQLException {
         return lent == null && ask(HAS_LATE_LOCK);
     }

@@ -15,7 +15,7 @@ final class StandInCall {
     private StandInCall() {
     }
 
-    /** The route is null in a {@code @WebMvcTest}, which has no transactions. */
+    /** Runs the method with a fake claim. {@code route} is null in a {@code @WebMvcTest}, which has no transactions. */
     static Object invoke(MethodInvocation invocation, GuardedRoute route) throws Throwable {
         if (RUNNING.get() != null) {
             return invocation.proceed(); // One guarded method calls another, under the same claim.

@@ -40,8 +40,8 @@ final class Waiters {
     }
 
     /**
-     * Lowers the limit if a waiting duplicate would hold one of the application's connections, as it does inside an outer transaction or with
-     * open-in-view.
+     * Returns the limits for a waiting duplicate. Inside an outer transaction, or with open-in-view, the duplicate holds one of the application's
+     * connections while it waits. By default, such duplicates may then occupy only a quarter of the pool.
      */
     private Waiting allow(Duration time, int maxWithoutConnection) {
         int limit = maxWithoutConnection;

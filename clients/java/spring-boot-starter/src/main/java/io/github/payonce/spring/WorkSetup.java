@@ -45,9 +45,10 @@ final class WorkSetup {
      *
      * <p>In a test that runs in a transaction, the claim must come before the call's savepoint, so that it survives a rollback to that savepoint.
      *
-     * <p>With open-in-view, the guard would have to roll the transaction back if it does not get the key, and a rollback detaches the request's
-     * entities. That matters only to a caller that uses them afterwards: a duplicate that waits, or the caller of a job. Such callers pass true for
-     * {@code goesOn}.
+     * <p>With open-in-view, the request may already have loaded JPA entities. If the transaction began first and the claim then failed, the rollback
+     * would detach them. That matters only if the request continues after a failed claim.
+     *
+     * @param goesOn whether the request continues after a failed claim, as it does when it waits for the key or has called a job
      */
     boolean needsDurableClaim(boolean goesOn) {
         return isInTest() || hasTransaction() && goesOn && SpringTransaction.hasSession();
