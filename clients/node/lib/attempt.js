@@ -61,7 +61,10 @@ function explainRefusal (error) {
 class Attempt {
   /** @type {Transaction | undefined} */
   transaction
-  /** True if the guard ended the request because the handler, on a second connection, waited for a lock of its own transaction. */
+  /**
+   * True if the guard ended the request because of a deadlock: the handler's second connection was waiting for a lock that the handler's
+   * own transaction held.
+   */
   waitedForItself = false
   #settings
   #key
@@ -156,8 +159,8 @@ class Attempt {
   }
 
   /**
-   * Checks whether the handler is waiting, on a second connection, for a lock of its own transaction. If so, ends the request. The handler
-   * keeps running after that, so the key is left in doubt.
+   * Ends the request if the handler is deadlocked: its second connection is waiting for a lock that its own transaction holds. The guard
+   * cannot stop the handler's code, so the key is left in doubt.
    * @param {Transaction} transaction @param {() => void} onHung
    */
   async #endSelfWait (transaction, onHung) {
@@ -194,8 +197,8 @@ class Attempt {
     const { transaction } = this
     const succeeded = ending.result === 'by_status' ? isSuccessStatus(ending.status) : ending.result === 'success'
     const stored = this.#describe(ending)
-    // If the commit reported an error, it may still have succeeded. #store then finds the stored response, and waits for the standby to
-    // confirm it.
+    // If there is no transaction, or ending it gave no confirmed result, #store records the response separately. A commit that reported an
+    // error may still have succeeded. In that case #store finds the response already stored, and waits until the standby has it.
     const row = (transaction && await this.#endTransaction(transaction, stored, succeeded)) ?? await this.#store(stored, this.#state, succeeded)
     if (transaction && !transaction.used && row.outcome === 'abandoned') {
       console.warn("payonce: a handler failed without using the guard's transaction. It may have written elsewhere, so its key is in doubt")
@@ -225,7 +228,7 @@ class Attempt {
       console.error('payonce: classify failed, so the result is unknown:', error instanceof SyntaxError ? error.name : String(error))
       result = 'unknown'
     }
-    // An error handler's page or redirect is never a success.
+    // If the handler threw, the request has failed, even if an error handler responded with 200 or a redirect.
     if (raised && (result ? result === 'success' : isSuccessStatus(status))) {
       console.warn('payonce: a handler threw, but its response looks like a success; the guard treats it as a 500, and rolls back its transaction')
       return { status: 500, headers, body, result: 'by_status' }
@@ -234,9 +237,9 @@ class Attempt {
   }
 
   /**
-   * The state to report to the guard's SQL if the response was not committed with the handler's writes. 'ended' means that the handler's
-   * transaction is over, or that the attempt has lost its key. 'none' means that the handler did not use the guard's transaction, so it
-   * may have written elsewhere.
+   * When a response is stored without committing the handler's writes, this tells the guard's SQL what became of those writes.
+   * - 'ended': the handler used the guard's transaction, which is over, or this attempt has lost its key.
+   * - 'none': the handler did not use the guard's transaction, so it may have committed writes on another connection.
    */
   get #state () {
     return this.transaction?.used || this.#lost ? 'ended' : 'none'

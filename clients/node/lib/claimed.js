@@ -26,7 +26,8 @@ class ClaimedKeys {
   #entries = new Set()
 
   /**
-   * Remembers a claimed key. A recovered key is remembered only if this process also made the earlier attempt.
+   * Remembers a claimed key. If the claim took over a key in doubt (`recovered`), the key may be somebody else's. It is then remembered
+   * only if this process also made the earlier attempt.
    * @param {unknown} scope @param {string} key @param {string} fence @param {boolean} recovered
    */
   addClaim (scope, key, fence, recovered) {

@@ -17,8 +17,8 @@ const { addGuardResponses, markRoutes } = require('./openapi')
 const { STAND_IN_HINT, testing } = require('./setup')
 
 /**
- * Disables further writes after the guard has sent its own response, because Nest would still send whatever the interceptor
- * emits.
+ * Makes later writes to the response do nothing. After the guard has sent a replay or an error, Nest still tries to send a response of its
+ * own.
  * @param {Response} res
  */
 function ignoreWrites (res) {

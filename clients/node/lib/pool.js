@@ -47,7 +47,7 @@ class OwnPool {
   }
 
   #open () {
-    // Copy the password explicitly, because pg and Knex make it non-enumerable, so that a spread omits it.
+    // Copy the password explicitly. pg and Knex make that property non-enumerable, so the spread omits it.
     const describe = () => ({ ...this.#defaults, ...this.#settings, password: this.#settings.password, ...this.#config })
     class FollowingClient extends Client {
       constructor () { super(describe()) }

@@ -79,8 +79,8 @@ async function readBody (req, limit) {
     const body = serializeParsedBody(req)
     return body.length > limit ? 'body_too_large' : body
   }
-  // Let Node's HTTP parser finish the current packet first. If the body is empty, adding a 'readable' listener before that would make the
-  // stream emit 'end' before the handler can listen for it.
+  // Wait until Node's HTTP parser has finished the current packet. Otherwise, for an empty body, the 'readable' listener below would make
+  // the stream emit 'end' too early, and the handler would miss that event.
   if (!req.complete) await new Promise(setImmediate)
   return new Promise((resolve) => {
     /** @type {Buffer[]} */

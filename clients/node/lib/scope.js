@@ -18,7 +18,8 @@ function formatScope (scope) {
 }
 
 /**
- * For an invalid scope, returns true if a part is empty, as for an anonymous caller, and false if a part has the wrong type.
+ * Tells why a scope is invalid. True means that a part is only missing, as for an anonymous caller. False means that a part has the wrong
+ * type.
  * @type {(scope: unknown) => boolean}
  */
 const isScopeMissing = (scope) => listParts(scope).every((part) => !part || isPart(part))

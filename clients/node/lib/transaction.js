@@ -61,7 +61,7 @@ class TransactionEndedError extends Error {
 }
 
 /**
- * Runs work outside the guard's transaction. If there is no transaction, it skips storage.run. The first call of storage.run turns on
+ * Runs work outside the guard's transaction. It avoids storage.run when no transaction is active, because the first storage.run turns on
  * Node's promise hooks, which slow the whole application down.
  * @type {<T>(work: () => T) => T}
  */
@@ -150,8 +150,8 @@ class Transaction {
   }
 
   /**
-   * Whether a call on the application's client should join this transaction. It is false for a call made after the response,
-   * unless a nested transaction is still open.
+   * Whether a call on the application's client should join this transaction. Calls join until the handler responds. After that, they join
+   * only while a nested transaction is still open.
    */
   isJoinable () {
     return !this.ended && (!this.#responded || this.#open.length > 0)
@@ -224,9 +224,10 @@ class Transaction {
   }
 
   /**
-   * Returns an open transaction that runs in parallel with the new one, if there is one. Say A is open and B is new. If A has a callback
-   * and B was begun outside it (see markCall), they are parallel. They are also parallel if they have the same parent and A's BEGIN has
-   * not returned yet. Otherwise B counts as nested in A.
+   * The handler is beginning transaction B. Returns an open transaction A that runs in parallel with B instead of enclosing it, if any.
+   * A and B are parallel in two cases:
+   * - A was begun with a callback, and B was begun outside that callback (see markCall).
+   * - They have the same parent, and B was begun before A's BEGIN returned.
    * @param {Nested} nested
    */
   #findSibling ({ parent, calls }) {
@@ -235,8 +236,8 @@ class Transaction {
   }
 
   /**
-   * Makes parallel transactions (`siblings`) wait until the transaction `current` ends. But `current` may itself be waiting for one of
-   * them. A periodic timer therefore starts them anyway if it finds no statement running.
+   * Makes parallel transactions (`siblings`) wait until the transaction `current` ends. That would deadlock if the code in `current` awaits
+   * one of them. So a timer checks periodically, and starts them anyway if no statement is running.
    * @param {Nested} current @param {Nested['siblings']} siblings
    */
   #queueSiblings (current, siblings) {
@@ -319,8 +320,10 @@ class Transaction {
   }
 
   /**
-   * Whether the handler seems to be deadlocked with itself. That is assumed if it has unfinished work on another connection, and its
-   * own transaction is idle and holds a lock that some connection is waiting for.
+   * Whether the handler seems to be deadlocked with itself. The guard assumes so when all of these are true:
+   * - The handler has unfinished work on another connection.
+   * - Its own transaction is running no statement.
+   * - Some connection is waiting for a lock that this transaction holds.
    */
   async isWaitingForItself () {
     if (!this.outside || this.#running.size > 0 || !this.used || !this.session.isDirect) return false
@@ -328,8 +331,8 @@ class Transaction {
   }
 
   /**
-   * Throws unless the handler's writes may commit. It first waits for open nested transactions, because the handler may have responded
-   * from inside one, which must not commit half-finished.
+   * Throws unless the handler's writes may commit. A handler may respond from inside a nested transaction. So this first waits for the
+   * nested transactions to end, to avoid committing half of one.
    */
   async awaitHandler () {
     if (this.borrowed) await this.connecting?.then(() => new Promise(setImmediate))

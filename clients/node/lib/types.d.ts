@@ -158,8 +158,9 @@ export class Guard {
   /** Returns middleware that runs a route once per Idempotency-Key. Put it after authentication. */
   express (options: RouteOptions): Middleware
   /**
-   * Runs work once per key, and replays its result. `args` is a JSON value that every call with this key must repeat. If work throws, the
-   * promise rejects with that exception. Bad input or missing SQL causes a TypeError or a RangeError. Any other failure is a RunError.
+   * Runs work once per key, and replays its result. `args` is a JSON value that must be the same in every call with this key. If work
+   * throws, the promise rejects with that exception. Bad input or missing SQL causes a TypeError or a RangeError. Any other failure is a
+   * RunError.
    */
   run<T, Tx = Claim['tx']> (scope: Scope, key: string, args: unknown, work: (claim: Claim<Tx>) => T, options?: RunOptions): Promise<RunResult<Awaited<T>>>
   /**
@@ -193,13 +194,16 @@ export class UnavailableError extends RunError {
   readonly retryAfter: number
 }
 /**
- * An earlier attempt did not finish and `recovers` is off, or this one called `claim.abandon()`. Stop retrying the job, and alert an
- * operator.
+ * The work may or may not have been done. Stop retrying the job, and alert an operator. Either this attempt called `claim.abandon()`, or an
+ * earlier attempt did not finish and the option `recovers` is off.
  */
 export class InDoubtError extends RunError {}
 /** The key was used with other arguments, or under another schema. A retry cannot succeed. */
 export class MismatchError extends RunError {}
-/** The work is done, but its result was too large or was not JSON, or an operator resolved the key without one. Acknowledge the job. */
+/**
+ * The work is done, so acknowledge the job to its queue. There is no result to return: it was too large or was not JSON, or an operator
+ * resolved the key without a result.
+ */
 export class ResultNotStoredError extends RunError {}
 /** Returns true the first time a key is seen. Do the work in the same transaction. It covers only writes to this database; for other work, use `Guard.run`. */
 export function once (tx: Transaction, options: OnceOptions): Promise<boolean>

@@ -79,9 +79,8 @@ class RowClaim {
   }
 
   /**
-   * Cancels a claim. If the claim's commit is still waiting for a standby, the cancellation has to wait too. On the guard's own pool, the
-   * cancellation therefore gets a long timeout. On the application's pool it gets only the claim timeout, so that it does not tie up a
-   * connection.
+   * Cancels a claim. This can be slow, because the claim's commit may still be waiting for a standby. So on the guard's own pool, the call
+   * gets the long CANCEL_TIMEOUT. On the application's pool it gets the short claim timeout, to avoid tying up a connection.
    * @param {Buffer} token
    */
   async #cancel (token) {

@@ -22,8 +22,8 @@ const pools = new WeakSet()
 const identify = (dialect) => dialect.pool ?? dialect
 
 /**
- * Returns the client of the running handler's transaction, if that transaction belongs to `owner`, a Knex pool or dialect. If there is no
- * such transaction, it returns undefined, and the caller takes a connection as usual.
+ * Inside a guarded handler, returns a connection that runs queries in the handler's transaction. `owner` is the Knex pool or dialect that
+ * was asked for a connection. If no handler has a transaction on `owner`, this returns undefined, and Knex connects as usual.
  * @type {(owner: object, acquire: () => Promise<any>) => Promise<any> | undefined}
  */
 function lend (owner, acquire) {
@@ -36,8 +36,8 @@ function lend (owner, acquire) {
 }
 
 /**
- * Makes Knex's pool hand out the handler's transaction. Intercepting the dialect (Knex's client object) is not enough: a clone made
- * before the route was defined has its own dialect, but shares the pool.
+ * Makes Knex's pool hand out the connection of the handler's transaction. Patching only the dialect (Knex's client object) would miss any
+ * clone of the Knex instance that was made earlier. Such a clone has its own dialect, but shares the pool.
  * @param {any} pool
  */
 function interceptPool (pool) {

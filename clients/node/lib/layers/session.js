@@ -57,8 +57,8 @@ class PgSession {
   #claimDeadline = 0
   #patience
   /**
-   * True if the transaction must begin before the handler runs. That is necessary if the guard does not see the handler's
-   * statements, and so cannot wait for the first one.
+   * True if BEGIN must be sent before the handler runs. Normally BEGIN can wait for the handler's first statement, but not if the handler's
+   * statements bypass the guard.
    */
   #eager = false
   #begun = false
@@ -231,8 +231,8 @@ class PgSession {
       }
       const { client } = this.#getConnection()
       if (!mayEndTransaction(text)) return send(client)
-      // This statement may end the transaction, so check afterwards that the seal (see seal.js) still exists. If it is gone, reject
-      // further statements, because each would commit by itself.
+      // This statement might be a COMMIT or ROLLBACK. FIND_SEAL checks afterwards that the guard's transaction is still open. If it has
+      // ended, reject the handler's later statements, because each would commit by itself.
       return send(client).finally(() => this.#writable && client.query(FIND_SEAL).catch((error) => { this.#writable &&= error.code === ABORTED }))
     })
   }
@@ -243,8 +243,8 @@ class PgSession {
   }
 
   /**
-   * Whether the statement would lower the isolation level. The lower level would apply to the rest of the request, so send() prevents it.
-   * It first seals the transaction (see seal.js), which takes the snapshot. After that, PostgreSQL refuses the change.
+   * Whether the statement would lower the isolation level, which would affect the rest of the request. If so, send() seals the transaction
+   * (see seal.js) before it sends the statement. Sealing takes the snapshot, so PostgreSQL then refuses the change.
    * @param {string} text
    */
   async #lowersLevel (text) {

@@ -93,9 +93,8 @@ function joinTypeOrm (dataSource) {
     open: (timeout) => PgSession.open(source, timeout, begin),
     async join (session) {
       const transaction = new Transaction(session, findMaster(dataSource))
-      // `used` records that the handler ran a statement in the guard's transaction. If it is false and the handler fails, the key is left
-      // in doubt. A test's query runner bypasses the pool, so the guard does not see its statements. If the connection came from a runner
-      // with an open transaction, assume that the handler runs its statements through that runner.
+      // A test may have opened a transaction on this query runner. The handler's statements then bypass the pool, so the guard never sees
+      // them. Assume that the handler does use the transaction. Otherwise any failure of the handler would leave the key in doubt.
       transaction.used = runners.get(/** @type {any} */ (session).client).isTransactionActive
       transaction.tx = createManager(dataSource, transaction)
       return transaction

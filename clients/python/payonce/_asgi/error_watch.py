@@ -47,8 +47,8 @@ def watch_errors(app: Starlette) -> None:
 
     def build_stack() -> ASGIApp:
         stack = build_plain_stack()
-        # A tracing library that has wrapped build_middleware_stack expects Starlette's own stack as the result. In that case, return the
-        # stack unwrapped. add_watch_later wraps it on the first ASGI call.
+        # A tracing library may have wrapped build_middleware_stack too, and it expects to get Starlette's own stack. In that case, return
+        # the stack unchanged. add_watch_later then adds the _WatchedStack on the first ASGI call.
         return _WatchedStack(stack) if app.build_middleware_stack is build_stack else stack
 
     def add_watch_later(app: ASGIApp) -> ASGIApp:

@@ -36,7 +36,7 @@ class Exchange:
         self.responds_early = False
         """True if the transaction uses the application's session.
 
-        The response must then be stored before FastAPI closes the dependencies with yield, which may own that session.
+        A FastAPI dependency with yield may own that session. So the response must be stored before FastAPI closes such dependencies.
         """
         self._scope, self._receive, self._send, self._limit, self._engine = scope, receive, send, limit, engine
         self._body = bytearray()
@@ -96,10 +96,10 @@ class Exchange:
         return None
 
     def _count_places(self, attempt: Attempt, request: Request) -> int | None:
-        """Returns the limit on waiting duplicates, or None if a waiting duplicate holds neither a thread nor a connection.
+        """Returns how many duplicate requests may wait for a key at the same time.
 
-        A dependency or middleware may have opened a database session other than the route's transaction. The guard cannot inspect such a
-        session, so it assumes that a waiting duplicate holds a connection through it.
+        None means that waiting ties up no thread or connection. A dependency or middleware may have opened its own database session, which
+        the guard cannot inspect. To be safe, the guard assumes that this session keeps a connection while the request waits.
         """
         places = [attempt.count_places(), None if is_in_loop() else count_share(drive(run_in_loop(count_threads())))]
         dependant = getattr(request.scope.get("route"), "dependant", None)
@@ -127,7 +127,7 @@ class Exchange:
     def _give_answer(self, answer: http.Response) -> Response:
         """Converts a replay or a refusal into the response for the endpoint to return.
 
-        It also keeps answer itself, which is what the client gets, even if the application's decorators change the returned response.
+        The application's decorators may change the returned response. So the original is saved, and the client gets the original.
         """
         self._answer = answer
         return _to_starlette(answer)

@@ -206,7 +206,7 @@ class Attempt:
         return result or "by_status"
 
     def _looks_successful(self, response: Response, result: str) -> bool:
-        """Reports whether the response to an exception looks like a success.
+        """Called after the handler has raised. Reports whether the error handler's response looks like a success.
 
         Without a transaction, only 2xx counts, because raising a redirect is a normal way to end a handler. With a transaction, 3xx
         counts too: the exception has rolled the work back, so a redirect would report work that was not committed.
@@ -235,9 +235,10 @@ class Attempt:
             return None
         if ending is Ending.NEEDLESS:
             return await self._record(key, response, result, "none")
-        # The commit was not confirmed, so record the response separately. If the commit did succeed, the key is already completed and
-        # stays so. If it failed, and the handler wrote only in the transaction, all work was rolled back and the key is released. If the
-        # handler may have written elsewhere, the key is left in doubt.
+        # It is unknown whether the commit succeeded, so record the response in a separate call. There are three cases:
+        # - The commit succeeded. The key is already completed, and stays so.
+        # - The commit failed, and the handler wrote only in this transaction. Nothing was saved, so the key is released.
+        # - The commit failed, and the handler may have written elsewhere. The key is left in doubt.
         if transaction.was_used() and not transaction.was_bypassed:
             return await self._record(key, response, result, "ended")
         return await self._record(key, _ERROR, "unknown", "none", ("completed",))

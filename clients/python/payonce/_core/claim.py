@@ -44,7 +44,7 @@ class Claim:
     def release(self) -> None:
         """Declares that this attempt had no effect, so a retry runs the handler again.
 
-        The key stays in doubt instead if the handler has committed the route's transaction itself, or if recovered is true.
+        In two cases the key stays in doubt anyway: the handler has already committed the route's transaction, or claim.recovered is true.
         """
         self.released = True
 

@@ -1,4 +1,4 @@
-"""Checks that all frameworks make when a handler is decorated."""
+"""Validates a handler when it is decorated. All framework integrations share these checks."""
 
 import inspect
 from collections.abc import Callable

@@ -30,10 +30,11 @@ _cancellations = threading.Semaphore(100)  # limits threads in an outage; a clai
 class Key:
     """Claims one key and ends that claim.
 
-    Normally the claim is a row that commits before the handler runs (claim_here, claim_apart). Inside a test's transaction, the guard
-    holds the key with a lock instead (lock_inside). It also uses a lock if the handler's transaction already has its snapshot, and so
-    would not see a new row (lock_apart).
-    Each of these four methods tries once, and returns the outcome, status, headers and body.
+    There are four ways to claim. Each tries once, and returns the outcome, status, headers and body.
+    - claim_here commits a row on the application's connection, before the handler runs.
+    - claim_apart does the same on one of the guard's connections.
+    - lock_inside takes a lock inside a test's transaction.
+    - lock_apart takes a lock on one of the guard's connections. It is used if the handler's transaction would not see a new row.
     """
 
     def __init__(self, options: "Options", scope: str, name: str, request: Request, is_transactional: bool) -> None:
@@ -151,8 +152,8 @@ class Key:
         self._holder, role = (pool, link), self._role or link.role
 
         async def enter() -> Row:
-            # Use REPEATABLE READ. At that level, the SQL function enter_request waits for an earlier attempt that is still committing,
-            # even if that attempt no longer holds its lock on the key.
+            # An earlier attempt may have lost its lock on the key while its commit is still in progress. The SQL function enter_request
+            # waits for that commit if it runs at REPEATABLE READ, so use that level.
             script = "BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL idle_in_transaction_session_timeout = "
             script += str(int(self._options.lease * 2000) + 10_000)
             await link.execute(script + (f"; SET LOCAL ROLE {quote_name(role)}" if role else ""))
@@ -203,7 +204,10 @@ class Key:
             log.warning("the statement %r failed for an idempotency key: %s", name, error)
 
     def build_record(self, has_effects: bool) -> Call:
-        """Returns the SQL call to run before the handler's own commit. It checks that the key is still ours, and blocks takeovers."""
+        """Returns the SQL call to run before a commit that the handler makes itself.
+
+        The call checks that this attempt still holds the key, and blocks takeovers until the transaction ends.
+        """
         if not self._ticket:
             return self._statements["record_commit" if has_effects else "hold_request"], (*self._name, self._fence)
         settings = (self._previous_hash, self._options.lease, self._options.ttl)

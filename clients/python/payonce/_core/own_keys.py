@@ -37,8 +37,8 @@ async def delete_own_keys(database: Database, name: str) -> None:
     last = _deleted_until.setdefault((database, name), 0)
     claims = [claim for claim in _claims.copy() if claim[0] > last]
     names = json.dumps([claim[1:] for claim in claims]).encode().hex()
-    # Tracking does not record the database of a claim. Suppose a test claimed key K in another database, and this database has a
-    # real key that is also named K. The condition on created_at protects the real key, if it was created before tracking began.
+    # A test may have claimed key K in another database, while this database has a real key K. The list of claims does not say which
+    # database each was in. So, to protect the real key, delete only rows that were created after tracking began.
     await database.delete_keys(
         f"created_at >= pg_catalog.clock_timestamp() - interval '{abs(monotonic() - _started_at):f} s' AND (scope, key) IN (SELECT"
         f" own ->> 0, own ->> 1 FROM pg_catalog.jsonb_array_elements(pg_catalog.convert_from('\\x{names}', 'UTF8')::jsonb) AS own)"

@@ -1,4 +1,4 @@
-"""Every use of another library's private members, with the reason that no public one will do."""
+"""All uses of other libraries' private members. Each function explains why the public API is not enough."""
 
 from functools import cache
 from importlib import import_module

@@ -86,7 +86,10 @@ class Database:
         return self._pools[name]
 
     def note_server_loop(self) -> None:
-        """Remembers the web server's event loop, so that the idle connections of worker threads are closed when that loop ends."""
+        """Remembers the web server's event loop, and creates its pool.
+
+        When the loop ends, that pool also closes the idle connections that worker threads have opened.
+        """
         if self._server_loop is not (loop := asyncio.get_running_loop()):
             self._server_loop = loop
             self.get_pool()

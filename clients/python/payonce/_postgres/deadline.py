@@ -59,8 +59,8 @@ class Deadline:
 
         def expire(is_first: bool) -> None:
             nonlocal timer, cancellations
-            # On the first expiry, wait 10 ms more before cancelling, so that a stalled event loop can read a result that has
-            # already arrived.
+            # The result may already have arrived while the event loop was too busy to read it. So at the deadline, allow 10 ms more. Then
+            # cancel the task, and repeat that every GRACE seconds until it stops.
             timer = loop.call_later(0.01 if is_first else GRACE, expire, False)
             cancellations += not is_first and task.cancel()
 

@@ -274,8 +274,8 @@ class Psycopg2(Link):
     def _listen(self, note: Callable[[str], object]) -> Callable[[], object]:
         """Watches for PostgreSQL's warning that the wait for a standby was cancelled.
 
-        psycopg2 keeps only the text of a notice, which may be translated, so that warning cannot be recognized. Every new notice is assumed
-        to be that warning, unless its text starts with a lower severity.
+        psycopg2 keeps only the text of a notice, and PostgreSQL may have translated that text. So, to be safe, every new notice counts as
+        that warning unless it starts with NOTICE, INFO, LOG or DEBUG.
         """
         earlier = list(self.raw.notices)
 

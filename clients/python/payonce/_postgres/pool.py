@@ -54,8 +54,9 @@ class Pool(ABC):
     async def take(self, deadline: Deadline, serves_handlers: bool = False) -> Link:
         """Takes a connection, which the caller returns with put.
 
-        If the pool is full and no connection is returned for deadline.seconds, it assumes that the database hangs, and raises TimeoutError.
-        With serves_handlers it waits up to POOL_TIMEOUT, because handlers may hold their connections for a long time.
+        If the pool is full, this waits for up to POOL_TIMEOUT. If no connection at all comes back for deadline.seconds, the database
+        probably hangs, so it raises TimeoutError early. serves_handlers turns that check off, because handlers may hold connections for a
+        long time.
         """
         remaining = deadline.get_remaining()
         await self._reserve(POOL_TIMEOUT if serves_handlers else min(deadline.seconds, POOL_TIMEOUT))

@@ -35,8 +35,8 @@ class Transaction(ABC):
     closing_state = "open"
     """The p_transaction argument of the SQL call that stores the response: "open" or "committing".
 
-    "committing" makes a failure to store the response an SQL error, which aborts the transaction. So COMMIT can be sent right behind
-    the call, without waiting for the call's result.
+    With "committing", the call raises an SQL error if it cannot store the response. That error aborts the transaction. So it is safe to
+    send COMMIT without waiting for the call's result.
     """
     was_bypassed = False
     """True if the handler ended the transaction directly on the driver, and so may have committed it."""

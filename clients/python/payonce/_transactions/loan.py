@@ -31,7 +31,7 @@ class Opening:
         self._statements: list[str] = []
 
     async def admit(self, statement: str) -> None:
-        """Records a statement of the handler. Call it only for those that come before the first statement that takes a snapshot.
+        """Records one of the handler's first statements. Stop calling this as soon as a statement takes a snapshot.
 
         For LOCK or a change of isolation level, it restarts the transaction and runs the recorded statements, followed by SEAL.
         A transaction that has already written is not restarted.

@@ -139,8 +139,8 @@ class ManagedTransaction(Transaction):
     async def _commit_call(self, call: Call, deadline: Deadline) -> Row:
         """Commits a call on a connection from the function that the application passed as transaction=.
 
-        That function may have begun a transaction and run SET LOCAL, and the commit discards such settings. So if a transaction was open,
-        the connection is given back, and the function is called again for the handler.
+        That function may have begun a transaction and run SET LOCAL. Committing the call would discard those settings before the handler
+        runs. So if a transaction was open, this gives the connection back, and the handler gets a new one from the function.
         """
         provided = await self._open(deadline)
         link = provided.link

@@ -67,8 +67,8 @@ class PooledTransaction(Transaction):
         link = self._link
         assert link
         try:
-            # If the handler has ended the transaction, fail now. Otherwise the call that stores the response would commit on its
-            # own. If the handler has ended it and begun another, this check passes, but UNSEAL fails below.
+            # Fail if the handler has ended the guard's transaction, because the response would otherwise commit without the handler's
+            # writes. A handler that has also begun a new transaction passes this check, but the statement UNSEAL below then fails.
             if link.is_idle():
                 await self._end(link, "ROLLBACK")
                 return Ending.FAILED

@@ -50,8 +50,8 @@ class _ProvidedLayer(Provided, Watcher):
         watch(self._connection, None)
 
     def note_statement(self, connection: Any, statement: str) -> None:
-        # Stop watching at the first statement that takes a snapshot or may have parameters. The Opening class resends only a
-        # statement's text, so it could not supply the parameters.
+        # Pass the handler's first statements to Opening, which may resend them in a restarted transaction. Stop at the first statement that
+        # takes a snapshot. Also stop at one that may have parameters ("%"), because Opening resends only the text.
         if not self._opening or takes_snapshot(statement) or "%" in statement:
             self.recall()
         else:

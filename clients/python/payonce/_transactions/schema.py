@@ -44,7 +44,7 @@ async def claim_beside(key: Key, fetch: Fetch, suffix: str, has_snapshot: bool |
 
     A claim is normally a committed row. But above READ COMMITTED, a transaction that already has its snapshot would not see that row.
     In that case the guard holds the key with a lock instead, unless the route sets recovers or durable_claim.
-    has_snapshot is None if the guard has seen none of the transaction's statements. None is treated like True for this decision.
+    has_snapshot is None if the guard has seen none of the transaction's statements. It then assumes that there is a snapshot.
     """
     is_isolated = await read_surroundings(key, fetch, suffix, bool(has_snapshot))
     if is_isolated and has_snapshot is not False and key.may_lock and key.database.can_lend():

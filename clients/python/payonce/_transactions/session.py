@@ -168,9 +168,9 @@ class SessionTransaction(Transaction, Watcher):
 
     def note_end(self, connection: Any, is_commit: bool) -> None:
         self._check_driver(connection)
-        # If the handler commits on the connection and not through the session, the guard has not checked that it still holds the
-        # key. Run SEAL, a statement after which PostgreSQL refuses COMMIT. Raising an exception here would also stop the commit,
-        # but would skip the rollback.
+        # A commit made directly on the connection skips the session's check that this attempt still holds the key, so it must fail. SEAL is
+        # a statement that makes PostgreSQL refuse the COMMIT. Raising an exception here would stop the commit too, but nothing would then
+        # roll the transaction back.
         if is_commit and not self._may_commit and connection.dialect.name == "postgresql":
             connection.exec_driver_sql(SEAL)
         self._open.pop(connection, None)
@@ -251,8 +251,9 @@ class SessionTransaction(Transaction, Watcher):
                     self._open.clear()
                     self._wait(link.commit_with(close, "COMMIT"))  # the session then finds nothing left to commit, and runs its hooks
                 session.commit()
-            # If a commit listener ran a statement and that statement failed, PostgreSQL has silently turned COMMIT into a
-            # rollback. So after any such statement, return REPORTED, which makes the guard confirm the commit.
+            # One of the application's commit listeners may have run a statement. If that statement failed, PostgreSQL silently rolled back
+            # instead of committing. So after any listener's statement, or a standby warning, return REPORTED, which makes the guard verify
+            # the commit.
             return Ending.REPORTED if warnings or self._has_late_statement else Ending.CONFIRMED
         except Exception:
             if not (self._is_committed and self._may_commit):

@@ -104,7 +104,8 @@ class AtomicTransaction(Transaction):
 
     async def start(self, claim: Claim) -> None:
         self._block.enter_context(transaction.atomic(self._using, savepoint=self._is_nested))
-        # Insert at the front. When another wrapper's block ends, Django pops the last entry, which must not be this one.
+        # Insert at the front of the list. When an application's execute_wrapper() block ends, Django removes the last entry, so the guard's
+        # wrapper must not be last.
         self._connection.execute_wrappers.insert(0, self._note_statement)
         self._block.callback(self._connection.execute_wrappers.remove, self._note_statement)
         self._claim, claim.tx, self._has_left = claim, self._connection, False
@@ -145,8 +146,8 @@ class AtomicTransaction(Transaction):
         with link.watch_standby() if link else nullcontext(["unknown"]) as warnings, self._block:
             is_failed = transaction.get_rollback(self._using)
             if any(list_django_blocks(self._connection)) and not (is_failed or self._is_key_inside or self._claim._was_held):
-                # This is a TestCase's transaction, which never commits, and the key was claimed outside it. A retry reads the key
-                # on the guard's connection, and would not see a response stored here. NEEDLESS makes the guard store it separately.
+                # The key was claimed on the guard's connection, but this transaction belongs to a TestCase and never commits. If the
+                # response were stored here, a retry would not see it. Returning NEEDLESS makes the guard store it on its own connection.
                 return Ending.NEEDLESS
             if is_failed:
                 return Ending.FAILED

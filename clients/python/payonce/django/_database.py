@@ -29,7 +29,7 @@ class DjangoDatabase(Database):
     def require_access(self) -> None:
         """Opens a Django cursor, which raises if the current test is not allowed to access the database.
 
-        The runner may have created no test database for such a test, so the guard's own connections would reach the real database.
+        For such a test, the test runner may not have created a test database. Without this check, the guard would connect to the real one.
         """
         self.check_vendor()
         connections[self._using].cursor().close()

@@ -23,8 +23,8 @@ const transactions = new WeakMap()
 /** @type {WeakMap<Transaction, Held>} */
 const holds = new WeakMap()
 /**
- * @type {WeakSet<object>} The nested transactions whose callback got claim.tx as its `tx` argument. As in plain Prisma, a
- *   call on `tx` belongs to the nested transaction, and a call on the main client inside the callback does not.
+ * @type {WeakSet<object>} The nested transactions begun by prisma.$transaction(tx => ...) in which `tx` is claim.tx. Inside that callback,
+ * only calls on `tx` belong to the nested transaction. Calls on `prisma` do not, just as without the guard.
  */
 const exclusive = new WeakSet()
 
@@ -69,8 +69,8 @@ function intercept (base) {
       return outsideTransaction(() => transact.call(this, work, options))
     }
     const [nested, begun] = markCall(() => transaction.beginNested(findOwner(context.nested, this === transaction.tx), describeIsolation(options)))
-    // If $transaction was called on the client that the route was given, the callback gets claim.tx. If it was called on another client,
-    // such as one from $extends, the callback gets that client, because claim.tx lacks its extensions.
+    // Choose the callback's argument. It is normally claim.tx. But $transaction may have been called on a different client than the
+    // route's, such as one from $extends. claim.tx lacks that client's extensions, so the callback gets that client itself.
     const tx = this === holds.get(transaction)?.prisma ? transaction.tx : this
     if (typeof work === 'function' && tx === transaction.tx) exclusive.add(nested)
     await begun

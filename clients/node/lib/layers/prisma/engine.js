@@ -40,8 +40,8 @@ class PrismaSession {
   async start () {}
 
   /**
-   * Runs one of the guard's calls. It uses a short transaction, because only for a transaction can Prisma limit the wait for a free
-   * connection.
+   * Runs one of the guard's calls. The call is wrapped in a short transaction to get a timeout: Prisma can limit the wait for a free
+   * connection only when it starts a transaction.
    * @param {Step} call
    */
   async call (call, timeout = 0) {
@@ -62,7 +62,7 @@ class PrismaSession {
   /** @param {string | null} savepoint */
   async rollBackTo (savepoint) {
     await this.execute(savepoint ? `ROLLBACK TO ${savepoint}; RELEASE ${savepoint}` : `ROLLBACK; BEGIN ${describeIsolation(this.#client._engineConfig.transactionOptions)}`)
-    // The rollback removes a seal that was set after the savepoint, so check whether the seal still exists.
+    // The rollback may have undone the seal, the statement that makes a handler's COMMIT fail (see seal.js). If so, forget that it ran.
     if (this.#sealed && !await this.#client.$executeRawUnsafe(FIND_SEAL)) this.#sealed = undefined
   }
 
