@@ -14,7 +14,7 @@ const (
 	earlierPair pair = "begin_request and finish_request"
 )
 
-// route is a pair of functions, with the options with which an application calls them.
+// route describes how an application guards an endpoint: which two SQL functions it calls, and with which options.
 type route struct {
 	pair                    pair
 	recovers, transactional bool
@@ -37,8 +37,8 @@ type ending struct {
 	transaction string
 }
 
-// prediction is what the model expects when an attempt ends. outcome is the SQL function's result. key is what
-// describeKey returns afterwards, or "" if that is not checked.
+// prediction is what the model expects when an attempt ends. The outcome field is the SQL function's result. The key
+// field is the key's state afterwards, as describeKey reports it, or "" to skip that check.
 type prediction struct{ outcome, key string }
 
 // predictClaim returns the outcome that the model expects from the function that claims the key.

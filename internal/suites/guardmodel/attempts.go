@@ -45,9 +45,10 @@ type attemptCase struct {
 	ending *ending
 }
 
-// listAttemptCases returns the cases to check. Most check only the claim, for every combination of route, initial
-// state and request. The others also try every way to end the attempt. They start from a key that is absent, in doubt,
-// or completed and expired.
+// listAttemptCases returns two groups of cases:
+//   - Cases that only claim the key, for every combination of route, initial state and request.
+//   - Cases that claim the key and then end the attempt, in every possible way. Their key starts as absent, in doubt,
+//     or completed and expired.
 func listAttemptCases() (cases []attemptCase) {
 	states := initialStates()
 	for _, r := range []route{
@@ -130,8 +131,8 @@ func (c attemptCase) check(ctx context.Context, owner, app, other *pgx.Conn) err
 	return err
 }
 
-// install stores the state's row. If s.locked is set, the connection `other` also locks the key for request 1. That
-// lock has a different lease length than the attempt under test.
+// install writes the key's row for this state. If s.locked is set, a second session (`other`) also locks the key for
+// test request 1, and uses a different lease length than the attempt under test.
 func (s attemptState) install(ctx context.Context, owner, other *pgx.Conn) error {
 	if s.locked {
 		request := requestOf(0, 1)

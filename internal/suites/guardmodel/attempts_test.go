@@ -29,7 +29,8 @@ func TestAttempts(t *testing.T) {
 	}
 }
 
-// TestAttemptsFindSeededBugs is the part of TestSeededBugs that is quick enough for every run.
+// TestAttemptsFindSeededBugs checks that checkAttempts detects deliberate bugs in the SQL functions. It is a quick
+// subset of the slow test TestSeededBugs.
 func TestAttemptsFindSeededBugs(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)

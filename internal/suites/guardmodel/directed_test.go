@@ -28,8 +28,8 @@ const (
 	beforeTakeover = "UPDATE guard.idempotency_keys AS k"
 )
 
-// TestFF03_PurgedUnderAClaim pauses a claim between two of its statements, and purges the row that the claim has found
-// (fault pattern FF-03). In most cases, another session also claims the key before the paused claim continues.
+// TestFF03_PurgedUnderAClaim pauses a claim after it has found an existing row for its key, and purges that row (fault
+// pattern FF-03). In most subtests, a second session then claims the key before the first continues.
 func TestFF03_PurgedUnderAClaim(t *testing.T) {
 	t.Parallel()
 	target := newTarget(t)

@@ -27,25 +27,25 @@ type historySize struct {
 // checkTimeout limits the linearizability check of one history. A check that times out is an error.
 const checkTimeout = 2 * time.Minute
 
-// history records the calls that were made, with their results and times.
+// history is the log of one concurrent run: the calls that the sessions made, with their results and times.
 type history struct {
 	start      time.Time
 	mutex      sync.Mutex
 	operations []porcupine.Operation
-	// fences has the fencing tokens issued for each key, so that any session can use another session's token, current
-	// or stale.
+	// fences lists all fencing tokens issued so far for each key. Sessions pick from this shared list, so that calls
+	// are also tested with stale tokens and with the tokens of other sessions.
 	fences    [][]int64
 	responses int
 }
 
-// historian owns the sessions that generate histories.
+// historian holds the database sessions that make random concurrent calls. Each run of them produces one history.
 type historian struct {
 	size    historySize
 	clients []client
 }
 
-// client is one session. Its second connection, as the schema's owner, reads rows and backdates them to simulate the
-// passing of time.
+// client is one session of the test. It also has a second connection, which logs in as the schema's owner. That
+// connection reads rows, and backdates them to simulate the passing of time.
 type client struct {
 	number     int
 	app, owner *pgx.Conn
@@ -139,7 +139,8 @@ func (h *history) draw(random *rand.Rand, key int) call {
 	c := call{do: verbs[random.IntN(len(verbs))], key: key}
 	switch c.do {
 	case claim:
-		// Usually pick request 1. If the requests differed more often, most claims would only get a mismatch.
+		// Usually claim with the same request, number 1. Reusing a key with a different request returns a mismatch, so
+		// an even choice would make most claims end that way.
 		c.request = 1 + max(0, random.IntN(8)-7+requests-1)
 	case complete, release, extend, abandon:
 		c.fence, c.response = h.drawFence(random, key), h.newResponse()
@@ -169,8 +170,8 @@ func (h *history) newResponse() int {
 	return h.responses
 }
 
-// transact makes one call, through the client's batcher if it has one, and otherwise in an explicit transaction. Such
-// a transaction sometimes also completes the key that it has claimed, and is sometimes rolled back.
+// transact makes one call. If the client has a batcher, the call goes through it. Otherwise the call runs in an
+// explicit transaction. At random, that transaction also completes the key that it has claimed, or rolls back.
 func (h *history) transact(ctx context.Context, by client, c call, random *rand.Rand, level pgx.TxIsoLevel) error {
 	started := h.now()
 	if by.batcher != nil && c.do != purge {

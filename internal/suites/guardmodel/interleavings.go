@@ -15,10 +15,11 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// part is one transaction in a session's program.
+// part is one transaction of a session: the calls that it makes, in order.
 type part []call
 
-// program is what one session does: a sequence of transactions, or one step of the clock.
+// program is the script that one session runs in a test. It is either a sequence of transactions, or a single move of
+// the fake clock.
 type program []part
 
 const (
@@ -27,7 +28,7 @@ const (
 	// ownFence is a placeholder for the fencing token that the session's own claim gets. If that claim fails, the
 	// session stops there.
 	ownFence = -1
-	// requests is how many different requests there are.
+	// requests is the number of distinct test requests that can be sent with a key (see requestOf).
 	requests = 3
 )
 
@@ -107,7 +108,7 @@ func (w *worker) explore(ctx context.Context, p plan) error {
 	}
 }
 
-// schedule is the state of one order of steps while it runs.
+// schedule tracks one run of a plan, in which the sessions take their steps in one particular order.
 type schedule struct {
 	*worker
 	plan
@@ -158,8 +159,8 @@ func (s *schedule) play(ctx context.Context) error {
 	return s.judge(ctx)
 }
 
-// ready lists the sessions that can take a step. If two sessions run the same program, the second may not start before
-// the first, because the opposite order is equivalent.
+// ready lists the sessions that can take a step. If sessions A and B run the same program, B may not start before A.
+// Starting with B would only repeat the same schedules with the names swapped.
 func (s *schedule) ready() []int {
 	var ready []int
 	for i, p := range s.progress {
@@ -178,8 +179,8 @@ func (s *schedule) untouched(i int) bool {
 	return !s.progress[i].begun && len(s.progress[i].program) == len(s.programs[i])
 }
 
-// advance takes a session's next step. A step moves the clock, takes a transaction's snapshot, makes its next call, or
-// ends it.
+// advance runs the next step of session i. A step does one of four things: move the clock, take a snapshot, make a
+// call, or end the transaction.
 func (s *schedule) advance(ctx context.Context, i int) error {
 	p := &s.progress[i]
 	next := p.program[0]
@@ -331,8 +332,8 @@ func (s *schedule) record(client int, started int64, done transaction, answers [
 
 // judge reads the key's final row, and checks that the model allows the whole history.
 func (s *schedule) judge(ctx context.Context) error {
-	// Read the row as of one second past the current hour. That is later than every reading of the fake clock so far,
-	// because a reading advances it by only a microsecond.
+	// To decide whether the lease and the TTL have ended, use the current simulated hour plus one second. Each reading
+	// advances the fake clock by only a microsecond, so this time is later than all readings so far.
 	now := epoch.Add(time.Duration(s.hour)*time.Hour + time.Second)
 	left, err := readRow(ctx, s.observer, 0, &now)
 	if err != nil {
@@ -358,9 +359,9 @@ func (s *schedule) observe(ctx context.Context, sql string, arguments ...any) er
 
 func (s *schedule) note(i int, what string) { fmt.Fprintf(&s.log, "  session %d: %s\n", i, what) }
 
-// chooser enumerates all sequences of choices depth first, one sequence per run. Runs are not fully repeatable: two
-// sessions that are unblocked together may continue in either order. After the same earlier choices, pick may
-// therefore have fewer options than it had in the previous run.
+// chooser tries every sequence of choices, depth first, one sequence per run. Runs are not fully repeatable, because
+// two sessions that are unblocked together may continue in either order. So when a run repeats the choices of the
+// previous run, it may find fewer options at the same point.
 type chooser struct {
 	path  []choice
 	depth int

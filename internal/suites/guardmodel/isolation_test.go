@@ -85,8 +85,8 @@ func TestOldSnapshot(t *testing.T) {
 func TestSerializableReads(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		// middle makes the calls of the middle transaction. state is the SQLSTATE with which its commit must fail, if
-		// any.
+		// middle makes the calls of transaction B, which both reads and writes the index page. The state field is the
+		// SQLSTATE that B's commit must return, or "" if the commit must succeed.
 		middle func(d desk, tx guard.DB)
 		state  string
 	}{
@@ -102,9 +102,9 @@ func TestSerializableReads(t *testing.T) {
 			d := newDesk(t, newTarget(t))
 			_, err := d.owner.Exec(t.Context(), `ALTER TABLE guard.idempotency_keys SET (fillfactor = 100)`)
 			require.NoError(t, err)
-			// The takeover must move the row to another page, so that it writes to the index. So insert the claim with
-			// its lease already ended. Ending the lease with an update would leave a dead row version, whose space the
-			// takeover could reuse.
+			// This test needs the takeover to write to the index, which happens if the row moves to another table
+			// page. So insert the claim with its lease already ended. Ending the lease with an UPDATE would leave a
+			// dead row version, and the takeover could reuse that space and stay on the page.
 			_, err = d.owner.Exec(t.Context(), `INSERT INTO guard.idempotency_keys
 				(scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
 				VALUES ($1, 'dead', $2, $3, 1, now(), now(), now(), now() + interval '1 hour')`,

@@ -26,7 +26,7 @@ const (
 	completionCommitted = 6
 )
 
-// walk runs the first steps of workSteps, and returns the claim's fencing token.
+// walk runs a request up to the given step of workSteps, and returns the claim's fencing token.
 func walk(d desk, conn *pgx.Conn, steps int) (fence int64) {
 	d.Helper()
 	for step := 1; step <= steps; step++ {

@@ -86,8 +86,9 @@ func (m *machine) holder(do verb) func(*rapid.T) {
 	}
 }
 
-// compare makes a call in both the database and the model. Its errors omit the fencing token, because rapid shrinks
-// only failures that repeat with the same message.
+// compare makes the same call in the database and in the model, and compares the results. Its error messages omit the
+// fencing token, which varies between runs. The rapid library can shorten a failing sequence only if the message stays
+// the same.
 func (m *machine) compare(t *rapid.T, c call) answer {
 	m.calls++
 	a, err := perform(m.ctx, m.app, c)

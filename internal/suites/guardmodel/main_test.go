@@ -18,8 +18,8 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	for name, value := range map[string]string{
-		// rapid need not save failures to a file, because the seed reproduces them. Its shrinking is kept short,
-		// because the tests of seeded bugs fail on purpose.
+		// The rapid library need not save failures to a file, because the random seed reproduces them. Also limit the
+		// time that it spends shortening a failing sequence, because some tests fail on purpose.
 		"rapid.nofailfile": "true", "rapid.shrinktime": "100ms",
 		// More parallel tests could exceed the server's connection limit.
 		"test.parallel": strconv.Itoa(min(parallel, 4)),

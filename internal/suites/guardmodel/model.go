@@ -8,7 +8,7 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// verb is one thing that can happen to a key.
+// verb is a kind of operation in the model, such as a claim, a purge or a move of the clock.
 type verb string
 
 const (
@@ -43,9 +43,9 @@ type call struct {
 	fence    int64
 	response int
 	hour     int
-	// since is the hour at which the call began. The model needs it because a lease starts when the call reads the
-	// clock, which can be hours before its transaction ends. The call reads the clock in this hour, or later if it has
-	// to wait for a lock.
+	// since is the simulated hour in which the call began. A lease starts when the call reads the clock, and the test
+	// may move the clock forward before the transaction ends. The model needs this hour to work out when such a lease
+	// ends. A call that waits for a lock may read the clock in a later hour.
 	since int
 }
 
@@ -62,7 +62,7 @@ type answer struct {
 	row     row
 }
 
-// row is a key as its table row shows it.
+// row is what the test reads from a key's row in guard.idempotency_keys.
 type row struct {
 	exists    bool
 	fence     int64
@@ -79,7 +79,8 @@ type transaction struct {
 	rolledBack bool
 }
 
-// state is one key in the sequential model, which restates the contract of schema guard without SQL, locks or sessions.
+// state is the state of one key in the model. The model describes what the guard's SQL functions must do, as plain Go
+// code that handles one call at a time.
 type state struct {
 	now        int
 	exists     bool
@@ -203,10 +204,9 @@ func stepPurge(s state, a answer) []state {
 	return next
 }
 
-// atEachReading returns the possible next states after a call that reads the clock. The model does not know whether
-// the call read it in the current hour or in the hour when the call began, so it returns a state for each. The change
-// function computes that state. The caller passes false for "explained" if the call's answer violates the contract.
-// There is then no next state.
+// atEachReading returns the possible next states after a call that reads the clock. Suppose that the call began in
+// simulated hour 0, and it is now hour 1. The call may have read either time, so `change` computes one state for each.
+// If `explained` is false, the call's result violates the contract, and no state is returned.
 func (c call) atEachReading(s state, explained bool, change func(next *state, now int)) []state {
 	if !explained {
 		return nil

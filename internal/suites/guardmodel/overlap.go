@@ -57,8 +57,9 @@ func (o *overlap) close(ctx context.Context) {
 	}
 }
 
-// ownKeyPrograms returns the sequences of calls that a session can run. The first claims a key and completes it. Each
-// of the others is a single call that writes. Those that do not begin with a claim need a key that is already claimed.
+// ownKeyPrograms returns the sequences of calls that a session can run on its key. The first sequence claims the key
+// and completes it. The others each make a single write. A sequence without a claim needs its key to be claimed
+// beforehand.
 func ownKeyPrograms() [][]verb {
 	return [][]verb{{claim, complete}, {claim}, {complete}, {release}, {extend}, {abandon}}
 }

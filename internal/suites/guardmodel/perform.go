@@ -24,8 +24,8 @@ const (
 		p_batch => 1000, p_from => '-infinity', p_in_doubt_grace => interval '0')`
 	endLeaseSQL = `UPDATE guard.idempotency_keys SET lease_until = least(lease_until, clock_timestamp() - interval '1 hour')
 		WHERE scope = $1 AND key = $2`
-	// expireKeySQL moves locked_at together with expires_at, because guard.complete derives the TTL from their
-	// difference.
+	// expireKeySQL expires a key by moving expires_at into the past. It moves locked_at back by the same amount,
+	// because guard.complete computes the TTL as expires_at minus locked_at.
 	expireKeySQL = `UPDATE guard.idempotency_keys AS k
 		SET expires_at = least(k.expires_at, past.moment),
 		    locked_at = k.locked_at - (k.expires_at - least(k.expires_at, past.moment))

@@ -13,8 +13,8 @@ const (
 	completedPastLife
 )
 
-// initialStates returns the seven states of a key. In all but the first, request 1 has claimed the key with the fencing
-// token initialFence.
+// initialStates returns the seven states in which a key can start a test. In the first, the key does not exist. In the
+// others, test request 1 has claimed it and got the fencing token initialFence.
 func initialStates() []state {
 	born := state{exists: true, fence: initialFence, request: 1, life: 30}
 	with := func(leaseUntil, expiresAt, response int) state {
@@ -33,8 +33,8 @@ func initialStates() []state {
 	}
 }
 
-// basicPrograms returns the programs that consist of a single call. The last two move the clock to exactly the end of
-// the initial lease (hour 1) and of the initial TTL (hour 24).
+// basicPrograms returns the programs that consist of a single call. The last two only move the fake clock. In
+// initialStates, a running lease ends exactly at hour 1, and a running TTL exactly at hour 24.
 func basicPrograms() []program {
 	return []program{
 		{{{do: claim, request: 1}}},

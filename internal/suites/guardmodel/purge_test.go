@@ -199,9 +199,9 @@ func TestPurgeCommitsBatches(t *testing.T) {
 	require.Equal(t, "2D000", guard.SQLState(err), "%v", err)
 }
 
-// After each batch, a purge pauses in proportion to the time that the batch took. That time can be long if the batch
-// waited for a table lock or the machine slept, so the pause must have a limit. A long pause is harmful, because no
-// dead row in the database can be vacuumed during it.
+// A purge pauses after each batch, for a multiple of the time that the batch took. A batch can take very long, for
+// example if it waits for a table lock or the machine sleeps. The pause must still be short, because VACUUM cannot
+// remove newly dead rows anywhere in the database while it lasts.
 func TestPurgeDoesNotRestForWhatItWaited(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))

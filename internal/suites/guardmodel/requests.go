@@ -60,8 +60,8 @@ type requestDB struct {
 
 // QueryRowInSet implements guard.SetQuerier.
 func (r requestDB) QueryRowInSet(ctx context.Context, set *postgres.SetStatement, sql string, args ...any) pgx.Row {
-	// Outside a transaction, close_request may claim a key again if its completion comes too late. The model would
-	// never see the new fencing token. So always tell the SQL function that it runs inside a transaction.
+	// Always tell close_request that it runs inside a transaction. Otherwise, a completion that arrives too late may
+	// make it claim the key again, and the model would never see the new fencing token.
 	sql = strings.Replace(sql, "'none'", "'open'", 1)
 	if r.via == viaRequest {
 		return r.QueryRow(ctx, sql, args...)
@@ -69,7 +69,8 @@ func (r requestDB) QueryRowInSet(ctx context.Context, set *postgres.SetStatement
 	if batcher, ok := r.DB.(guard.SetQuerier); ok {
 		return batcher.QueryRowInSet(ctx, set, sql, args...)
 	}
-	// Without a batcher, build a batch that contains the same call twice. At most one of the two may write.
+	// There is no batcher, so build a batch here. Put the same call in it twice, to check that at most one of the two
+	// writes the key.
 	return scanFunc(func(into ...any) error {
 		arrays := make([]any, set.Arguments)
 		for i := range arrays {

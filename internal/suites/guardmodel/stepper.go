@@ -31,7 +31,8 @@ type outcome struct {
 // quietTimeout is the longest that a step may take before the test fails.
 const quietTimeout = 2 * time.Minute
 
-// patience is a short wait that lets fast calls return, which saves asking the database whether they are blocked.
+// patience is how long to wait for a call before asking the database whether it is blocked. Most calls return within
+// that time, which saves the query.
 const patience = time.Millisecond
 
 func newStepper(ctx context.Context, target Target, sessions int) (*stepper, error) {

@@ -15,8 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// newLaggingWorld creates a world in which Stripe's event list lags so much that it shows none of the test's events.
-// During recovery, payonce waits for that list to catch up until the test calls passListLag.
+// newLaggingWorld creates a test setup in which events take an hour to appear in Stripe's event list. After a loss of
+// commits, payonce waits for the list to catch up. The test ends that wait by calling passListLag.
 func newLaggingWorld(t *testing.T) (*world, *pgtest.Instance) {
 	primary := pgtest.Server(t)
 	w := newWorld(t, primary.New(t))
@@ -135,8 +135,8 @@ func TestLostProcessingCardBlocksOnlyItsOrder(t *testing.T) {
 	}
 }
 
-// The database loses its record of a request that confirms a PaymentIntent, while that request is still on its way to
-// Stripe. The order is then paid under another key. The first request arrives only after that, when the test calls
+// Charge A's request to confirm its PaymentIntent is still on its way to Stripe when the database loses the record of
+// that request. Charge B then pays the order under another key. A's request finally reaches Stripe when the test calls
 // deliverWebhooks, and must not debit the card again.
 func TestLostConfirmInFlightIsBarred(t *testing.T) {
 	t.Parallel()
@@ -170,8 +170,8 @@ func TestLostConfirmInFlightIsBarred(t *testing.T) {
 	}
 }
 
-// A charge in doubt was last sent an hour ago, according to its row. But a more recent resend may be among the lost
-// commits, and could still debit the card. So the order must refuse another charge until the first charge's
+// Charge A is in doubt, and its row says that it was last sent an hour ago. But the database has lost commits, so A
+// may have been resent since then, and could still debit the card. The order must refuse charge B until A's
 // PaymentIntent is cancelled.
 func TestUnresolvedChargeHoldsItsOrderUntilItsIntentIsCancelled(t *testing.T) {
 	t.Parallel()

@@ -80,9 +80,9 @@ func TestHarmlessCrashCostsNothing(t *testing.T) {
 	}
 }
 
-// After a crash, a recovery window stays open unless the servers can prove that no commits were lost. Most cases
-// remove one part of that proof. The test simulates the crash by emptying the unlogged table guard.continuity, which
-// is a crash's only effect on committed data.
+// After a database crash, a recovery window stays open unless the payonce servers can prove that no commits were lost.
+// Most subtests make that proof fail, each in a different way. The test simulates the crash by emptying the unlogged
+// table guard.continuity. A real crash changes no other committed data.
 func TestWindowOpensWithoutFullProof(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t, pgtest.Durable())
@@ -156,9 +156,9 @@ func TestHarmlessCrashKeepsAnOpenWindow(t *testing.T) {
 	require.Equal(t, opened, w.ask("detected_at FROM payments.get_recovery()"))
 }
 
-// The charge is made after the server's last periodic check-in with the database. A restored snapshot therefore has
-// every check-in, but lacks the charge. The server can notice that loss only because it remembers the charge's commit
-// in memory (its "receipt").
+// A payonce server writes a heartbeat to the database at intervals. Here a charge is made after the last heartbeat, so
+// a restored snapshot has every heartbeat but lacks the charge. The server can notice this loss only because it also
+// remembers the charge's commit in memory.
 func TestNoCardIsChargedTwiceOnAnyStorage(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t)

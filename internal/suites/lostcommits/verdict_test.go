@@ -97,8 +97,9 @@ func TestWindowThatLostCommitsIsNotHarmless(t *testing.T) {
 	}
 }
 
-// Commits are lost twice. The shop repeats its refunds in the first recovery window. The second loss then removes the
-// records of both that window and those repeats. Each refund must still be paid only once.
+// The shop refunds its orders, and the database loses those commits. The shop retries the refunds during the recovery
+// window. A second loss then erases both the retries and the record of that window. Each refund must still be paid
+// only once.
 func TestSecondLossThatLosesTheFirstWindow(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t)

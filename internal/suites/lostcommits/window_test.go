@@ -69,8 +69,9 @@ func TestChargeInAWindowSurvivesAnotherProvidersOutage(t *testing.T) {
 func TestPaymentCodeWaitsUntilQueriesCanShowALostDebit(t *testing.T) {
 	t.Parallel()
 	w, code := newWorld(t, pgtest.New(t)), method{"payment code", "alipay", `,"auth_code":"290000000000000001"`}
-	// The charge must wait after a recent loss, and succeed after a loss that is a minute old. Date the recent loss an
-	// hour ahead, so that it stays recent however slow the machine is.
+	// Just after a loss of commits, a provider query may not show a lost debit yet, so the charge must wait. A minute
+	// after the loss, it must succeed. The first step dates the loss an hour in the future, so that it counts as
+	// recent however slow the machine is.
 	for _, step := range [][2]string{{"1 hour", "recovery_in_progress"}, {"-1 minute", ""}} {
 		_, err := w.db.Conn(t).Exec(t.Context(), "SELECT guard.mark_loss(now() + $1::text::interval)", step[0])
 		require.NoError(t, err)
@@ -112,7 +113,8 @@ func TestWaitingOrderIsSweptFirstAndGetsEnoughTime(t *testing.T) {
 	conn := w.db.Conn(t)
 	_, err := conn.Exec(t.Context(), "SELECT guard.mark_loss(now() - interval '1 minute'); SELECT payments.needs_lookup('other', 'earlier')")
 	require.NoError(t, err)
-	// A query this slow exceeds both a request's time limit and the provider deadline below.
+	// Delay Alipay's queries by 2.2 seconds. That is longer than a request waits for recovery, and longer than the
+	// provider deadline that the test sets below.
 	require.NoError(t, w.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "query", Fault: "delay", Times: 10_000, DelayMS: 2200}))
 	require.Equal(t, "recovery_in_progress", w.sendOnce(http.MethodPost, "/v1/charges", "k", code.body("order1")).Code)
 
@@ -157,7 +159,7 @@ func TestSweepKeepsToTheRateLimit(t *testing.T) {
 	require.NoError(t, recovery.New(service, slog.New(slog.DiscardHandler)).Recover(t.Context()))
 	calls := w.simulator.Requests()["wechat/query"]
 	require.Equal(t, 4*orders, calls)
-	// The limit grows with the elapsed time, so a slow machine cannot make this check fail.
+	// The allowed number of calls grows with the elapsed time, so a slow machine cannot make this check fail.
 	require.LessOrEqual(t, float64(calls), slowRate*(1+time.Since(began).Seconds()))
 }
 
@@ -299,9 +301,9 @@ func TestRejectedKeyHoldsOnlyItsMerchant(t *testing.T) {
 	require.Equal(t, before, w.countQueries())
 	require.Equal(t, "recovery_in_progress", w.sendAs(otherKey, http.MethodPost, "/v1/charges", "k3", card.body("order3")).Code)
 
-	// Lose commits a second time. Recovery then normally reads each provider's list only from the latest heartbeat
-	// onwards. But the Stripe list of the merchant "other" is still unread since the first loss, so it must keep its
-	// earlier start time.
+	// Lose commits a second time. Recovery normally reads a provider's list starting at the last server heartbeat
+	// before the loss. But the merchant "other" has an expired Stripe key, so its list was never read after the first
+	// loss. That list must still be read from the start time of the first loss.
 	w.openOldWindow("1 minute")
 	w.settle()
 	require.Equal(t, "other/stripe", w.ask(`string_agg(account || '/' || provider, ' ') FROM payments.recovery_lists

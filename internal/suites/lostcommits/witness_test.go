@@ -49,7 +49,8 @@ func TestLossOfAnOperatorsCommitOpensAWindow(t *testing.T) {
 			w.checkIn()
 			snapshot, journal := w.ask("max(beat_at) FROM payments.servers"), w.ask("count(*) FROM payments.journal")
 
-			// The server checks in only after the operator's commit, while the command is still running.
+			// Hold back the server's next heartbeat (checkIn) until the operator's change has committed. Then send
+			// heartbeats until the command returns.
 			done := make(chan error, 1)
 			go func() { done <- change(t.Context(), desk, cases[0].ID) }()
 			w.await("count(*) > " + journal + " FROM payments.journal")

@@ -55,9 +55,10 @@ func runCommand(t *testing.T, db *pgtest.DB, program string, args ...string) str
 	return string(output)
 }
 
-// A restored dump counts as a loss of commits. After a loss, payonce delays the webhook of a failed refund until ten
-// minutes have passed and it has looked up the order at the provider. skipLostRefundWait removes the ten minutes,
-// which would slow the test. Call it before the server starts.
+// skipLostRefundWait turns off a ten-minute wait that would slow the test. Call it before the server starts.
+//
+// Restoring a dump counts as a loss of commits. After a loss, payonce holds back the merchant webhook of a failed
+// refund. It waits ten minutes, and also until it has looked up the order at the provider.
 func skipLostRefundWait(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
 	_, err := conn.Exec(t.Context(), "ALTER DATABASE "+conn.Config().Database+" SET payonce.test_lost_refund_wait = '0'")

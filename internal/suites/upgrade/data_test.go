@@ -21,7 +21,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
-// statesSQL lists the states that a released dump holds.
+// statesSQL lists the states of orders, cases, keys and other records that occur in a release's database dump.
 const statesSQL = `
 SELECT 'order ' || status FROM payments.orders
 UNION SELECT 'case ' || kind || CASE WHEN resolved_at IS NULL THEN '' ELSE ' resolved' END FROM payments.cases
@@ -109,7 +109,7 @@ func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 			UNION SELECT provider || ' statement' FROM payments.statement_lines
 			UNION SELECT 'case ' || kind FROM payments.cases`
 		want = append(want, "charge failed closed", "stripe dispute pending", "stripe dispute succeeded", "stripe dispute failed")
-		// No release up to schema 26 has bank_inquiry.
+		// Do not expect a case of the kind bank_inquiry, because releases up to schema 26 do not have that kind.
 		want = append(want, queryStrings(t, conn, "SELECT 'case ' || k FROM unnest(payments.case_kinds()) AS k WHERE k NOT IN ('refund_failed', 'bank_inquiry')")...)
 		for provider := range currencies {
 			for _, state := range []string{
@@ -218,7 +218,8 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 	require.NoError(t, err)
 	t.Cleanup(mailbox.Close)
 	calls := recorded(t, release)
-	// The new simulator does not know the trades in the dump, so create two of them under their recorded references.
+	// The simulator starts empty, without the payments that the dump refers to. Recreate two of them under the same
+	// references.
 	for _, order := range []string{"in-doubt", "parted"} {
 		_, err := simulator.Pay(pspsim.Payment{Provider: "wechat", OutTradeNo: order, Amount: 1000, Currency: "CNY"})
 		require.NoError(t, err)

@@ -56,9 +56,9 @@ func checkPromises(t *testing.T, release Release) {
 	require.Empty(t, broken, "programs that know the released version depend on these, which are gone or changed:\n%s", strings.Join(broken, "\n"))
 }
 
-// namesFile has one line for each public name: the schema versions of the releases that had it, a tab, and the name.
-// The first such release would not be enough. Some names appear only when the program runs on a certain release's
-// dump, so they cannot be expected with every later dump.
+// namesFile lists the public names of all releases. Each line has the schema versions of the releases that had the
+// name, a tab, and the name. It lists every such release, not only the first, because some names show up only with the
+// data in a particular release's dump.
 const namesFile = "testdata/names.txt.gz"
 
 func readNames(t *testing.T) map[string][]string {
@@ -73,7 +73,7 @@ func readNames(t *testing.T) map[string][]string {
 	return names
 }
 
-// facts is a set of lines that describe a program's public interface.
+// facts is a set of lines that describe a program's public interface, such as one line for each flag or JSON field.
 type facts map[string]bool
 
 func (f facts) add(format string, values ...any) { f[fmt.Sprintf(format, values...)] = true }

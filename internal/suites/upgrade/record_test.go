@@ -253,7 +253,8 @@ func (r *recorder) makeRenewals() {
 	r.send(orderCall("saved"), http.StatusOK)
 }
 
-// makeRepayments records two repayments outside the provider, and reverses one of them.
+// makeRepayments records two repayments, and reverses one of them. A repayment is money that the shop returned to the
+// buyer without the provider, for example by bank transfer.
 func (r *recorder) makeRepayments() {
 	r.pay("by-hand", "wechat")
 	for _, args := range []string{"record-repayment by-hand 2.00 --reference t1", "record-repayment by-hand 3.00 --reference t2", "reverse-repayment by-hand --reference t1"} {
@@ -262,7 +263,10 @@ func (r *recorder) makeRepayments() {
 	r.send(orderCall("by-hand"), http.StatusOK)
 }
 
-// makeSlowPayments creates an unpaid voucher, a payment code whose reversal has no result yet, and a paid payment code.
+// makeSlowPayments creates three charges:
+//   - a Stripe voucher that the buyer has not paid yet
+//   - a WeChat Pay payment-code charge that is paid
+//   - another such charge that payonce is trying to cancel, with no result yet
 func (r *recorder) makeSlowPayments() {
 	r.holdBuyer("voucher")
 	r.send(chargeWith("voucher", "stripe", `"method":"element"`), http.StatusCreated)
@@ -328,7 +332,8 @@ func (r *recorder) makeStatements() {
 	}
 }
 
-// signOffMonth signs off a past month whose last refund leaves the provider's balance only in the next month.
+// signOffMonth imports the statements of October 2025, and signs that month off as reconciled. They include a refund
+// made just before the month ends, which is deducted from the balance only in November.
 func (r *recorder) signOffMonth() {
 	trades, funds := statementtest.October()
 	refund, _ := statementtest.MidnightRefund()

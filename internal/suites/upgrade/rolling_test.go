@@ -104,7 +104,7 @@ func rollingRestart(t *testing.T, release Release) {
 	t.Logf("%d orders, %d answers, of which %d said: try again", r.orders, r.answers.Load(), r.busy.Load())
 }
 
-// rolling is an installation that is being upgraded, and what its clients have seen.
+// rolling holds the servers and database of a rolling-upgrade test, and the results that its clients have seen.
 type rolling struct {
 	t               *testing.T
 	db              *pgtest.DB

@@ -57,8 +57,8 @@ func (s *scenario) poll(c call, status int, text string) answer {
 	return got
 }
 
-// send is like poll, but appends the request to s.calls. It keeps the response too if its status is below 500, because
-// a retry must then get the same response.
+// send repeats a request until it gets the given status, and records the request in s.calls. If the status is below
+// 500, it records the response too, because a later retry must get the same response.
 func (s *scenario) send(c call, status int) call {
 	s.t.Helper()
 	if got := s.poll(c, status, ""); status < http.StatusInternalServerError {

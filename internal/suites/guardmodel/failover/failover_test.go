@@ -78,8 +78,8 @@ func newWorld(t *testing.T) *world {
 	}))
 	t.Cleanup(service.Close)
 
-	// List both hosts, and allow enough connections for all requests at once, so that each request waits for the
-	// standby and not for a connection.
+	// Put both the primary and the standby in the URL. Make the pool large enough for all requests at once, so that a
+	// blocked request is waiting for the standby and not for a free connection.
 	at, err := url.Parse(db.AppURL)
 	require.NoError(t, err)
 	at.Host += "," + w.standby.Address()
@@ -141,7 +141,7 @@ type request struct {
 	send func() (int, string)
 	// done returns how many times the request's work was done.
 	done func() int
-	// before is the value of done before the standby stops.
+	// before is the count that done returned before the test stopped the standby.
 	before int
 }
 
