@@ -122,8 +122,8 @@ func hotFaults(body string, hot []string) []string {
 	return faults
 }
 
-// The hot path is every function that takes a key, and the functions that those
-// call.
+// The hot path consists of the guard's functions that have a parameter p_key or are IMMUTABLE. They must keep the
+// rules that hotFaults checks.
 func TestHotFunctionsKeepTheRules(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)

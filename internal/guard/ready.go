@@ -9,8 +9,8 @@ import (
 )
 
 // readySQL calls a guard function, because a broken installation may run plain SQL but not PL/pgSQL. On Citus it skips
-// is_held, which would read a shard. Otherwise one failed worker would make every payonce server report that it is not
-// ready.
+// is_held, because that function reads from a worker. If that one worker were down, every payonce server would report
+// that it is not ready.
 const readySQL = `
 SELECT guard.is_distributed() OR guard.is_held(p_scope => 'readyz', p_key => 'readyz'),
        pg_catalog.current_setting('transaction_read_only') = 'on',

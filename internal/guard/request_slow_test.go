@@ -10,8 +10,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// A replay must wait for the synchronous standby. Otherwise it could send a response that a failover then loses. A
-// commit waits only if its transaction has an ID, so the test checks that a replay gets one.
+// A replay must wait for the synchronous standby. Otherwise it could send a response that a failover then loses.
+// PostgreSQL waits for the standby only in a transaction that has a transaction ID, so the test checks that a replay
+// is assigned an ID.
 func TestReplayOfOpenRequestWaitsForTheStandby(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.WithSetting("synchronous_standby_names", "absent"), pgtest.WithSetting("synchronous_commit", "local"))

@@ -62,8 +62,8 @@ func TestHandlersCommitRacesWithOtherCalls(t *testing.T) {
 			require.Equal(t, c.want, wait(), "%s, %+v", level, c)
 		}
 
-		// A retry takes the key over after the stalled request's transaction has taken its snapshot. That transaction
-		// must then be unable to record its commit.
+		// Request A stalls after its transaction has taken a snapshot. Retry B then takes the key over. A's call of
+		// record_commit must be refused, even though A's snapshot may not show the takeover.
 		run(t, conn, stall)
 		run(t, conn, "BEGIN ISOLATION LEVEL "+level+"; SELECT 1")
 		require.Equal(t, []string{"claimed"}, rows(t, db.Conn(t), retry))

@@ -9,8 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// openUnder calls open_request for a tenant, whose schema it passes as p_schema. That call stores the claim as a row.
-// openUnder returns the outcome, followed by the response body if there is one.
+// openUnder claims the key with open_request, passing a tenant's schema as p_schema. It returns the outcome, followed
+// by the response body if there is one.
 func (e *entrant) openUnder(schema any) string {
 	e.t.Helper()
 	return e.query(`SELECT concat_ws(' ', outcome, encode(body, 'escape'))

@@ -48,11 +48,11 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 		row = resultRow{}
 		return call(ctx, s.finishing(claim.OrderID, busyWait), true).Scan(row.targets()...)
 	})
-	// The first call may have claimed the key although its response was lost. Such a claim would block the key until
-	// its lease ends, so it is withdrawn later in two situations:
+	// The first call may have claimed the key although its response was lost. That claim would block the key until its
+	// lease ends. So undo it in the background in these situations:
 	//   - The retries failed too.
-	//   - A retry found the key held, possibly by our own first call. If that call took over an existing attempt
-	//     instead of starting one, SQL cannot tell that the claim is ours.
+	//   - A retry found the key held. The claim may still be ours: if our first call took over an existing attempt,
+	//     SQL cannot recognize that claim as ours.
 	if postgres.IsRetryable(err) || err == nil && row.guard.Result().Outcome == guard.Conflict {
 		s.withdrawLater(claim)
 	}
@@ -62,8 +62,8 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 	return row, false, err
 }
 
-// errNotEnded means that a retry timed out on a lock that our own first call may still hold, for example while its
-// commit waits for a standby. The attempt may therefore have started.
+// errNotEnded means that begin repeated its database call, and the second call timed out waiting for a lock. The first
+// call may still hold that lock, for example while its commit waits for a standby. So the attempt may have started.
 var errNotEnded = errors.New("the database is still busy with an earlier call")
 
 // busyOr returns the outcome OrderBusy if err is nil or a lock timeout, and otherwise returns err.

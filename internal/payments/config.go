@@ -46,8 +46,8 @@ type Config struct {
 
 	// BatchSize is the maximum number of database calls that are combined into one transaction.
 	BatchSize int
-	// ListedOnly refuses the charges of merchants that are not in the merchants file. Such merchants share provider
-	// accounts, and on Citus nothing could stop two of them from using the same reference.
+	// ListedOnly refuses charges from merchants that are not in the merchants file. Those merchants share provider
+	// accounts. Citus enforces uniqueness only within one merchant, so two of them could use the same reference.
 	ListedOnly bool
 	// Tracer traces background work. Nil turns that off.
 	Tracer trace.Tracer

@@ -40,8 +40,8 @@ func TestEvidenceStays(t *testing.T) {
 	require.EqualValues(t, 1, removed.RowsAffected(), "one that nobody charged may go")
 }
 
-// After a webhook has resolved an attempt, the reconciler still has to store the response for the attempt's key.
-// Although that work is pending, the operator's list of attempts in doubt must omit the attempt.
+// A webhook resolves an attempt, but the reconciler has not yet stored the response under the attempt's key. The
+// result is known, so the operator's list of attempts in doubt must omit this attempt.
 func TestWhatANotificationDecidedIsNotInDoubt(t *testing.T) {
 	t.Parallel()
 	owner := pgtest.New(t).Conn(t)

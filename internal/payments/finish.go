@@ -26,11 +26,13 @@ type Result struct {
 	// attempt without resending it to the provider.
 	Recovered bool
 
-	// inUse means that another payment has the reference, so the charge must be tried under a new reference. spent
-	// means that the provider accepts no further request under the reference. Both are set only with Released.
+	// inUse and spent are set only with the outcome Released:
+	//   - inUse: another payment has this reference, so the charge must be tried under a new reference.
+	//   - spent: the provider accepts no further request under this reference.
 	inUse, spent bool
-	// fallback is set if the provider rejected the adapter's preferred parameters. It names the parameters to use
-	// under the new reference (see psp.Result.Fallback). It applies only with inUse.
+	// fallback is set if the provider rejected the parameters that the adapter tries first. It tells the adapter which
+	// parameters to send when the charge is retried under a new reference (see psp.Result.Fallback). It is used only
+	// if inUse is set.
 	fallback string
 	// err is set if a refund failed at the provider, and the database did not confirm that it stored the failure.
 	// RefundOrder returns it, so that the client retries instead of waiting for a webhook that may never come.
@@ -49,10 +51,9 @@ func (a *attempt) finish(ctx context.Context, r *report) Result {
 	a.log.ErrorContext(ctx, "could not store a payment's outcome; will keep trying", "error", err)
 	result = Result{Outcome: LeftInDoubt, Movement: a.movement, RetryAfter: time.Second}
 	if a.movement.Kind == Refund && r != nil && !a.inFlight && (r.Verdict == psp.Transient || r.Verdict == psp.Terminal) {
-		// The refund has failed, and the database may have stored the failure although we got no confirmation. SQL
-		// then assumes that our response tells the client, so it opens no case and may send no webhook. If we
-		// responded 504, the client might wait for that webhook forever. So return an error, which makes the client
-		// retry.
+		// The refund failed at the provider, and we cannot tell whether the database stored that. If it did, it opened
+		// no case and may send no merchant webhook, because it expects our response to report the failure. After a
+		// 504, the client might wait forever for a webhook. So return an error, which makes the client retry.
 		result.err = err
 	} else {
 		later.unattended = true

@@ -27,10 +27,12 @@ func DeriveDigits(parts ...string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// DeriveReference returns an order's reference with the given ordinal: the stem plus six characters. Those characters
-// depend only on the ordinal and on OwnerDigits, which are the same for all charges of an order. So recovery can
-// compute an order's references even if its rows are lost. The result must equal that of the SQL function
-// payments.derive_reference.
+// DeriveReference returns the reference at the given position (ordinal) in an order's series of references. The
+// reference is the stem plus six characters, which are a hash of the ordinal and the charge ID's OwnerDigits. All
+// charges of an order have the same OwnerDigits, so recovery can compute the references even if the order's rows are
+// lost.
+//
+// The result must equal that of the SQL function payments.derive_reference.
 func DeriveReference(stem, chargeID string, ordinal int) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%d", OwnerDigits(chargeID), ordinal))
 	for i := range sum {

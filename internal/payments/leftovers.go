@@ -15,8 +15,8 @@ const (
 	// a write is dropped, the reconciler resolves its attempt after the lease expires, by querying the providers.
 	leftoverLife = time.Hour
 	maxLeftovers = 10_000
-	// withdrawals is how many times withdrawLater tries to undo a claim that may exist. Once is not enough: a stalled
-	// database may execute the claim only after the first try to undo it.
+	// withdrawals is how many times withdrawLater runs the write that undoes a claim. Once is not enough: a stalled
+	// database may run the undo first, and the delayed claim afterwards.
 	withdrawals = 3
 )
 

@@ -48,8 +48,9 @@ func (s *Service) noteIf(written bool, receipt Receipt) {
 	}
 }
 
-// checkInIfOverdue must be called before every claim that can move money. It detects that the database was replaced by
-// an older copy while this server was out of contact.
+// checkInIfOverdue verifies that the database still has this server's latest writes, unless that was verified in the
+// last few seconds. The database may have been restored from an older copy in the meantime, so call it before every
+// claim that can move money.
 func (s *Service) checkInIfOverdue(ctx context.Context) error {
 	if s.config.Witness == nil {
 		return nil

@@ -59,11 +59,11 @@ func (s *Service) applyRefunds(ctx context.Context, charge Movement, refunds []p
 	return listed, nil
 }
 
-// findLostRetries asks the provider whether the requested refund was already retried, in attempts that the database
-// has lost. It is for providers that cannot list refunds.
+// findLostRetries asks the provider whether the requested refund has later attempts that the database has lost. It is
+// for providers that cannot list refunds.
 //
-// It does not stop at the first lost attempt. Attempt 2 may have failed and attempt 3 succeeded, and the client must
-// not get 402 for a refund that was paid.
+// The search continues past a failed attempt. If attempt 2 failed and attempt 3 succeeded, the buyer has the money, so
+// the client must not get 402.
 func (s *Service) findLostRetries(ctx context.Context, request RefundRequest, charge Movement) (refunds []psp.Notification, responded bool, err error) {
 	if request.RefundID == "" { // A retry names its refund.
 		return nil, true, nil
@@ -93,8 +93,9 @@ func SearchAttempts(
 ) (refunds []psp.Notification, responded bool) {
 	m, charge := refund, refund.Parent
 	m.TradeNo = ""
-	// A later attempt can exist only if the attempt before it used up its reference, which spent records. For the
-	// attempt that is in the database, assume that it did, because a status query may not say so.
+	// A refund gets a new attempt only after the provider has stopped accepting the previous attempt's reference. The
+	// variable spent says whether that happened; if not, the search ends. It starts as true for an attempt that is in
+	// the database, because a status query may not reveal that its reference is used up.
 	spent := refund.Number != ""
 	if spent {
 		attempts = append([][]string{{refund.Number}}, attempts...)

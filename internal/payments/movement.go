@@ -155,7 +155,8 @@ func (m Movement) refund(reason string) psp.RefundRequest {
 // before schema 9 that is unknown, so movesMoney returns true to be safe.
 func (m Movement) movesMoney() bool { return m.direct || m.origin == legacy }
 
-// anticipate sets the state that a provider's result usually leads to, so that the response can be built before SQL decides.
+// anticipate updates m to the state that SQL will probably store for this result. The response can then be built
+// before the database call.
 func (m *Movement) anticipate(result psp.Result) {
 	switch result.Verdict {
 	case psp.Succeeded:

@@ -187,12 +187,11 @@ func (s *Service) Expire(ctx context.Context, workers int) (int, error) {
 	return int(closed.Load()), failed
 }
 
-// SettleCases resolves each case that reports an unknown payment, once that payment's charge has been stored, for
-// example by recovery.
+// SettleCases resolves cases about unknown payments whose charges have since been stored, for example by recovery.
 //
-// On Citus, a worker reads from all other workers to check a case of the shared account. So while one worker is down,
-// the call fails on the healthy workers too. A citus.Layout skips workers on which calls fail, so SettleCases uses a
-// separate one. Otherwise all background work would skip the healthy workers.
+// On Citus, checking a case of the shared provider account reads from every worker. So if worker A is down, the call
+// fails on the healthy worker B too. A citus.Layout remembers such failures and then skips B. SettleCases therefore
+// has its own Layout, so that other background work still runs on B.
 func (s *Service) SettleCases(ctx context.Context) error {
 	_, err := citus.Collect(ctx, s.caseLayout, func(ctx context.Context, node string) ([]int, error) {
 		return nil, s.db.QueryRow(ctx, settleCasesSQL, node).Scan(new(int))

@@ -23,7 +23,8 @@ func (s *Service) routeEvidence(ctx context.Context, account, evidence string) (
 	return merchant, nil
 }
 
-// MayCharge reports whether a merchant may start charges. With Config.ListedOnly, only listed merchants may.
+// MayCharge reports whether a merchant may start charges. With Config.ListedOnly, the merchant must be in the
+// merchants file.
 func (s *Service) MayCharge(merchant string) bool {
 	return !s.config.ListedOnly || s.AccountOf(merchant) != ""
 }

@@ -27,7 +27,7 @@ type Stock struct {
 type StockChange struct {
 	// Guard makes the change idempotent, if it has a key.
 	Guard guard.Request
-	// Owner is a listed merchant, or empty for the shared stock.
+	// Owner is the name of a merchant in the merchants file. It is empty for the stock that all other merchants share.
 	Owner    string
 	SKU      string
 	Quantity int64

@@ -25,11 +25,11 @@ const (
 	// When a batch's connection fails, pgx asks PostgreSQL to cancel the batch. cancelWithin limits the wait for that.
 	cancelWithin = 250 * time.Millisecond
 
-	// Batches must not run on Citus. Inside a transaction, Citus runs a function on the coordinator and not on a
-	// worker. If a worker then warns that a commit has not reached its standby, payonce never gets that warning.
+	// Batches must not run on Citus. A batch is an explicit transaction, in which Citus runs functions on the
+	// coordinator. payonce would then miss a worker's warning that a commit has not reached its standby.
 	//
-	// If openBatchSQL finds Citus, it sets statement_timeout to the text noBatches. That value is invalid, so the
-	// batch aborts. Every batch makes this check, because Citus may be installed after payonce has started.
+	// So when openBatchSQL finds Citus, it aborts the batch by setting statement_timeout to the invalid value
+	// noBatches. Every batch makes this check, because Citus may be installed after payonce has started.
 	noBatches    = "payonce does not batch on Citus"
 	openBatchSQL = `SELECT pg_catalog.set_config('statement_timeout',
        CASE WHEN pg_catalog.to_regclass('pg_catalog.pg_dist_partition') IS NULL THEN $1::text ELSE '` + noBatches + `' END, true)`

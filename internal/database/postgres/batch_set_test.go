@@ -139,8 +139,8 @@ func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 }
 
 // This test is mainly for the race detector. The SetStatement skips every call with an odd argument, so those calls
-// are queued again. Queuing a call reads the lane that is running the same subject, possibly just as that lane's
-// goroutine starts.
+// are queued again. To queue a call, the Batcher inspects any running lane (transaction) with the same subject. That
+// read must not race with the start of the lane's goroutine.
 func TestCallsForFewSubjectsKeepTheirResults(t *testing.T) {
 	t.Parallel()
 	queue := postgres.NewBatcher(newBatchRig(t, pgtest.New(t)).pool, 0).Queue(postgres.Finishing, time.Minute)

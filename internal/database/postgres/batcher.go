@@ -39,8 +39,8 @@ const (
 // consists of the calls that queued while the connections were busy. docs/decisions/0008-batching.md has the rules.
 type Batcher struct {
 	pool *pgxpool.Pool
-	// usualLanes is how many transactions (lanes) normally run at the same time. Beyond that number, a lane starts
-	// only for a full batch, or for a call that must run alone.
+	// usualLanes is how many transactions (lanes) normally run at the same time. An additional transaction starts only
+	// for a full batch, or for a call that must run alone.
 	usualLanes                int
 	memberTimeout, stallAfter time.Duration
 

@@ -10,9 +10,9 @@ const (
 	// stallAfter is how long a lane may run before it counts as stalled, perhaps waiting for a lock. A stalled lane
 	// does not count against usualLanes.
 	stallAfter = 100 * time.Millisecond
-	// A batch of n calls counts as stalled only after stallAfter * min(n, maxStallFactor). Each stalled batch lets
-	// another one start. Without the extra time, a database that is merely slow would get more and more concurrent
-	// batches, which would only cause lock conflicts.
+	// maxStallFactor caps the extra time that a batch gets: with n calls, it counts as stalled after stallAfter *
+	// min(n, maxStallFactor). Batches need that time because each stalled batch lets another batch start. A slow
+	// database would otherwise get more and more concurrent batches, and with them more lock conflicts.
 	maxStallFactor = 5
 	// burstTime is how long new work may queue before that counts as a backlog.
 	burstTime = time.Second
@@ -42,10 +42,11 @@ func (b *Batcher) backlogAt(now time.Time) time.Duration {
 	if len(queue) == 0 || now.Sub(b.backlogSince) <= burstTime {
 		return 0
 	}
-	// Estimate the time per call from the oldest queued call. While it has waited, the database has worked on the
-	// calls that were queued ahead of it, and on about one batch that was already running. Multiply the time per call
-	// by the queue's current length. For example, 2 s for 68 + 32 calls is 20 ms per call, so 150 queued calls need 3
-	// s.
+	// The estimate is the time per call multiplied by the queue's length. The time per call comes from the oldest
+	// queued call: while it waited, the database ran the calls ahead of it and about one running batch.
+	//
+	// For example, it has waited 2 s behind 68 queued calls and a batch of 32. That is 20 ms per call, so a queue of
+	// 150 calls needs 3 s.
 	oldest := queue[0]
 	return now.Sub(oldest.queuedAt) * time.Duration(len(queue)) / time.Duration(oldest.ahead+b.pace.size)
 }
@@ -176,9 +177,9 @@ func (b *Batcher) takeCalls(now time.Time) []*call {
 				return false
 			}
 			if holder := b.subjects[c.subject]; holder != nil && size > 1 {
-				// holder is a running lane with the same subject, so c would wait for holder's locks. c therefore
-				// normally stays in the queue. But if holder is a single call and has stalled, c may get a lane of its
-				// own and wait for the lock in the database.
+				// Another transaction (holder) is working on the same key or order, so c would wait for its locks.
+				// Normally c stays in the queue. The exception is a holder that is a single call and has stalled: c
+				// may then run alone and wait for the lock in the database.
 				if len(calls) > 0 || len(holder.calls) > 1 || !b.isStalled(holder, now) || !mayGoAndWait(c) {
 					return false
 				}

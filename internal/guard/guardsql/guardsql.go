@@ -153,9 +153,9 @@ func (o Options) rename(file string) (string, error) {
 	return file, nil
 }
 
-// makeRoleOptional lets an owner without CREATEROLE install the guard for its own use. The first migration raises an
-// error if it cannot create payonce_app, because the payment server needs that role. A released migration cannot be
-// edited, so this function turns that error into a notice in the generated file.
+// makeRoleOptional lets a role without CREATEROLE install the guard for its own use. The first migration raises an
+// error if it cannot create the role payonce_app, which the payment server needs but the guard alone does not. A
+// released migration cannot be edited, so the error is changed to a notice in the generated file.
 func makeRoleOptional(tables string) string {
 	const complaint = ` 'role payonce_app does not exist and % may not create it'`
 	return strings.Replace(tables, "RAISE EXCEPTION"+complaint, "RAISE NOTICE"+complaint, 1)

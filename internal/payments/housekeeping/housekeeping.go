@@ -40,7 +40,7 @@ func Run(ctx context.Context, pool *pgxpool.Pool, eraseAfter time.Duration, log 
 		})
 	}
 	repeatBatches(ctx, summarizeEvery, log, "could not update the console's figures, will retry", func(ctx context.Context, rest time.Duration) (more bool, err error) {
-		// The call does nothing if another server has just finished a round, so more servers do not mean more work.
+		// The call does nothing if another server has just updated the figures, so more servers do not mean more work.
 		err = pool.QueryRow(ctx, `SELECT payments.update_summaries(p_unless_within => $1::interval)`, rest/2).Scan(&more)
 		return more, err
 	})

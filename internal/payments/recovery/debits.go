@@ -68,19 +68,21 @@ func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list e
 	return nil
 }
 
-// mayHaveLostResend reports whether this unpaid direct debit may have been resent to the provider, and the database
-// has lost the record of that. It is false for a pending charge, because those are never resent.
+// mayHaveLostResend reports whether the lost commits may include a resend of the unpaid direct debit m. It is false
+// for a pending charge, because a pending charge is never resent.
 func (o *orderSearch) mayHaveLostResend(m payments.Movement) bool {
 	lostAt := o.plan.Window.DetectedAt
 	return !o.dryRun && lostAt != nil && !m.CreatedAt.After(*lostAt) && m.Trade().Direct && m.Status != payments.Pending
 }
 
-// stopLostResend handles a direct debit that may have been resent without a record (see mayHaveLostResend). It returns
-// true once it is certain that no such resend can still take effect.
+// stopLostResend handles a direct debit whose resend may be among the lost commits. It returns true when no such
+// resend can still take effect.
 //
-// A failed charge is closed at the provider. An unresolved charge is only queried: if it were closed before the
-// provider had processed it, the result would look like a decline. If the query finds nothing, the look-up is repeated
-// later. In the end the reconciler marks the charge as failed, and it can then be closed.
+// A charge that is stored as failed is closed at the provider.
+//
+// A charge without a result is only queried. Closing it before the provider has processed it would make it look
+// declined. While the query finds nothing, stopLostResend returns false, and the order is looked up again later.
+// Eventually the reconciler marks the charge as failed, and the next look-up closes it.
 func (o *orderSearch) stopLostResend(ctx context.Context, m payments.Movement) bool {
 	if m.Status != payments.Failed {
 		verdict := o.query(ctx, m, false)

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	// An event list is read from listMargin before the loss of commits. The margin allows for clocks that differ. It
-	// also covers an earlier event whose webhook arrived late, and was therefore among the lost commits.
+	// listMargin is how far before the first possibly lost commit recovery starts reading a provider's event list. It
+	// allows for clock skew. It also allows for late webhooks: an event may have happened before the lost period,
+	// while its webhook was stored during that period.
 	listMargin = 10 * time.Minute
 	// listLease is how long a server's claim to read an event list lasts without renewal. If that server dies, another
 	// takes over after this time.
@@ -45,8 +46,8 @@ type eventList struct {
 	account, provider string
 	// debits is nil if the provider cannot list its direct debits.
 	debits psp.DebitLister
-	// required means that only this list can reveal the account's lost payments. At such a provider, references cannot
-	// be derived from an order ID, so recovery cannot query for them.
+	// required means that recovery can find this account's lost payments only in the list. The provider's references
+	// cannot be derived from an order ID, so recovery does not know which references to query.
 	required bool
 	// lag is how long the provider may take to add an event to the list. The list must be read once more when that
 	// much time has passed since the loss. This is called the final reading.
@@ -206,11 +207,11 @@ func (r *Recovery) readList(ctx context.Context, list eventList, since time.Time
 	return r.applyEvents(ctx, list, events)
 }
 
-// applyEvents applies a list's events in order, except those of an extra payment that payonce refunded automatically.
+// applyEvents applies a list's events in order, but leaves automatically refunded payments until the end.
 //
-// Suppose that payment A paid an order, and payment B was extra and was refunded. If B were recorded first, it would
-// become the order's payment. So B is applied last, after A has been looked up and recorded. B's refund is applied
-// just before B, so that B cannot make payonce tell the merchant that the order is paid.
+// Suppose that payment A paid an order, and payonce refunded a second payment B. The first payment that is recorded
+// becomes the order's payment, so A must be looked up and recorded before B. Also, B's refund is applied just before B
+// itself. Otherwise B could trigger a merchant webhook that says that the order is paid.
 func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp.Notification) error {
 	installation, err := r.service.InstallationID(ctx)
 	if err != nil {
@@ -247,11 +248,11 @@ func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp
 	return nil
 }
 
-// applyListed applies one event of a list, normally as if it were a webhook.
+// applyListed applies one event from a provider's list as if it were a webhook, with one exception.
 //
-// One kind of payment most likely belongs to another program: it lacks our mark, and the account has no reference
-// prefix to recognize it by. Such a payment is applied like the result of a status query. It then opens a case only if
-// it was made in the period whose commits were lost.
+// If a payment lacks our mark and the account has no reference prefix, the payment probably belongs to another system.
+// It is passed to AdoptPayment instead, which opens a case only if the payment was made in the period whose commits
+// were lost.
 func (r *Recovery) applyListed(ctx context.Context, list eventList, n psp.Notification) error {
 	if n.Event != psp.EventPaid || n.Mark.ChargeID != "" || n.More != nil || r.service.NumberPrefixes()[list.account] != "" {
 		return r.applyFound(ctx, list.account, list.provider, n)

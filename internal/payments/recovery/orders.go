@@ -160,11 +160,12 @@ func (r *Recovery) lookUp(ctx context.Context, order orderLookup) (Lookup, error
 		return cmp.Or(rank[a.report.Refunded]-rank[b.report.Refunded], a.report.PaidAt.Compare(b.report.PaidAt), cmp.Compare(a.Provider, b.Provider))
 	})
 	for _, found := range search.Payments {
-		// If the payment was refunded, wait for the provider's event list, which has each refund's original ID. A
-		// status query reports only the refunded total, so the merchant would be told of the refund under a new ID.
+		// For a refunded payment, first wait for the provider's event list, which has each refund's original ID. The
+		// status query gave only the refunded total. Recording that total first would report the refund to the
+		// merchant under a new ID.
 		//
-		// order.except is set if the reader of an event list started this look-up. Do not wait then, because the
-		// readers of two lists could wait for each other.
+		// Do not wait if this look-up was started while applying an event list (order.except is set). Two lists could
+		// otherwise wait for each other.
 		if list, ok := r.findEventList(found.charge.Account, found.Provider); ok && found.report.Refunded && order.except == "" {
 			r.awaitList(asking, search.plan.Window, list)
 		}

@@ -11,17 +11,18 @@ import (
 )
 
 const (
-	// Look-ups that a client's request waits for may send requestShare times as many queries a second as background
-	// work. For example, a background limit of 30 gives them 120 queries a second. At three queries per order, that is
-	// 40 orders a second.
+	// requestShare sets the rate limit for look-ups that a client is waiting for, as a multiple of the background
+	// limit. For example, a background limit of 30 queries a second gives them 120. At three queries per order, that
+	// is 40 orders a second.
 	requestShare = 4
 	// hangsFor is how long the look-ups of clients' requests skip a provider after a call to it has timed out. The
 	// skipped provider is queried in the background instead.
 	hangsFor = 30 * time.Second
 )
 
-// pacer keeps the look-ups at one provider account from delaying clients' requests. It gives those look-ups their own
-// rate limit, so that they never queue behind background ones. It also remembers whether the provider hangs.
+// pacer keeps look-ups fast when a client is waiting for them. There is one pacer per provider account. It gives those
+// look-ups their own rate limit, so that they never queue behind background work. It also records when a call to the
+// provider timed out, so that they can skip that provider.
 type pacer struct {
 	requests *rate.Limiter
 	hungAt   atomic.Pointer[time.Time]

@@ -28,8 +28,8 @@ const (
 	// sweepWorkers is how many orders one server looks up at a time in the background. The number is small, so that the
 	// reconciler's provider calls never queue behind many look-ups.
 	sweepWorkers = 4
-	// tick is how often a server checks in (see Witness). During a recovery window it also looks for recovery work on
-	// every tick, and otherwise once every idleTicks ticks.
+	// tick is how often a server verifies that the database still has its latest writes (see Witness). The server
+	// looks for recovery work on every tick during a recovery window, and otherwise every idleTicks ticks.
 	tick      = time.Second
 	idleTicks = 10
 
@@ -51,8 +51,8 @@ type Recovery struct {
 	log     *slog.Logger
 	listLag *time.Duration // nil: each provider's own
 
-	// windowSeenAt is when this server last saw an open recovery window. It ignores a narrowed window, which is one
-	// that applies only to the accounts and orders that could not be checked.
+	// windowSeenAt is when this server last saw an open recovery window. A window no longer counts here after it has
+	// been narrowed to the accounts and orders that could not be checked.
 	windowSeenAt atomic.Pointer[time.Time]
 }
 
@@ -133,9 +133,9 @@ func (r *Recovery) Run(ctx context.Context) {
 }
 
 func (r *Recovery) startWork(ctx context.Context, jobs *jobs) error {
-	// Check in first, so that any loss is detected before r.track writes a heartbeat. Commits count as possibly lost
-	// from the newest heartbeat in the database onward. A heartbeat written before the detection would therefore hide
-	// the lost period.
+	// Check for lost commits before r.track writes a heartbeat. When a loss is detected, the lost period is taken to
+	// start at the newest heartbeat in the database. If we wrote a new heartbeat first, that period would start too
+	// late, and recovery would miss the lost commits.
 	if r.witness != nil {
 		if err := r.witness.CheckInIfOverdue(ctx); err != nil {
 			return err

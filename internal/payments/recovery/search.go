@@ -46,9 +46,9 @@ func (o *orderSearch) run(ctx context.Context, installation string) {
 		lost := lost
 		lost.Provider = name
 		group.Go(func() error {
-			// If a request or the reconciler is waiting for an order's first look-up, skip a provider that hangs. The
-			// provider is recorded as unchecked. Later look-ups never skip it, because their only purpose is to query
-			// the unchecked providers.
+			// A provider whose calls have been timing out is skipped, so that a waiting request or the reconciler is
+			// not delayed. It is recorded as unchecked. Only an order's first look-up does this, because later
+			// look-ups exist to query the unchecked providers.
 			skipped := name == o.except || o.isAwaited() && o.plan.Unchecked == nil && o.pacerOf(account, name).isHanging()
 			if skipped || !allHold(func() bool { return o.queryKnown(ctx, name) }, func() bool { return o.searchLost(ctx, installation, lost) }) ||
 				o.mayLag(lost, began) {
@@ -79,9 +79,9 @@ func allHold(checks ...func() bool) bool {
 	return !failed.Load()
 }
 
-// mayLag reports whether the search found no payment, but began too soon after the loss to be sure that there is none.
-// A provider's status queries may take psp.Policy.QueryLag to show a completed payment. If mayLag returns true, the
-// provider must be queried again later.
+// mayLag reports whether "no payment found" is too early to trust, so that the provider must be queried again later. A
+// completed payment may take psp.Policy.QueryLag to show in status queries. So mayLag is true if the search found no
+// payment and began less than QueryLag after the loss of commits was detected.
 func (o *orderSearch) mayLag(lost payments.Movement, began time.Time) bool {
 	provider, configured := o.service.Provider(lost.Account, lost.Provider)
 	if !configured || o.dryRun || o.plan.Window.DetectedAt == nil {

@@ -21,13 +21,13 @@ const (
 	// checkInTime is the timeout of one check-in. After a crash, servers have only a short time to check in, and one
 	// unresponsive connection must not use all of it.
 	checkInTime = 3 * time.Second
-	// overdueAfter is how long a check-in stays valid. After that, the server must check in again before it claims a
-	// key. Any database restore takes longer than this, so the server checks in after it. Regular check-ins come more
-	// often than this, so requests normally need not wait for one.
+	// overdueAfter is how long a check-in (see Witness) stays valid. With an older check-in, the server must check in
+	// again before it claims a key. Restoring a database takes longer than overdueAfter, so a check-in always comes
+	// between a restore and the next claim. Requests rarely wait for this, because the server checks in every second.
 	overdueAfter = 3 * time.Second
-	// keptReceipts is how many of its latest writes a server remembers. Older ones are not needed: if a write survived
-	// a crash, so did all that committed before it. Concurrent writes commit in an unknown order, so the number is far
-	// larger than the number of writes that can run at once.
+	// keptReceipts is how many of its latest writes a server remembers. A crash loses only the newest commits, so
+	// older writes need no check. Concurrent writes commit in an unknown order, so the number is far larger than the
+	// number of writes that can run at the same time.
 	keptReceipts = 8192
 
 	checkInSQL = `SELECT c.state, c.beat_at
@@ -48,8 +48,8 @@ type Witness struct {
 	id string
 	db guard.DB
 
-	// regular is true once Recovery.Run checks in every tick. inContactUntil is when the latest check-in becomes
-	// overdue, or nil if it failed.
+	// regular is true after Recovery.Run has started its periodic check-ins. inContactUntil is when the next check-in
+	// becomes overdue. It is nil if the latest check-in failed.
 	regular        atomic.Bool
 	inContactUntil atomic.Pointer[time.Time]
 	checking       singleflight.Group
@@ -74,9 +74,11 @@ func (w *Witness) Note(receipt payments.Receipt) {
 	w.noted++
 }
 
-// CheckInIfOverdue implements payments.Witness. It is needed when the database is restored from a copy that was taken
-// after a clean shutdown, because the database cannot detect that loss itself. Behind a connection pooler, the payonce
-// server does not even lose its connections. Its only clue is that its last check-in is overdue.
+// CheckInIfOverdue implements payments.Witness.
+//
+// Suppose that the database is restored from a copy taken after a clean shutdown. It shows no sign of a crash, so it
+// cannot tell that commits are missing. Behind a connection pooler, this server does not even lose its connections.
+// The only sign is that no check-in succeeded during the restore.
 func (w *Witness) CheckInIfOverdue(ctx context.Context) error {
 	if until := w.inContactUntil.Load(); !w.regular.Load() || until != nil && time.Now().Before(*until) {
 		return nil

@@ -15,9 +15,9 @@ type Numbers struct {
 	// Separator goes between the order ID and the suffix in a derived reference. payonce derives a reference when it
 	// cannot use the plain order ID, for example for an order's second charge.
 	Separator string
-	// DerivedDebits gives every direct debit a derived reference instead of the order ID. It is for a provider that
-	// returns our mark only once a trade is paid. With the order ID as its reference, our unpaid debit would look like
-	// another system's debit for the same order ID, and payonce might reverse the wrong one.
+	// DerivedDebits gives every direct debit a derived reference instead of the plain order ID. It is for a provider
+	// that returns our mark only after payment. Another system on the account might use the same order ID as its
+	// reference. payonce could not tell that system's unpaid debit from its own, and might reverse it.
 	DerivedDebits bool
 }
 

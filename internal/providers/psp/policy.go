@@ -30,8 +30,9 @@ type Policy struct {
 	// lost commits, an order may therefore seem unpaid although it is paid. So payonce waits this long before it sends
 	// a direct debit for such an order.
 	QueryLag time.Duration
-	// BankDebits says that a buyer can use a payment page to start a bank debit, whose money takes days to arrive. No
-	// direct debit is sent for an order with such a page until the provider has confirmed that the page is closed.
+	// BankDebits says that the provider's payment page lets a buyer start a bank debit, whose money takes days to
+	// arrive. To avoid a second payment, payonce sends no direct debit for the same order until the provider confirms
+	// that the page is closed.
 	BankDebits bool
 	// CancelRefunds means that cancelling a charge refunds it if the buyer has paid by the time the cancel arrives.
 	// ReportsCancelRefunds means that the provider then sends a webhook for a full refund. `make generate` copies both
@@ -45,8 +46,8 @@ type Policy struct {
 	// QueriesPerSecond limits each server's background calls to one account, such as those of the reconciler and of
 	// recovery. Zero means that the provider publishes no limit, so a default applies.
 	QueriesPerSecond int
-	// Currencies is set for a provider that accepts only a few currencies, and lists them. Recovery skips the provider
-	// when it searches for a lost payment in any other currency. If it is empty, no currency is ruled out.
+	// Currencies lists the only currencies that the provider accepts. When recovery searches for a lost payment in
+	// another currency, it skips this provider. With an empty list, recovery searches here for every currency.
 	Currencies []string
 	// ReferenceMethods is for a provider whose reference format depends on the payment method. Recovery must search
 	// for a lost charge in every format. It always tries the default format, and also that of each method listed here.

@@ -38,7 +38,7 @@ type RoundTrip struct {
 	// DoubtfulList is set if this account's event list may fail or miss a payment despite correct settings. It gives
 	// the reason.
 	DoubtfulList string
-	// StatementAge is the age in days of the newest statement that can be requested.
+	// StatementAge is how many days old the newest available statement is: 0 for today's, 1 for yesterday's.
 	StatementAge int
 	// MarkIsOptional means that a status query may omit the passback metadata.
 	MarkIsOptional bool
