@@ -82,7 +82,8 @@ func (f framework) compare(route string) comparison {
 	return comparison{nameOperation(f.Name, route), nameOperation(f.Name, baseline)}
 }
 
-// nameRatio returns the name of the figure that divides the p50 added by route by the p50 added by rival.
+// nameRatio returns the name of a ratio in the report: the p50 latency that the given route adds, divided by the p50
+// latency that its rival adds.
 func (f framework) nameRatio(route, rival string) string {
 	return nameOperation(f.Name, route) + ": added p50 / " + rival
 }

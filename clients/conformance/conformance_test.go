@@ -34,8 +34,8 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// runTargets tests four targets in parallel, because they spend most of their time waiting. A target has a PostgreSQL
-// server to itself while it runs, so it may reconfigure and restart that server.
+// runTargets tests the targets four at a time, because they spend most of their time waiting. A target has a
+// PostgreSQL server to itself while it runs, so it may reconfigure and restart that server.
 func runTargets[Server any](t *testing.T, targets []*target, start func(*testing.T) *Server,
 	run func(t *testing.T, s *target, server *Server, build func(runtime string) []string),
 ) {
@@ -88,7 +88,7 @@ func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 }
 
 // runWithPeer runs the scenarios that need a second instance of the app. They all use the same second instance,
-// because apps start slowly. The last scenario kills s.
+// because apps start slowly. The last scenario kills the first instance, s.
 func runWithPeer(t *testing.T, s *target) {
 	var peer *target
 	if s.hasTransactions() {

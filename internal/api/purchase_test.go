@@ -28,7 +28,8 @@ var (
 	stripeVisa     = payMethod{"stripe card", "stripe", "", `,"payment_method":"pm_card_visa"`}
 	twoctwopHosted = payMethod{"2c2p", "2c2p", "", ""}
 
-	// buyerMethods has one method for each provider that waits for the buyer.
+	// buyerMethods has one payment method per provider. With each of them, a charge stays pending until the buyer
+	// pays.
 	buyerMethods  = []payMethod{alipayQR, wechatQR, stripeElement, twoctwopHosted}
 	walletMethods = []payMethod{alipayQR, wechatQR}
 )
@@ -124,8 +125,8 @@ func (p *purchase) findOnlyCharge() (merchant, chargeID string) {
 	return merchant, chargeID
 }
 
-// advance calls age, and then runs the reconciler once. The reconciler does only the work that is due, so tests that
-// use advance also check its schedule.
+// advance moves time forward by d, and then runs the reconciler once. The reconciler does only the work that is due,
+// so tests that use advance also check its schedule.
 func (p *purchase) advance(d time.Duration) {
 	p.t.Helper()
 	p.age(d)
@@ -222,8 +223,8 @@ func (p *purchase) expectEvents(kind string, count int) {
 
 func (p *purchase) calls(op string) int { return p.simulator.Requests()[p.provider+"/"+op] }
 
-// intercepted is a provider that runs the stored function once. It does so after a refund or close call has finished,
-// and before payonce gets the result.
+// intercepted wraps a provider so that a test can act between a refund or close call and payonce's handling of the
+// result. At that point it runs the function in `then`, if any, and clears it.
 type intercepted struct {
 	psp.Provider
 	then *atomic.Pointer[func()]

@@ -20,7 +20,7 @@ var (
 	// debitMethods debit the buyer without a page.
 	debitMethods = []payMethod{stripeVisa, alipayCode, codeWithoutPassword}
 	everyMethod  = slices.Concat(linkMethods, []payMethod{stripeVisa, alipayCode, codeWithPassword})
-	// providerMethods has two methods for each provider: one that waits for the buyer, and a direct debit if the
+	// providerMethods has up to two methods for each provider: one that waits for the buyer, and a direct debit if the
 	// provider has one. That is enough for tests of refunds and cases, which do not depend on other differences
 	// between methods.
 	providerMethods = slices.Concat(buyerMethods, []payMethod{stripeVisa, alipayCode, codeWithPassword})
@@ -53,7 +53,7 @@ func withoutProvider(methods []payMethod, provider string) []payMethod {
 	return slices.DeleteFunc(slices.Clone(methods), func(m payMethod) bool { return m.provider == provider })
 }
 
-// tapAmount is tap for any amount.
+// tapAmount sends the purchase's charge request, as tap does, but for the given amount.
 func (p *purchase) tapAmount(idempotencyKey string, amount int) answer {
 	p.t.Helper()
 	return p.charge(idempotencyKey, strings.Replace(way(p.provider, p.method, "order1", p.fields), `"amount":1000`, fmt.Sprint(`"amount":`, amount), 1))

@@ -384,8 +384,8 @@ func TestLostConfirmationIsNotReversed(t *testing.T) {
 	})
 }
 
-// payonce sends a reversal, and a failover loses the record of it, so the buyer's payment marks the order as paid.
-// When the delayed reversal then returns the money, a case must tell an operator.
+// payonce sends a reversal, which is delayed, and the buyer pays. A failover loses the record of the reversal, so
+// payonce marks the order as paid. When the reversal then returns the money, a case must tell an operator.
 func TestLostReversalThatReturnsAPaymentOpensACase(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, codeWithPassword)

@@ -29,7 +29,7 @@ func way(provider, method, orderID string, fields ...string) string {
 		orderID, provider, method, strings.Join(fields, ""))
 }
 
-// cardPays pays an order with a card whose bank asks the buyer to confirm.
+// cardPays charges the order to a Stripe card, makes the buyer confirm the payment, and waits until the order is paid.
 func (h *harness) cardPays(idempotencyKey, orderID string) {
 	h.t.Helper()
 	got := h.charge(idempotencyKey, stripeCharge(orderID, "pm_card_visa"))
@@ -238,8 +238,8 @@ func TestFF40_EverybodyMeetsOnFewOrders(t *testing.T) {
 	require.Empty(t, twice)
 }
 
-// When a merchant cancels an order, its open charge is closed at the provider. A buyer who
-// pays before the cancel still pays the order.
+// When a merchant cancels an order, its open charge is closed at the provider. If the buyer has already paid, the
+// cancel is refused and the order stays paid.
 func TestCancelOrder(t *testing.T) {
 	t.Parallel()
 	h := waiting(t)

@@ -8,7 +8,7 @@ import (
 
 func init() { maps.Copy(cases, fundsCases) }
 
-// fundsCases are the discrepancies within a provider's own reports.
+// fundsCases has the texts for the cases about discrepancies within a provider's own reports.
 var fundsCases = map[string]advice{
 	"unknown_funds": {
 		title: i18n.Text{"Only in the funds report", "仅见于资金账单"},

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
-// Tally is the result of one side. It is counted from the providers' ledger, the database and the merchant
-// webhooks, never from the server's own figures.
+// Tally is the result of one of the servers that the demo compares (a "side"). It is counted from the providers'
+// ledger, the database and the merchant webhooks, never from the server's own figures.
 type Tally struct {
 	// Requests counts the requests that customers sent, including retries.
 	Requests int `json:"requests"`

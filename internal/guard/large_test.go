@@ -20,8 +20,7 @@ SELECT 'scope ' || n % 100, 'key ' || n, 'POST /p', sha256('a'), 1, CASE WHEN do
        CASE WHEN done THEN at END, at, at + CASE n % 100 WHEN 3 THEN interval '1 minute' ELSE '1 day' END
   FROM generate_series(1, 50000) AS n, LATERAL (SELECT now() - interval '1 hour' - n * interval '1 ms', n % 100 NOT IN (1, 2)) AS t (at, done)`
 
-// The operators' queries on a large table, and each batch of its purge, read only a
-// small part of it.
+// On a large table of keys, each operator query and each purge batch must read only a small part of the table.
 func TestManyKeys(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)

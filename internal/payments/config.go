@@ -34,7 +34,8 @@ type Policy struct {
 	// NumberPrefix is put in front of each reference on the shared provider accounts. It keeps the references distinct
 	// from those of other systems that use the same accounts.
 	NumberPrefix string `json:"number_prefix"`
-	// AutoRefund refunds a payment for an order that is already paid or closed. Otherwise that payment opens a case.
+	// AutoRefund makes payonce refund a payment that arrives for an order that is already paid or closed. If it is
+	// false, such a payment opens a case.
 	AutoRefund bool `json:"auto_refund"`
 	// Simulated says that the providers are the simulator of payonce dev, so no real money moves.
 	Simulated bool `json:"simulated"`
@@ -46,8 +47,9 @@ type Config struct {
 
 	// BatchSize is the maximum number of database calls that are combined into one transaction.
 	BatchSize int
-	// ListedOnly refuses charges from merchants that are not in the merchants file. Those merchants share provider
-	// accounts. Citus enforces uniqueness only within one merchant, so two of them could use the same reference.
+	// ListedOnly refuses charges from merchants that are not in the merchants file. Unlisted merchants share provider
+	// accounts, so their references must not collide. On Citus they could, because Citus enforces uniqueness only
+	// within one merchant.
 	ListedOnly bool
 	// Tracer traces background work. Nil turns that off.
 	Tracer trace.Tracer

@@ -20,11 +20,11 @@ type step struct {
 	header http.Header
 	// raw, if set, is written to the socket as the whole request. KEY in it is replaced with the case's name.
 	raw string
-	// done makes the client close its sending half of the connection after it has written raw.
+	// done makes the client close its sending half of the connection after it has written the `raw` request.
 	done bool
 
-	// background sends the request without waiting. A later step with collect
-	// checks its response.
+	// background sends the request without waiting for the response. A later step that sets `collect` checks that
+	// response.
 	background, collect bool
 	// hangup makes the client disconnect once the upstream has the request.
 	hangup bool
@@ -41,8 +41,8 @@ type want struct {
 	status int
 	// code is the expected problem code.
 	code string
-	// body is the expected body, and is not checked if it is empty. The constant
-	// none expects an empty body.
+	// body is the expected body. If it is "", the body is not checked. To expect an empty body, use the constant
+	// `none`.
 	body     string
 	replayed bool
 	header   map[string]string
@@ -221,8 +221,8 @@ routes:
     ends: {"500": in_doubt, 4xx: release, "404": store, "503": store, cut: release, timeout: release}
 `
 
-// This runs with tracing on, and TestCommand with tracing off. Tracing must not
-// change what is forwarded.
+// This test runs the conformance cases with tracing on, because tracing must not change what the proxy forwards.
+// TestCommand covers the proxy with tracing off.
 func TestConformance(t *testing.T) {
 	t.Parallel()
 	s := newService(t)

@@ -22,7 +22,8 @@ type Account struct {
 	AlipaySandbox bool
 	// AlipayRegisteredAt is when the merchant registered. Requests for the bills of earlier days are rejected.
 	AlipayRegisteredAt time.Time
-	// AlipayBillCode, if set, rejects every request for a bill with this sub_code, such as TYPE_NOT_SUPPORTED.
+	// AlipayBillCode, if set, is the sub_code with which every request for a bill is rejected, such as
+	// TYPE_NOT_SUPPORTED.
 	AlipayBillCode string
 	// AlipayGBK encodes Alipay's errors in GBK although UTF-8 was requested (github.com/smartwalle/alipay/pull/257).
 	AlipayGBK bool

@@ -20,8 +20,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// loseCharge sends a charge whose response is lost through the given fault, and returns once its trade exists.
-// If the fault is a delay, the caller disconnects before the response.
+// loseCharge sends a charge, and injects the given fault so that the response is lost. It returns once the simulator
+// has created the trade. If the fault is "delay", the caller disconnects before the response arrives.
 func loseCharge(t *testing.T, buyer pspsim.Buyer, name, fault string, request psp.ChargeRequest) (*pspsim.Simulator, psp.Provider) {
 	t.Helper()
 	keys := psptest.Keys(t)

@@ -153,7 +153,8 @@ func TestBuyers(t *testing.T) {
 	require.Contains(t, answer, "haggles")
 }
 
-// The buyers of some orders wait while all others pay at once.
+// PUT /buyer can set the buyer's behavior for only the orders whose IDs have a given prefix. Here the buyers of "TEA"
+// orders wait, except for "TEA-7". All other buyers pay immediately.
 func TestBuyersOfSomeOrders(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})

@@ -39,8 +39,8 @@ func (b Balance) Unexplained() statements.Amount {
 type Transit struct {
 	Day                                       time.Time
 	Kind, Number, TradeNo, RefundNo, Currency string
-	// Arrived means that the money was booked in this period, but the transaction belongs to another
-	// one.
+	// Arrived means that the provider booked the money in this period, but the payment or refund itself belongs to
+	// another period.
 	Arrived bool
 	// Amount is its effect on the balance, in minor units.
 	Amount int64

@@ -28,7 +28,7 @@ switch.note_claim = note_claim
 
 
 class StandIn:
-    """What stand_in returns: a context manager, and a decorator of a test or its class."""
+    """The result of stand_in(). Use it as a context manager, or to decorate a test or a test class."""
 
     def __init__(self, is_on: bool, tx: Any) -> None:
         self._is_on, self._tx = is_on, tx
@@ -110,7 +110,8 @@ def stand_in(enabled: bool = True, *, tx: Any = None) -> StandIn:
     """Makes every guard run its handlers and jobs with a fake claim. Requests then need no key, and the guard's SQL is not used.
 
     Nothing is de-duplicated, and once() always returns True. A route's transaction still commits or rolls back.
-    stand_in(False) brings the real guard back for some tests. tx becomes claim.tx of FastAPI routes with transaction=True.
+    stand_in(False) brings the real guard back for some tests.
+    On FastAPI routes with transaction=True, the argument `tx` becomes claim.tx.
     """
     return StandIn(enabled, tx)
 

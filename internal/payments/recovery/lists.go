@@ -263,7 +263,8 @@ func (r *Recovery) applyListed(ctx context.Context, list eventList, n psp.Notifi
 	return err
 }
 
-// lookUpElsewhere looks up the order that mark names, at every provider except the one that list belongs to.
+// lookUpElsewhere looks up the order that the given mark names. It queries every provider except the provider of the
+// given event list.
 func (r *Recovery) lookUpElsewhere(ctx context.Context, list eventList, mark psp.Mark) error {
 	var merchant string
 	err := r.service.PatientDatabase().QueryRow(ctx, findChargeOwnerSQL, mark.ChargeID, r.service.NumberPrefixes()[list.account], mark.OrderID).Scan(&merchant)

@@ -24,9 +24,9 @@ type Numbers struct {
 // suffixLength is how many characters the SQL function payments.derive_reference appends to a reference's stem.
 const suffixLength = 6
 
-// For returns the references to use for an order. first is the reference for its first charge: the prefix plus the
-// order ID. It is empty if the provider would not accept that text. stem is the start of all derived references, and
-// also begins with the prefix. The prefix separates systems that share a provider account.
+// For returns two values from which an order's references are made. `first` is the reference for the order's first
+// charge: the prefix plus the order ID, or "" if the provider would not accept that text. `stem` is the start of every
+// derived reference. Both begin with the prefix, which separates systems that share a provider account.
 func (n Numbers) For(prefix, orderID, chargeID string) (first, stem string) {
 	if n.Max == 0 {
 		return chargeID, ""

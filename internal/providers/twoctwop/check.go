@@ -15,7 +15,7 @@ var _ psp.Checker = (*Provider)(nil)
 // unusedReference matches no charge, because our references start with an order ID.
 const unusedReference = "payonce0check0nobodys0invoice"
 
-// portal is where a merchant finds the keys (reference-jwt-with-key).
+// portal says where a merchant finds the keys, according to 2C2P's documentation page reference-jwt-with-key.
 const portal = "2C2P's merchant portal, Account, Options"
 
 // Check implements psp.Checker. It queries a payment that does not exist, which tests the secret key. It then queries

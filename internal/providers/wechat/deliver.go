@@ -24,8 +24,8 @@ type destination struct {
 	RealName    *string `json:"real_name,omitempty" encryption:"EM_APIV3"`
 }
 
-// A refund can go to the buyer's card, or to the merchant's bank account, from which the merchant then pays
-// the buyer.
+// An undelivered refund can be redirected to the buyer's card or to the merchant's bank account. In the second case,
+// the merchant must then repay the buyer.
 const (
 	toBuyer    = "USER_BANK_CARD"
 	toMerchant = "MERCHANT_BANK_CARD"

@@ -71,7 +71,7 @@ func TestPaymentCodeRequests(t *testing.T) {
 	require.JSONEq(t, `{`+account+`}`, s.requests()[1].body)
 }
 
-// recordingBodies keeps the body of each 200.
+// recordingBodies is an HTTP transport that keeps the body of each response with status 200.
 type recordingBodies struct{ bodies [][]byte }
 
 func (r *recordingBodies) RoundTrip(request *http.Request) (*http.Response, error) {

@@ -36,7 +36,7 @@ type redirector struct {
 	next http.RoundTripper
 }
 
-// RoundTrip sends a copy of the request: a RoundTripper may not change it.
+// RoundTrip redirects a copy of the request, because a RoundTripper must not modify the original.
 func (r redirector) RoundTrip(request *http.Request) (*http.Response, error) {
 	sent := request.Clone(request.Context())
 	sent.URL, sent.Host = r.to.JoinPath(request.URL.EscapedPath()), r.to.Host

@@ -36,7 +36,7 @@ const (
 	// replicationLag is how far an asynchronous standby is behind.
 	replicationLag = 2 * time.Second
 
-	// givenUp is a delay after which a payonce server has stopped waiting for a commit and timed out.
+	// givenUp is long enough for a payonce server that is waiting for a commit to time out.
 	givenUp = 3 * time.Second
 )
 

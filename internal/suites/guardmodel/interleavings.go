@@ -332,8 +332,8 @@ func (s *schedule) record(client int, started int64, done transaction, answers [
 
 // judge reads the key's final row, and checks that the model allows the whole history.
 func (s *schedule) judge(ctx context.Context) error {
-	// To decide whether the lease and the TTL have ended, use the current simulated hour plus one second. Each reading
-	// advances the fake clock by only a microsecond, so this time is later than all readings so far.
+	// Decide whether the lease and the TTL have ended as of one second after the current simulated hour. That is later
+	// than any time the guard has seen, because each reading of the fake clock advances it by only a microsecond.
 	now := epoch.Add(time.Duration(s.hour)*time.Hour + time.Second)
 	left, err := readRow(ctx, s.observer, 0, &now)
 	if err != nil {

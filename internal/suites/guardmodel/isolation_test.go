@@ -85,8 +85,8 @@ func TestOldSnapshot(t *testing.T) {
 func TestSerializableReads(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		// middle makes the calls of transaction B, which both reads and writes the index page. The state field is the
-		// SQLSTATE that B's commit must return, or "" if the commit must succeed.
+		// middle makes the calls of the transaction that both reads and writes the index page (B in the comment
+		// above). state is the SQLSTATE that this transaction's commit must return, or "" if the commit must succeed.
 		middle func(d desk, tx guard.DB)
 		state  string
 	}{

@@ -106,8 +106,8 @@ func (w *world) checkRetryAfter(s *shop, r *http.Request, response *http.Respons
 
 type pause struct{ start, end time.Time }
 
-// crash freezes the running handler until the history is over, so that not even its
-// deferred calls reach the database.
+// crash simulates a server crash. It freezes the running handler until the history is over, so that not even the
+// handler's deferred calls reach the database.
 func (w *world) crash() {
 	w.returned <- false
 	<-w.over

@@ -60,7 +60,7 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 	return k, true
 }
 
-// followAdvice makes the operator open a case that the shop was notified of earlier, and follow the case's current
+// followAdvice makes the operator read a case that the shop was notified of earlier, and follow the case's current
 // advice.
 func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
 	k, open := w.readTask(s, reported)
@@ -139,9 +139,9 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 	}
 }
 
-// isSeparateRefund reports whether a retry of refund i could rightly be paid out, although the operator has just
-// repaid the buyer by bank transfer. That is so if payonce had no way to link the transfer to the refund. The shop
-// must then stop retrying. replacedID is the refund that payonce did link the transfer to.
+// isSeparateRefund is called after the operator has repaid a buyer by bank transfer. It reports whether payonce had no
+// way to link that transfer to refund i. If so, payonce would be right to pay out a retry of i, and the shop must stop
+// retrying. replacedID is the refund that payonce did link the transfer to.
 //
 // If payonce records the refund as failed, it should have made the link. The shop then keeps retrying, so that a
 // missing link shows up as a second payout.

@@ -78,7 +78,8 @@ func (r *Relay) forward(ctx context.Context, client net.Conn, requests, response
 	defer context.AfterFunc(ctx, closeBoth)()
 	var sending sync.WaitGroup
 	sending.Go(func() {
-		// A client that has finished sending may still wait for its response.
+		// When the client has finished sending, close only the sending half of the server's connection, because the
+		// client may still be waiting for its response.
 		if _, err := requests(gate{server, isLive}, client); err != nil || server.CloseWrite() != nil {
 			closeBoth()
 		}

@@ -43,8 +43,8 @@ func (e *Env) NotifyAgain(ctx context.Context, provider, payment, event string, 
 	return err
 }
 
-// LoseMails makes the receiver of merchant webhooks process the next deliveries but
-// respond with a failure.
+// LoseMails simulates lost responses to the next merchant webhooks. The shop's receiver processes each of them, but
+// then responds with a failure.
 func (e *Env) LoseMails(times int) {
 	e.Mailbox.LoseAnswers(times)
 	e.CountFault("merchant webhook: response lost")

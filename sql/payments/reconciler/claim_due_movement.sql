@@ -54,8 +54,9 @@ BEGIN
         v_task.task := 'skip';
         v_row.due_at := least(v_key.lease_until, v_now + interval '10 seconds');
     ELSIF v_row.status = 'pending' AND payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id) THEN
-        -- After a loss of commits, the order may have payments that the database does not know. Wait for the order's
-        -- look-up at the providers, which reads all of them before one is chosen to pay the order.
+        -- After a loss of commits, the order may have payments that the database lacks. Wait until the order has been
+        -- looked up at the providers. The look-up reads all of the order's payments before it chooses the one that
+        -- pays the order.
         v_task.task := 'skip';
         v_row.due_at := v_now + interval '10 seconds';
     ELSIF v_turn > v_now THEN

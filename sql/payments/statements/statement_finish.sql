@@ -75,8 +75,9 @@ BEGIN
         IF NOT p_account_checked AND p_account_number IS NULL AND p_replaces IS NULL AND payments.statement_is_stray(p_import => v_import) THEN
             RETURN 'other_account';
         END IF;
-        -- Most lines of a funds report repeat a line of the payments report. They are stored as mirrored, which keeps
-        -- them out of the sums. The fee of a transfer or payout appears only in the funds report, so clear its flag.
+        -- Most lines of a funds report repeat a line of the payments report. They are stored with the flag `mirrored`,
+        -- which keeps them out of the sums. The fee of a transfer or payout appears only in the funds report and must
+        -- be counted, so clear the flag on those fees.
         v_sources := ARRAY(
             SELECT l.trade_no FROM payments.statement_lines AS l
              WHERE l.day BETWEEN p_first_day AND p_last_day AND l.provider = p_provider AND l.import_id = p_import_id

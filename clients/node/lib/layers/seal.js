@@ -6,7 +6,8 @@
 // Matches a command that ends a transaction, at the start of the text or after a semicolon or a comment. A false match only costs
 // extra round trips.
 const ENDS = /(?:^|[;/\r\n])[^\S\r\n]*(?:commit|end|abort|prepare|rollback(?!\s+to\b))\b/i
-// Seal before any savepoint, because a rollback to that savepoint would remove a seal that was set later.
+// Matches a SAVEPOINT command. The guard must seal the transaction before that command runs, because a rollback to the
+// savepoint would remove a seal that was set after it.
 const SAVES = /(?:^|[;/\r\n])[^\S\r\n]*savepoint\b/i
 
 /** @type {(text: unknown) => boolean} */

@@ -80,7 +80,7 @@ class Link(ABC):
             self.close()
 
     async def limit(self, work: Work[T], deadline: Deadline) -> T:
-        """Cancels work when the time is over. The connection must then be discarded."""
+        """Runs the given work, and cancels it if the deadline passes. After a cancellation, the connection must be discarded."""
         if not self.is_blocking:
             return await deadline.limit(work)
         if is_in_loop():
@@ -314,7 +314,7 @@ def _can_reparse() -> bool:
 
 class Asyncpg(Link):
     def __init__(self, raw: Any, prepares: bool | None = None, is_borrowed: bool = False) -> None:
-        """prepares says whether to use asyncpg's cache of prepared statements.
+        """The argument `prepares` says whether to use asyncpg's cache of prepared statements.
 
         None means that the cache is used unless the connection goes through a pooler.
         """

@@ -23,7 +23,8 @@ BEGIN
     THEN
         RETURN NULL;
     END IF;
-    -- A report with two currencies does not say which one was the order's, so it cannot restore the order.
+    -- Recreate the order if it was lost. Skip this if the report has amounts in two currencies, because it does not
+    -- say which currency was the order's.
     IF p_evidence.amount > 0 AND p_evidence.other_amount IS NULL THEN
         INSERT INTO payments.orders (order_id, merchant, listed, adopted, amount, currency, status, created_at, updated_at)
         VALUES (p_evidence.order_id, v_merchant, p_evidence.account <> '', true, p_evidence.amount, p_evidence.currency, 'pending', v_created_at, v_now)
