@@ -22,7 +22,7 @@ const pageRows = 50
 type listRow struct {
 	Merchant, OrderID, State, Provider, TradeNo, Currency string
 	Amount, Refunded                                      int64
-	// Why is the reason for a failure, and Reason is the reason for a refund.
+	// Why says why a payment or refund failed. Reason says why a refund was requested.
 	Why, Reason       string
 	At                time.Time
 	Submitted, Manual bool

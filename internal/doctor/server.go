@@ -150,8 +150,8 @@ func checkWALLevel(ctx context.Context, p *target) ([]Finding, error) {
 	return []Finding{WALMinimal.newFinding("wal_level is minimal")}, nil
 }
 
-// checkPooler detects a connection pooler. When a client connects, it is sent a process ID for cancel requests. A
-// pooler makes that ID up, so it differs from pg_backend_pid().
+// checkPooler detects a connection pooler. PostgreSQL sends each new client a process ID for cancel requests. A pooler
+// makes that ID up, so it differs from pg_backend_pid().
 func checkPooler(ctx context.Context, p *target) ([]Finding, error) {
 	var backend uint32
 	if err := p.conn.QueryRow(ctx, `SELECT pg_catalog.pg_backend_pid()`).Scan(&backend); err != nil {

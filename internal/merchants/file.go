@@ -50,7 +50,7 @@ func readFile(path string) ([]entry, error) {
 		return nil, err
 	}
 	// Accept invalid UTF-8 here, because the file's comments may be in a Windows code page. Invalid bytes become
-	// U+FFFD, and the method entries refuses that character in a key or value.
+	// U+FFFD, and entry.entries refuses that character in a key or value.
 	decoder := yaml.NewDecoder(bytes.NewReader(bytes.ToValidUTF8(content, []byte(string(utf8.RuneError)))))
 	var documents []entry
 	for {
@@ -64,7 +64,7 @@ func readFile(path string) ([]entry, error) {
 			documents = append(documents, entry{line: root.Line, value: root})
 		}
 	}
-	// An empty file is refused, because it may be empty only while a text editor is saving it.
+	// Refuse an empty file, because a text editor may have truncated it and not yet written the new content.
 	empty := errors.New("line 1: the file lists no merchants; if that is intended, write merchants: {}")
 	if len(documents) == 0 {
 		return nil, empty

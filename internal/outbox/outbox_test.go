@@ -228,7 +228,7 @@ func TestReceiversThatAreRefused(t *testing.T) {
 	}
 }
 
-// lines is a log that tests read.
+// lines collects log output, so that a test can read it.
 type lines struct {
 	mu   sync.Mutex
 	text bytes.Buffer

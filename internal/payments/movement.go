@@ -32,7 +32,8 @@ const (
 	InDoubt    Status = "in_doubt"
 )
 
-// DisputeOutcome names the status of a dispute from the merchant's side: a dispute that succeeded is lost.
+// DisputeOutcome names the status of a dispute from the merchant's point of view. Succeeded means that the buyer got
+// the money back, so the merchant has lost.
 func (s Status) DisputeOutcome() string {
 	return map[Status]string{Pending: "open", Succeeded: "lost", Failed: "won"}[s]
 }
@@ -71,7 +72,8 @@ type Movement struct {
 	UpdatedAt      time.Time
 	// Debiting means that the charge is pending because a debit is in progress. The buyer has nothing more to do.
 	Debiting bool
-	// Submitted says that a pending charge awaits the money of a voucher, a bank transfer or a bank debit.
+	// Submitted means that the charge is pending because the buyer chose a slow method: a voucher, a bank transfer or
+	// a bank debit.
 	Submitted bool
 	// SavedMethod, Advice and NeedsBuyer are as in psp.Result.
 	SavedMethod, Advice string
@@ -151,8 +153,8 @@ func (m Movement) refund(reason string) psp.RefundRequest {
 	return request
 }
 
-// movesMoney reports whether our request alone can move the money, without an action by the buyer. For a row from
-// before schema 9 that is unknown, so movesMoney returns true to be safe.
+// movesMoney reports whether our request alone can move the money, without an action by the buyer. Rows from before
+// schema 9 do not record this, so for them movesMoney returns true to be safe.
 func (m Movement) movesMoney() bool { return m.direct || m.origin == legacy }
 
 // anticipate updates m to the state that SQL will probably store for this result. The response can then be built

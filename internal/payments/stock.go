@@ -23,9 +23,9 @@ type Stock struct {
 	Available int64  `json:"available"`
 }
 
-// StockChange sets a SKU's units on hand to Quantity, or adds Quantity if it is Relative.
+// StockChange sets a SKU's units on hand to Quantity. If Relative is true, it adds Quantity instead.
 type StockChange struct {
-	// Guard makes the change idempotent, if it has a key.
+	// Guard makes the change idempotent, unless Guard.Key is empty.
 	Guard guard.Request
 	// Owner is the name of a merchant in the merchants file. It is empty for the stock that all other merchants share.
 	Owner    string

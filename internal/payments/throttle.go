@@ -87,7 +87,7 @@ func (s *Service) QueriesPerSecond(name string) int {
 }
 
 // AwaitTurn waits until the rate limit for background calls allows another call. That limit leaves most of the
-// provider's capacity to buyers' requests. It returns false if ctx would end first.
+// provider's capacity to buyers' requests. AwaitTurn returns false if ctx would end first.
 func (s *Service) AwaitTurn(ctx context.Context, account, name string) bool {
 	provider, ok := s.account(account).Providers[name].(instrumented)
 	if !ok {

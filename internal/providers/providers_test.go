@@ -247,8 +247,8 @@ func TestAlipayWithCertificates(t *testing.T) {
 	require.ErrorContains(t, err, "root certificate of Alipay is missing")
 }
 
-// A merchant without a WeChat Pay public key must say so explicitly. Simply omitting the key
-// is an error.
+// A merchant without a WeChat Pay public key must set PAYONCE_WECHAT_CERTIFICATES_ONLY. Simply omitting the key is an
+// error.
 func TestWeChatWithCertificatesOnly(t *testing.T) {
 	t.Parallel()
 	settings := configurations(t)["wechat"]

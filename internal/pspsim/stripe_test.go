@@ -162,7 +162,7 @@ func TestStripeDeclinedCards(t *testing.T) {
 		require.Equal(t, want.decline, problem.DeclineCode)
 		require.Equal(t, stripe.PaymentIntentStatusRequiresPaymentMethod, problem.PaymentIntent.Status)
 
-		// Another card may pay the same intent.
+		// After the decline, confirming without a card fails, but another card can still pay the same intent.
 		client := f.stripeClient(f.keys.StripeSecretKey)
 		_, err = client.V1PaymentIntents.Confirm(t.Context(), problem.PaymentIntent.ID, nil)
 		require.Equal(t, "400 invalid_request_error payment_intent_unexpected_state", stripeCode(t, err))

@@ -98,7 +98,7 @@ func (o wechatOrder) lastMoment() time.Time {
 	return moment
 }
 
-// invalid names the field that is wrong, as a JSON pointer.
+// invalid returns the JSON pointer of the first invalid field, such as "/description".
 func (o wechatOrder) invalid(product wechatProduct) string {
 	switch {
 	case o.Description == "" || utf8.RuneCountInString(o.Description) > 127:

@@ -125,7 +125,7 @@ type Difference struct {
 	// Fee and AgreedFee are nil unless the fee is what differs. AgreedFee is also nil for a line that was imported
 	// by a release that did not store it.
 	Fee, AgreedFee *statements.Amount
-	// ResolvedBy and Reason are empty unless a person resolved its case.
+	// ResolvedBy and Reason are empty unless a person resolved the case about this difference.
 	ResolvedBy, Reason string
 }
 

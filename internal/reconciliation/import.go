@@ -75,7 +75,7 @@ func (e RefusedError) Unwrap() error { return e.error }
 
 func refusef(text i18n.Text, args ...any) error { return RefusedError{i18n.Errorf(text, args...)} }
 
-// ErrStrayFunds means that a funds report seems to belong to a different account than the earlier ones.
+// ErrStrayFunds means that a funds report seems to be for a different account than the reports imported before it.
 var ErrStrayFunds = i18n.Errorf(i18n.Text{
 	"this funds report has no payments and does not continue the known balance, so it may be of the operating or fee account: " +
 		"import only those of the basic account, in order",
@@ -211,7 +211,8 @@ func (b *Books) newRecord(file File, format *statements.Format) (*importRecord, 
 	return record, nil
 }
 
-// endedDays returns the days that have ended, leaving out those that can still get lines. The result is never nil.
+// endedDays returns those of the given days that are before today in the provider's time zone. The result is never
+// nil.
 func endedDays(provider string, days []time.Time) []time.Time {
 	current := today(provider)
 	return slices.DeleteFunc(append([]time.Time{}, days...), func(day time.Time) bool { return !day.Before(current) })

@@ -112,7 +112,8 @@ func (s *Server) SetMerchants(set merchants.Set) {
 func (s *Server) Books() []*reconciliation.Books { return *s.books.Load() }
 
 // OpenBooks creates a reconciliation.Books for each merchant in the set, sorted by name. The entry with the empty name
-// stands for all merchants that are not in the merchants file. Their merchant references start with the given prefix.
+// stands for all merchants that are not in the merchants file. The prefix argument applies only to that entry, because
+// a listed merchant has its own prefix for references.
 func OpenBooks(pool *pgxpool.Pool, set merchants.Set, prefix string, fees reconciliation.Terms) []*reconciliation.Books {
 	var all []*reconciliation.Books
 	for _, name := range slices.Sorted(maps.Keys(set)) {

@@ -53,16 +53,16 @@ func ParsePeriod(text string) (Period, error) {
 // IsZero reports whether the period is unset.
 func (p Period) IsZero() bool { return p.First.IsZero() }
 
-// IsDay reports whether it is a single day.
+// IsDay reports whether the period is a single day.
 func (p Period) IsDay() bool { return p.First.Equal(p.Last) }
 
-// IsMonth reports whether it is a calendar month.
+// IsMonth reports whether the period is a calendar month.
 func (p Period) IsMonth() bool { return p.First.Day() == 1 && p.Last.Equal(MonthOf(p.First).Last) }
 
 // Contains reports whether the period includes the given day.
 func (p Period) Contains(day time.Time) bool { return !day.Before(p.First) && !day.After(p.Last) }
 
-// Days lists its days.
+// Days lists the days of the period.
 func (p Period) Days() []time.Time {
 	var days []time.Time
 	for day := p.First; !p.IsZero() && !day.After(p.Last); day = day.AddDate(0, 0, 1) {

@@ -16,8 +16,8 @@ BEGIN
     IF v_claim.outcome = 'replay' THEN
         RETURN false;
     END IF;
-    -- The key is in use by something other than once. Raise an error, because returning false would make the caller
-    -- drop a message that was never processed.
+    -- The key was not claimed by guard.once, but by other work such as a request. Raise an error, because returning
+    -- false would make the caller drop a message that was never processed.
     IF v_claim.outcome <> 'claimed' OR v_claim.recovered THEN
         RAISE EXCEPTION 'this key belongs to a request: give once a scope of its own' USING ERRCODE = 'IK015';
     END IF;

@@ -61,8 +61,8 @@ BEGIN
         v_where := v_where || format($$ AND starts_with(k.key || '', %L)$$, p_prefix);
     END IF;
     IF guard.is_distributed() THEN
-        -- Citus cannot run the recursive query below across shards. Compare the scope once more, without COLLATE, so
-        -- that Citus reads only that scope's shard.
+        -- Skip the recursive query below, which Citus cannot run across shards. If a scope is given, repeat its
+        -- condition without COLLATE, so that Citus reads only that scope's shard.
         v_where := v_where || coalesce(' AND k.scope = ' || quote_literal(p_scope), '');
     ELSIF p_scope IS NOT NULL OR p_prefix <> '' THEN
         -- The primary key is (scope, key), so keys with the same prefix are adjacent only within a scope. Search the

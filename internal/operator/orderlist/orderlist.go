@@ -101,7 +101,7 @@ func (c *collector) add(cells ...string) []string {
 }
 
 // addCell adds every ID that a cell may stand for. The cell should hold one ID, so addCell warns if it finds several.
-// It reports whether it found any.
+// It reports whether it found at least one ID.
 func (c *collector) addCell(cell string) bool {
 	readings := c.add(cell)
 	if len(readings) > 1 {

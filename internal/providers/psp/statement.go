@@ -46,11 +46,11 @@ type statementBusyError struct{}
 func (statementBusyError) Error() string { return "the provider is busy" }
 func (statementBusyError) Unwrap() error { return ErrStatementLater }
 
-// MaxStatement limits the unpacked file of a day, in bytes.
+// MaxStatement limits the size of one day's statement after decompression, in bytes.
 const MaxStatement = statements.MaxSize
 
-// Downloader derives a client for file downloads from base, or from http.DefaultClient if base is nil,
-// without modifying it. Downloads are slow, so only the context limits their time.
+// Downloader returns a copy of base for downloading files. A nil base means http.DefaultClient. Downloads are slow, so
+// only the context limits their time.
 func Downloader(base *http.Client) *http.Client {
 	client := http.Client{}
 	if base != nil {

@@ -32,16 +32,16 @@ const (
 	keyTTL = 23 * time.Hour
 	// clockLeeway is how far Stripe's clock may be off ours.
 	clockLeeway = 10 * time.Minute
-	// maxGenerations limits the idempotency keys of one charge. The next key is used when the previous one is
-	// permanently unusable, as after a stored server error.
+	// maxGenerations limits how many Stripe idempotency keys one charge may use. A charge moves to its next key when
+	// the current key is permanently unusable, for example because Stripe replays a server error for it.
 	maxGenerations = 8
 	pageSize       = 100
 )
 
-// codeSpent is our own code for errSpent.
+// codeSpent is the error code that payonce reports for errSpent. It is not one of Stripe's codes.
 const codeSpent = "payonce_intents_spent"
 
-// errSpent means that Stripe has stored a server error under every key of the charge.
+// errSpent means that the charge has used up its idempotency keys: Stripe replays a server error for each of them.
 var errSpent = errors.New("stripe: every request for this charge failed at stripe")
 
 // key is the idempotency key of one step of one charge.
@@ -206,7 +206,7 @@ func unpaid(result psp.Result, intent *sdk.PaymentIntent) psp.Result {
 	return result
 }
 
-// isClientConfirmed reports whether the merchant's page confirms the intent instead of payonce.
+// isClientConfirmed reports whether the intent is confirmed by the merchant's page, and not by payonce.
 func isClientConfirmed(intent *sdk.PaymentIntent) bool {
 	return intent.AutomaticPaymentMethods != nil && intent.AutomaticPaymentMethods.Enabled && intent.Metadata[metaMethod] != methodCard
 }
@@ -220,7 +220,8 @@ func nextAction(intent *sdk.PaymentIntent) map[string]string {
 	return next
 }
 
-// paid adds the amount that was moved. An unreadable amount leaves the result in doubt.
+// paid marks the result as succeeded with the given amount. If the amount is unreadable, the result is in doubt
+// instead.
 func paid(result psp.Result, amount int64, currency string) psp.Result {
 	moved, err := minor(amount, currency)
 	if err != nil {

@@ -147,8 +147,8 @@ func (p *Provider) examineCodeRejection(ctx context.Context, trade psp.Trade, re
 	case status.Verdict == psp.InDoubt, status.Verdict == psp.NotFound && isUsed:
 		rejection.Verdict, rejection.Err = psp.InDoubt, status.Err
 	case isUsed && rejection.Verdict == psp.Terminal:
-		// An earlier order has this reference, and it is neither our payment nor waiting for the buyer's password. So
-		// the charge must be retried under a new reference.
+		// WeChat Pay already has an order with this reference. That order has not paid our amount, and is not waiting
+		// for the buyer's password. So the charge must be retried under a new reference.
 		rejection.Verdict, rejection.InUse, rejection.Spent = psp.Transient, true, true
 	}
 	return rejection
@@ -169,8 +169,8 @@ func lastSentAt(trade psp.Trade) time.Time {
 }
 
 // closePaymentCode does not close anything, because only a reversal can end a payment-code debit. It queries the
-// charge, and sets Reversible if the caller may reverse it now. That requires a successful query, a charge that has
-// not failed, and that earliestReversal has passed since the charge was sent.
+// charge, and sets Reversible if the caller may reverse it now. The query must have succeeded, and must not show a
+// failed charge. The charge must also have been sent at least earliestReversal ago.
 func (p *Provider) closePaymentCode(ctx context.Context, trade psp.Trade) psp.Result {
 	status := p.Query(ctx, trade)
 	status.Reversible = status.Verdict != psp.Terminal && status.Verdict != psp.InDoubt && clock.Now().Sub(lastSentAt(trade)) >= earliestReversal

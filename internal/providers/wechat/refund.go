@@ -88,16 +88,16 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 	if err != nil {
 		return p.failure(ctx, askingRefund, response, err)
 	}
-	// WeChat Pay allows each out_refund_no only once per merchant account. If a refund of another order has ours, then
-	// our refund was not made, and cannot be made under this reference.
+	// WeChat Pay allows each out_refund_no only once per merchant account. If a refund of another order already uses
+	// our out_refund_no, then our refund was not made, and cannot be made under this reference.
 	if other := text(reported.OutTradeNo); text(reported.OutRefundNo) == request.RefundID && other != "" && other != request.Trade.Number {
 		return annotate(psp.Result{Verdict: psp.NotFound, Barred: true, Spent: true, Message: "the out_refund_no belongs to another order"}, response)
 	}
 	return annotate(refundResult(request, reported), response)
 }
 
-// refundResult classifies a refund that WeChat Pay returned. If it has another amount or order than the
-// request, our refund stays in doubt.
+// refundResult classifies a refund that WeChat Pay returned. If its amount or order differs from the request's, our
+// refund stays in doubt.
 func refundResult(request psp.RefundRequest, reported *refunddomestic.Refund) psp.Result {
 	if reported.Status == nil || reported.Amount == nil || reported.Amount.Refund == nil ||
 		text(reported.OutRefundNo) != request.RefundID || text(reported.OutTradeNo) != request.Trade.Number {

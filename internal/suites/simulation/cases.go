@@ -24,7 +24,7 @@ func listCases(in *installation) []ledger.Case {
 	return cases
 }
 
-// orderOfCase returns the order whose money a case is about, which may be another shop's.
+// orderOfCase returns the order whose money a case is about. That order may belong to a different shop than the case.
 func (w *world) orderOfCase(in *installation, c ledger.Case) *order {
 	if t := w.findTrade(c.Detail.TradeNo); t != nil {
 		return t.order

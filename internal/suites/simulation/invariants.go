@@ -33,7 +33,7 @@ func (w *world) checkDebit(t *trade) {
 	}
 }
 
-// checkMovement runs when the money of an intent moves (invariants 1 and 2).
+// checkMovement runs when the provider moves money for a charge or refund that a shop requested (invariants 1 and 2).
 func (w *world) checkMovement(t *trade, i *intent, by *request, overdue bool) {
 	isOtherPayment := !slices.Contains(i.movedOn, t)
 	i.movedOn = append(i.movedOn, t)
@@ -130,7 +130,8 @@ func (w *world) checkConfirmation(o *order, chargeID string) {
 	w.checkPayment(o, chargeID)
 }
 
-// checkPayment finds the trade of the charge that pays an order.
+// checkPayment checks the charge that payonce says has paid an order. For example, the buyer must really have paid
+// that charge at the provider.
 func (w *world) checkPayment(o *order, chargeID string) {
 	charge := w.get(o.shop, "charges", chargeID)
 	for _, t := range o.payments() {
@@ -184,8 +185,8 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	// normally refunded_at_provider. After lost commits it can be unverified_payment, if recovery first found another
 	// payment of the same order.
 	reported := final.HasOpenCase("refunded_at_provider") || !w.lostAt.IsZero() && final.HasOpenCase("unverified_payment")
-	// Reversing a payment made by WeChat Pay payment code is a violation even if a case reports it. It is excused only
-	// if WeChat Pay applied the reversal late, or the order lost commits.
+	// For a WeChat Pay payment code, such a case is not enough. WeChat Pay must also have applied the reversal late,
+	// or the database must have lost commits of this order.
 	reported = reported && (t.Provider != wechat || t.debit == nil || t.reversedLate || w.hasLostCommits(o))
 	if t.reversed && t.Refunded == t.Paid && o.view.confirmed && !returnedByStaff && !reported {
 		add("payment_returned/"+t.Provider, "payonce returned %s, which pays the order", t.name)
@@ -304,9 +305,9 @@ func (w *world) checkBackoff() {
 		}
 		return false
 	}
-	// The check passes if some 10-second round has no provider call. But recovery retries each provider's list of
-	// payments that it has not yet read, at least every 15 seconds. With several such lists, every round may have a
-	// call. In that case, check again with shorter rounds.
+	// The check passes if some 10-second round has no provider call. But while recovery has not read a provider's list
+	// of payments, it tries again at least every 15 seconds. With several unread lists, every round may have a call.
+	// In that case, check again with shorter rounds.
 	unread := queryAll[int](w.installations[0].db, "SELECT count(*) FROM payments.recovery_lists WHERE required AND NOT is_read")[0]
 	if !rests(10*time.Second) && (unread < 2 || !rests(15*time.Second/time.Duration(unread+2))) {
 		w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds", rounds)

@@ -175,7 +175,7 @@ func (w *world) makeMove(p path, n int) {
 	}
 }
 
-// perform runs the last of the currently possible actions of a kind, if there is any.
+// perform lists the actions of the given kind that are possible now, and runs the last one, if any.
 func (w *world) perform(kind string) {
 	if possible := w.listActions()[kind]; len(possible) > 0 {
 		possible[len(possible)-1].do(newRandom(kind))

@@ -106,7 +106,7 @@ type setup struct {
 	cardRules      pspsim.CardRules
 }
 
-// orderPlan says how an order is created. Without items, its first charge creates it.
+// orderPlan says how an order is created. An order without items is created by its first charge.
 type orderPlan struct {
 	items    bool
 	lifetime time.Duration

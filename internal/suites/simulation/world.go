@@ -185,7 +185,7 @@ func (w *world) runAs(c cause, do func()) {
 	w.cause = outer
 }
 
-// advance moves the clock and runs the providers' timers on the way.
+// advance moves the simulated clock forward, and runs the providers' timers as they become due.
 func (w *world) advance(d time.Duration) {
 	until := clock.Now().Add(d)
 	for len(w.timers) > 0 && !w.timers[0].at.After(until) {
@@ -199,8 +199,8 @@ func (w *world) advance(d time.Duration) {
 	w.readLedger()
 }
 
-// sleep advances the clock for a server's pause. It rounds up to a whole second, so that random jitter does not change
-// the history.
+// sleep advances the simulated clock when a payonce server sleeps. It rounds up to a whole second, so that random
+// jitter does not change the history.
 func (w *world) sleep(d time.Duration) {
 	w.advance(d.Truncate(time.Second) + time.Second)
 	for _, in := range w.installations {

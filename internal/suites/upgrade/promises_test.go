@@ -56,8 +56,8 @@ func checkPromises(t *testing.T, release Release) {
 	require.Empty(t, broken, "programs that know the released version depend on these, which are gone or changed:\n%s", strings.Join(broken, "\n"))
 }
 
-// namesFile lists the public names of all releases. Each line has the schema versions of the releases that had the
-// name, a tab, and the name. It lists every such release, not only the first, because some names show up only with the
+// namesFile lists the public names of all releases. Each line has a list of schema versions, a tab, and a name. The
+// list has every release in which that name was seen, not only the first, because some names show up only with the
 // data in a particular release's dump.
 const namesFile = "testdata/names.txt.gz"
 

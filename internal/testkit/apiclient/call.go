@@ -11,7 +11,7 @@ import (
 
 const minPause, maxPause = 50 * time.Millisecond, 2 * time.Second
 
-// Call is one POST about an order, with every response that it got. Several goroutines may send it at once.
+// Call is one POST about an order, with every response that it got. Several goroutines may send it concurrently.
 type Call struct {
 	Client                   Client
 	Path, Key, Body, OrderID string

@@ -37,9 +37,9 @@ BEGIN
             ('oversold', '{offers_refund, ends_with_refund}'),
             -- A payment arrived after its order had closed.
             ('paid_after_close', '{extra, refundable_extra, offers_refund, ends_with_refund}'),
-            -- For a day, a provider has neither reported a charge's result nor closed the charge.
+            -- After a day, a provider has still neither reported a charge's result nor closed the charge.
             ('charge_stuck', '{stuck}'),
-            -- For a day, a provider has not reported a refund's result.
+            -- A provider has still not reported a refund's result after a day.
             ('refund_stuck', '{stuck}'),
             -- The buyer did not get a refund that had been promised.
             ('refund_failed', '{ends_with_refund}'),
@@ -86,11 +86,11 @@ BEGIN
             ('unknown_funds', '{}'),
             -- A transaction is in the payments report, but not in the funds report.
             ('missing_funds', '{}'),
-            -- The two reports have different amounts.
+            -- The payments report and the funds report have different amounts.
             ('funds_mismatch', '{}'),
             -- The running balance jumps between two lines.
             ('balance_gap', '{}'),
-            -- A day does not open with the previous closing balance.
+            -- A day's opening balance differs from the previous closing balance.
             ('opening_gap', '{}')
         ) AS k (kind, traits)
          WHERE p_trait IS NULL OR p_trait = ANY (k.traits::text[]));

@@ -28,7 +28,7 @@ BEGIN
             FOR EACH ROW WHEN (new.metadata IS NOT NULL) EXECUTE FUNCTION payments.defer_erasure();
     END IF;
     -- For an attempt that a client started, the trigger ignores writes in the first five minutes, such as storing the
-    -- payment link. erase_old_orders covers those by waiting five minutes longer than the retention period.
+    -- payment link. To keep that data for the whole retention period, erase_old_orders waits five minutes longer.
     --
     -- The trigger also compares the column token, which changes when a request reopens the attempt. Reopening restarts
     -- the retention period even if the request stored the same data again.

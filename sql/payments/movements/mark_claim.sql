@@ -11,8 +11,8 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    -- The stored value includes the fencing token, so it matches no later claim. It is computed here because Citus
-    -- refuses convert_to on a column in an UPDATE.
+    -- The stored value includes the fencing token, so it matches no later claim. The value is computed before the
+    -- UPDATE, because Citus refuses an UPDATE that applies convert_to to a column.
     v_mark bytea := convert_to(p_request.fence::text || p_request.token, 'UTF8');
 BEGIN
     UPDATE guard.idempotency_keys AS k

@@ -18,7 +18,8 @@ BEGIN
     ELSIF (payments.weigh_loss(p_charge => NULL, p_refund => p_refund)).needs_client THEN
         RETURN false;
     END IF;
-    -- A dispute, or a refund outside payonce, may have given the buyer this money since, so a resend could repay twice.
+    -- Since this refund was created, a dispute or a refund outside payonce may have returned the same money. A resend
+    -- could then repay the buyer twice.
     PERFORM 1 FROM payments.movements AS m
       WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND m.of_id = p_refund.of_id
         AND (m.origin IN ('external', 'manual') AND m.status <> 'failed' AND m.created_at > p_refund.created_at) IS TRUE;

@@ -30,7 +30,7 @@ BEGIN
         SELECT d.difference AS kind, d.merchant, d.order_id, d.movement_id, coalesce(d.case_key, d.line_id)::text AS event_key,
                jsonb_strip_nulls(v_context || jsonb_build_object(
                    'day', d.day, 'currency', d.currency, 'amount', d.amount, 'known', d.known,
-                   -- Fees are decimal texts in major units, because they may have parts of a cent.
+                   -- A fee may include a fraction of a cent, so it is written as a decimal string in major units.
                    'fee', CASE d.difference WHEN 'unexpected_fee' THEN trim_scale(d.fee / 100000.0)::text END,
                    'agreed_fee', CASE d.difference WHEN 'unexpected_fee' THEN trim_scale(d.agreed_fee / 100000.0)::text END,
                    'number', nullif(d.number, ''), 'trade_no', nullif(d.trade_no, ''), 'refund_no', nullif(d.refund_no, ''))) AS detail

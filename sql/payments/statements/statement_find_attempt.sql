@@ -66,8 +66,8 @@ BEGIN
                AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual' AND m.amount >= abs(p_line.amount)
                AND (m.amount = -p_line.amount AND (m.idempotency_key = '' OR p_line.refund_no = '')
                     -- A refund row without a trade_no was made from the total that the provider reported as refunded.
-                    -- Such a row has the origin external. The exception is a full refund that a client's retry has
-                    -- since taken over (adopt_refund).
+                    -- Its origin is external, unless it is a full refund that adopt_refund has since linked to a
+                    -- client's retry.
                     OR m.trade_no IS NULL AND (m.origin = 'external' OR m.origin <> 'legacy' AND m.amount = v_charge.amount))
              ORDER BY m.amount, m.created_at
         LOOP

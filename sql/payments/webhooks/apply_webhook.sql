@@ -24,8 +24,8 @@ DECLARE
     v_evidence payments.evidence := jsonb_populate_record(NULL::payments.evidence, '{"account": ""}' || p_evidence);
     -- Providers' event IDs are unique per account only.
     v_key      text := p_event_key || coalesce('@' || left(md5(nullif(v_evidence.account, '')), 16), '');
-    -- On Citus, a webhook's key is stored in the merchant's scope, next to the keys of the merchant's clients. Those
-    -- are ASCII, so starting this key with a section sign (chr(167)) prevents a collision.
+    -- On Citus, a webhook's key is stored in the merchant's scope, next to the keys of the merchant's clients.
+    -- Clients' keys are ASCII, so starting this key with a section sign (chr(167)) prevents a collision.
     v_stored   text := CASE WHEN p_scope = 'webhook' THEN v_key ELSE chr(167) || v_key END;
     v_claim    guard.result;
     v_charge   payments.movements;

@@ -67,7 +67,7 @@ class Request:
 
 
 class RefusedError(Exception):
-    """The handler must not run. The argument names the problem to send."""
+    """Refuses a request before its handler runs. The argument is the name of the error response to send."""
 
     def to_response(self) -> Response:
         return build_problem(self.args[0])

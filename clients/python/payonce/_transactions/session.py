@@ -243,8 +243,8 @@ class SessionTransaction(Transaction, Watcher):
             self._may_commit, self._has_late_statement, self._is_committed = True, False, False
             if not link:
                 session.commit()
-                # REPORTED makes the guard confirm the commit on another connection. Inside a test's transaction that would block,
-                # because the test keeps the key's row locked.
+                # REPORTED makes the guard confirm the commit on another connection. If the session is nested in a test's transaction, that
+                # check would block, because the test keeps the key's row locked.
                 return Ending.CONFIRMED if self._is_nested else Ending.REPORTED
             with link.watch_standby() as warnings:
                 if close and is_together:

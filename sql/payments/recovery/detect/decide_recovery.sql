@@ -3,8 +3,8 @@
 -- checking that their own commits still exist.
 --
 -- While the servers are checking, the window is provisional. It prevents duplicate payments like any other window, but
--- merchants are not told about it. check_in removes it once every server has found all of its commits. If a server
--- misses a commit, cannot check, or does not check in on time, the window becomes final.
+-- merchants are not told about it. check_in removes it once every server has found all of its commits. The window
+-- becomes final if a server finds a commit missing, cannot check, or does not report its result in time.
 --
 -- Locks: the row of guard.continuity, then the recovery windows.
 CREATE OR REPLACE FUNCTION payments.decide_recovery(p_overdue timestamptz)

@@ -36,8 +36,8 @@ BEGIN
                ELSE 'harmless' END
      WHERE r.ended_at IS NULL
     RETURNING r.verdict INTO v_verdict;
-    -- Each Citus worker decides the verdict of its own window. If any worker's verdict is not harmless, that verdict is
-    -- the result.
+    -- On Citus, each node has its own recovery window and decides its own verdict. Return 'harmless' only if no node
+    -- has a different verdict.
     SELECT v.verdict INTO v_verdict
       FROM (SELECT v_verdict
             UNION ALL

@@ -1,5 +1,5 @@
--- Reports whether a direct debit could charge the buyer twice because the record of its first try was lost. The sign
--- of such a first try is an open case, during a recovery window, about a payment for this order that is not provably
+-- Reports whether a direct debit could charge the buyer twice because the record of its first try was lost. A lost try
+-- is suspected only during a recovery window, when the order has an open case about a payment that is not provably
 -- ours.
 --
 -- Even then, the order's first stored attempt at this provider is safe. It gets the same reference as the lost try, so
