@@ -49,7 +49,7 @@ func (statementBusyError) Unwrap() error { return ErrStatementLater }
 // MaxStatement limits the size of one day's statement after decompression, in bytes.
 const MaxStatement = statements.MaxSize
 
-// Downloader returns a copy of base for downloading files. A nil base means http.DefaultClient. Downloads are slow, so
+// Downloader returns a copy of base for downloading files. A nil base means default settings. Downloads are slow, so
 // only the context limits their time.
 func Downloader(base *http.Client) *http.Client {
 	client := http.Client{}
