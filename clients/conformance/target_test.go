@@ -71,7 +71,7 @@ type target struct {
 	log     *os.File
 	// upstream is the address of PostgreSQL or PgBouncer. Each instance of the app reaches it through its own relay.
 	upstream string
-	// release is set if the instance runs a released package.
+	// release is the Git commit of the earlier release that the instance runs. It is empty for the current code.
 	release string
 	// distributed means that the keys are on the workers of a Citus cluster.
 	distributed bool

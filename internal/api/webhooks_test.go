@@ -316,7 +316,7 @@ func TestFF27_AlipayAndWeChatBothPay(t *testing.T) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'second_payment' AND resolved_at IS NULL"))
 }
 
-// unclosable is a provider that closes no trade on request.
+// unclosable is a provider whose Close leaves the trade open.
 type unclosable struct{ psp.Provider }
 
 func (unclosable) Close(context.Context, psp.Trade) psp.Result {
@@ -329,7 +329,7 @@ func paidTwice(t *testing.T) (h *harness, unheardOf string) {
 	t.Helper()
 	h = setup(t)
 	first := h.charge("k1", stripeCharge("order-1", "pm_card_authenticationRequired"))
-	// Mark the first charge as declined, although it will be paid.
+	// Mark the first charge as declined, so that the order accepts a second charge.
 	h.exec("UPDATE payments.movements SET status = 'failed', failure_kind = 'refused', due_at = NULL")
 	require.Equal(t, "succeeded", h.charge("k2", stripeCharge("order-1", "pm_card_visa")).field(t, "status"))
 	return h, first.field(t, "trade_no").(string)

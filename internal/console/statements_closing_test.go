@@ -14,7 +14,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/statementtest"
 )
 
-// With -artifacts, the test keeps its screenshots.
+// Run `go test` with -artifacts to keep the screenshots of this test.
 func TestTwoMonthsCloseOnAPhone(t *testing.T) {
 	t.Parallel()
 	for language, texts := range map[string][4]string{

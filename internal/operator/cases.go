@@ -25,8 +25,8 @@ type Case struct {
 	Provider string `json:"provider,omitempty"`
 	// RespondBy is the deadline, such as that of a dispute, or nil.
 	RespondBy *time.Time `json:"due_at"`
-	// ResolvedAt is nil while the case is open. ResolvedBy and Reason are nil while it is open, and if a refund
-	// resolved it.
+	// ResolvedAt is nil while the case is open. So are ResolvedBy and Reason, which also stay nil if a refund resolved
+	// the case.
 	ResolvedAt *time.Time `json:"resolved_at"`
 	ResolvedBy *string    `json:"resolved_by"`
 	Reason     *string    `json:"reason"`
@@ -68,7 +68,7 @@ const listCasesSQL = `
 	       p_from => $4::timestamptz, p_until => $5::timestamptz, p_after => $6::jsonb, p_limit => $7::int, p_kind => nullif($8::text, ''),
 	       p_case_id => nullif($9::bigint, 0), p_order_id => nullif($10::text, ''), p_older_than => nullif($11::interval, '0'))`
 
-// Cases lists open cases by deadline and then by age, followed by resolved cases, newest first.
+// Cases lists the open cases first, sorted by deadline and then by age. The resolved cases follow, newest first.
 func (d *Desk) Cases(ctx context.Context, f CaseFilter) ([]Case, error) {
 	if !d.payments {
 		return nil, nil

@@ -10,8 +10,8 @@ import (
 
 const (
 	backlogPage = 500
-	// backlogRest is the minimum pause between two passes over a merchant's failed events. The pause delays little.
-	// Events that first fail during it have a backoff that is still short, so they are retried soon anyway.
+	// backlogRest is the minimum pause between two passes over a merchant's failed events. An event that first fails
+	// during the pause is hardly delayed, because its backoff is still short.
 	backlogRest = 10 * time.Second
 
 	advanceSQL = `SELECT payments.advance_backlog(p_merchant => $1::text, p_after => $2::timestamptz, p_limit => $3::int)`

@@ -30,7 +30,7 @@ const (
 // server may hold the key without knowing it, so begin repeats the call. For the same reason, a client's disconnect
 // does not cancel the call.
 //
-// The result busy is true if the order is locked and nothing was started.
+// The return value "busy" is true if the order is locked and nothing was started.
 func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx context.Context, db guard.DB, again bool) pgx.Row) (row resultRow, busy bool, err error) {
 	leave, entered := s.orders.enter(ctx, claim.Merchant+"\n"+claim.OrderID)
 	if !entered {

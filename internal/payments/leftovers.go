@@ -24,7 +24,7 @@ const (
 // the background.
 type leftover struct {
 	write func(context.Context) error
-	// times is how many more times the write still has to succeed.
+	// times is how many more successful runs the write needs. It can exceed 1: see withdrawals.
 	times int
 	until time.Time
 }

@@ -481,8 +481,8 @@ type forgetful struct {
 	net.Conn
 	made atomic.Bool
 	lose *atomic.Int64
-	// Only a call that contains the text target loses its response. Otherwise an unrelated background call could use
-	// up lose, the number of responses that are still to be lost.
+	// target is the text that a call must contain to lose its response. Without this filter, an unrelated background
+	// call could use up the count of responses to lose.
 	target string
 	hit    atomic.Bool
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A request that is applied late gives the trade a second code while the response with the first code is
-// still on its way. The first code must still reach the buyer.
+// The response with a trade's first QR code is still on its way when the simulator applies a delayed request, which
+// creates a second code. The first code must still reach the buyer.
 func TestLostCodeDoesNotHideOneOnItsWay(t *testing.T) {
 	t.Parallel()
 	s := New(Options{Buyer: BuyerAtOnce, Quiet: true})

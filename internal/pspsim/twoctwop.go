@@ -82,9 +82,8 @@ func (a *twoctwopAPI) authentic(op string, do func(twoctwopClaims) answer) http.
 	}
 }
 
-// open verifies a request's token, which is signed by HS256 with the merchant's
-// secret key (json-web-tokens-jwt). A rejection at this stage is unsigned,
-// because the merchant has not been identified.
+// open verifies a request's token, which is signed by HS256 with the merchant's secret key (json-web-tokens-jwt). If
+// the token is invalid, the error response is unsigned, because the merchant has not been identified.
 func (a *twoctwopAPI) open(body []byte) (twoctwopClaims, answer, bool) {
 	var envelope twoctwopEnvelope
 	if err := json.Unmarshal(body, &envelope); err != nil || envelope.Payload == "" {

@@ -17,8 +17,7 @@ var errTooLarge = errors.New("the statement is too large to be fetched: download
 type held struct {
 	file bytes.Buffer
 	pack *gzip.Writer
-	// begun is set by the first write. If pack is nil after that, the file arrived already
-	// compressed.
+	// begun is set by the first write. That write creates the gzip writer, unless the download is already compressed.
 	begun bool
 }
 

@@ -16,7 +16,7 @@ func TestAMonthFromAnotherTimeZoneLeavesItsEdgeIncomplete(t *testing.T) {
 	t.Parallel()
 	const singapore, losAngeles = 8 * time.Hour, -8 * time.Hour
 	for name, test := range map[string]struct {
-		// paid lists the payments. Those with a star are in the file.
+		// paid lists the times of the payments. A payment marked with * appears in the imported statement.
 		paid, columns string
 		zone          time.Duration
 		partial       string

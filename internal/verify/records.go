@@ -38,7 +38,7 @@ func openRecords(ctx context.Context, db guard.DB, apiKey string) (records, erro
 	return r, err
 }
 
-// history is the part of payments.operator_order that the steps need.
+// history holds the fields of an order that verification needs, as payments.operator_order returns them.
 type history struct {
 	// Listed means that the server found the merchant in its merchants file.
 	Listed  bool `json:"listed"`

@@ -17,10 +17,10 @@ var schemaName = regexp.MustCompile(`"([^"]|"")*"|[^",\s][^,\s]*`)
 const prependSchema = `SELECT pg_catalog.set_config('search_path',
 	pg_catalog.quote_ident($1::text)::regnamespace::text || ', ' || pg_catalog.current_setting('search_path'), true)`
 
-// TenantSchema is for applications with one schema per tenant. find returns the request's schema. Before the key is
-// claimed, the guard puts that schema first in the search_path of the route's transaction. One tenant's response is
-// then never replayed to another tenant, even if both have the same scope. A request whose schema is "" is rejected.
-// The route needs a transaction.
+// TenantSchema is for applications with one schema per tenant. The function passed to it returns the request's schema.
+// Before the key is claimed, the guard puts that schema first in the search_path of the route's transaction. One
+// tenant's response is then never replayed to another tenant, even if both have the same scope. A request whose schema
+// is "" is rejected. The route needs a transaction.
 func TenantSchema(find func(*http.Request) string) Option {
 	return func(r *Route) { r.findSchema = find }
 }

@@ -34,8 +34,9 @@ func (t *turns) take(ctx context.Context) (end func()) {
 	return t.newEnd(own)
 }
 
-// takeLast is a faster take. If the turn is free, it skips the slow lookup of the goroutine's ID. Do not call take
-// between takeLast and end: without the ID, take cannot tell that this goroutine already has the turn, and would wait.
+// takeLast is a faster version of the method take. If the turn is free, it skips the slow lookup of the goroutine's
+// ID. Do not call take between takeLast and end: without the ID, take cannot tell that this goroutine already has the
+// turn, and would wait.
 func (t *turns) takeLast(ctx context.Context) (end func()) {
 	if own := (&turn{ended: make(chan struct{})}); t.current.CompareAndSwap(nil, own) {
 		return t.newEnd(own)

@@ -75,8 +75,8 @@ func (o *orderSearch) mayHaveLostResend(m payments.Movement) bool {
 	return !o.dryRun && lostAt != nil && !m.CreatedAt.After(*lostAt) && m.Trade().Direct && m.Status != payments.Pending
 }
 
-// stopLostResend handles a direct debit whose resend may be among the lost commits. It returns true when no such
-// resend can still take effect.
+// stopLostResend handles a direct debit that payonce may have resent, if the lost commits could include the record of
+// that resend. It returns true when no such resend can still take effect.
 //
 // A charge that is stored as failed is closed at the provider.
 //

@@ -154,7 +154,8 @@ func (r *Recovery) lookUp(ctx context.Context, order orderLookup) (Lookup, error
 		return search.Lookup, nil
 	}
 
-	// The first payment that is recorded becomes the order's payment. So record the refunded payments last.
+	// If the buyer paid several times, the payment that is recorded first pays the order. Sort the refunded payments
+	// last, so that a payment that the merchant has kept is preferred.
 	slices.SortFunc(search.Payments, func(a, b FoundPayment) int {
 		rank := map[bool]int{true: 1}
 		return cmp.Or(rank[a.report.Refunded]-rank[b.report.Refunded], a.report.PaidAt.Compare(b.report.PaidAt), cmp.Compare(a.Provider, b.Provider))

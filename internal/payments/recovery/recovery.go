@@ -33,8 +33,8 @@ const (
 	tick      = time.Second
 	idleTicks = 10
 
-	// trackRecoverySQL selects several columns on purpose. If its only output column were a function call, Citus would
-	// not run it on the worker.
+	// trackRecoverySQL selects several columns on purpose. Citus does not send a query to a worker if its only output
+	// column is a function call.
 	trackRecoverySQL = `SELECT r.detected_at, coalesce(r.since, 'epoch'), r.swept_to, r.listed, r.narrowed_at
   FROM payments.track_recovery(p_length => $1::interval, p_lists => $2::text[], p_optional => $3::text[], p_node => $4::text) AS r`
 	claimOrderLookupSQL = `SELECT l.merchant, l.order_id FROM payments.claim_order_lookup(p_node => $1::text) AS l`
@@ -51,8 +51,8 @@ type Recovery struct {
 	log     *slog.Logger
 	listLag *time.Duration // nil: each provider's own
 
-	// windowSeenAt is when this server last saw an open recovery window. A window no longer counts here after it has
-	// been narrowed to the accounts and orders that could not be checked.
+	// windowSeenAt is when this server last saw an open recovery window. It ignores a narrowed window, which stays
+	// open only for the accounts and orders that could not be checked.
 	windowSeenAt atomic.Pointer[time.Time]
 }
 
@@ -61,8 +61,8 @@ func New(service *payments.Service, log *slog.Logger) *Recovery {
 	return &Recovery{id: rand.Text(), service: service, layout: citus.NewLayout(service.Database(), log), log: log}
 }
 
-// WithWitness makes r run the regular check-ins for the given Witness. It must be the same Witness as in the Config of
-// r's service.
+// WithWitness makes r run the given Witness's periodic check for lost commits. Pass the same Witness as in the Config
+// of r's service.
 func (r *Recovery) WithWitness(witness *Witness) *Recovery {
 	r.witness = witness
 	return r
@@ -218,8 +218,8 @@ func (r *Recovery) recoverNode(ctx context.Context, node string) error {
 	return err
 }
 
-// track queues the orders of a node's recovery window for their look-ups. It returns the window and the event lists
-// that must be read for it.
+// track queues a provider look-up for each order in the recovery window of one database node. It returns that window,
+// and the providers' event lists that recovery must read.
 func (r *Recovery) track(ctx context.Context, node string) (lossWindow, []eventList, error) {
 	lists, names := r.listEventLists(), map[bool][]string{true: {}, false: {}}
 	for _, list := range lists {

@@ -18,16 +18,16 @@ import (
 )
 
 const (
-	// checkInTime is the timeout of one check-in. After a crash, servers have only a short time to check in, and one
-	// unresponsive connection must not use all of it.
+	// checkInTime is the timeout of one call of payments.check_in. After a database crash, payonce servers have only a
+	// short time to make that call and confirm their writes. One unresponsive connection must not use up that time.
 	checkInTime = 3 * time.Second
 	// overdueAfter is how long a check-in (see Witness) stays valid. With an older check-in, the server must check in
 	// again before it claims a key. Restoring a database takes longer than overdueAfter, so a check-in always comes
 	// between a restore and the next claim. Requests rarely wait for this, because the server checks in every second.
 	overdueAfter = 3 * time.Second
 	// keptReceipts is how many of its latest writes a server remembers. A crash loses only the newest commits, so
-	// older writes need no check. Concurrent writes commit in an unknown order, so the number is far larger than the
-	// number of writes that can run at the same time.
+	// older writes need no check. But the server cannot tell which of its concurrent writes committed last. To be
+	// safe, it remembers far more writes than can run at the same time.
 	keptReceipts = 8192
 
 	checkInSQL = `SELECT c.state, c.beat_at
@@ -78,7 +78,8 @@ func (w *Witness) Note(receipt payments.Receipt) {
 //
 // Suppose that the database is restored from a copy taken after a clean shutdown. It shows no sign of a crash, so it
 // cannot tell that commits are missing. Behind a connection pooler, this server does not even lose its connections.
-// The only sign is that no check-in succeeded during the restore.
+// The only sign is that this server's periodic calls of payments.check_in failed during the restore. So unless such a
+// call has succeeded recently, CheckInIfOverdue makes one.
 func (w *Witness) CheckInIfOverdue(ctx context.Context) error {
 	if until := w.inContactUntil.Load(); !w.regular.Load() || until != nil && time.Now().Before(*until) {
 		return nil

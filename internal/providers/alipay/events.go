@@ -35,8 +35,8 @@ const (
 	halfFen = 0.005
 )
 
-// logEntry is an entry of the account log, which lists each change of the balance. number is the reference of its
-// trade. refundID is set if the entry is a refund that has a reference.
+// logEntry is an entry of the account log, which lists each change of the balance. The field number holds our
+// reference for the entry's payment. If the entry is a refund with its own reference, refundID holds that reference.
 type logEntry struct{ number, refundID string }
 
 // ListEvents implements psp.EventLister by reading Alipay's account log. The log is filtered by when the money moved,

@@ -17,7 +17,8 @@ const (
 )
 
 var (
-	// fullWidth replaces the characters that a subject must not have with ones that look the same to a buyer.
+	// fullWidth replaces three characters that Alipay forbids in a subject. Their full-width forms look the same to a
+	// buyer.
 	fullWidth = strings.NewReplacer("/", "／", "=", "＝", "&", "＆")
 	// knownFields are the request fields that are passed to Alipay, with their maximum lengths in characters.
 	knownFields = map[string]int{
@@ -27,7 +28,7 @@ var (
 	}
 )
 
-// Fields that have rules of their own.
+// These request fields are not just passed to Alipay: the adapter also validates them or acts on them.
 const (
 	fieldCode      = "auth_code"
 	fieldBuyer     = "buyer_id"

@@ -123,9 +123,9 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 		next := limitOf(intent.PaymentIntent).other()
 		p.prefersAllowedTypes.Store(next == allowedTypes)
 		if request.Fallback == "" {
-			// Stripe rejected the confirmation token because the intent restricts itself to cards with the wrong one
-			// of two parameters (see cardLimit). No money has moved. The intent cannot be changed, so ask the caller
-			// for a new charge that uses the other parameter.
+			// Two parameters can restrict an intent to cards (see cardLimit). Stripe rejected the confirmation token
+			// because it does not match the parameter that this intent uses. No money has moved. The intent cannot be
+			// changed, so ask the caller for a new charge that uses the other parameter.
 			result.Verdict, result.Invalid, result.Repeated, result.Fallback = psp.Transient, nil, true, string(next)
 			return result
 		}

@@ -24,7 +24,8 @@ const (
 	// listRate limits the calls per second while a list is read. Stripe allows 25 per API endpoint, so 10 remain for
 	// charges.
 	listRate = 15
-	// listLag is an assumption: Stripe states no limit, and integrators report some seconds.
+	// listLag is how long a new event or object may take to appear in Stripe's lists. The value is an assumption:
+	// Stripe states no limit, and integrators report some seconds.
 	listLag = 30 * time.Second
 )
 
@@ -79,9 +80,9 @@ func (p *Provider) listObjects(ctx context.Context, created *sdk.RangeQueryParam
 	})
 }
 
-// parseListed parses an event from Stripe's list, and skips it if it is invalid. Returning an error would stop
-// recovery, and card payments are held until the whole list has been read. Any money that the skipped event moved
-// still appears in the statement.
+// parseListed parses an event from Stripe's list, and skips it if it is invalid. Returning an error instead would
+// block card payments, because they wait until recovery has read the whole list. Any money that the skipped event
+// moved still appears in the statement.
 func (p *Provider) parseListed(ctx context.Context, event *sdk.Event) (psp.Notification, error) {
 	if event == nil {
 		return psp.Notification{Event: psp.EventOther}, nil

@@ -66,8 +66,9 @@ type Provider struct {
 	// unclaimed means that the key belongs to a sandbox that Stripe's CLI created. Until somebody claims that sandbox,
 	// it has no dashboard in which the key can be edited.
 	unclaimed bool
-	// prefersAllowedTypes makes chooseLimit pick allowedTypes for a confirmation token. It is set when Stripe rejects
-	// a token on an intent with namedTypes, and cleared when Stripe rejects one on an intent with allowedTypes.
+	// prefersAllowedTypes selects which of two parameters restricts a new intent to cards (see cardLimit), if the
+	// charge has a confirmation token. True means allowedTypes, and false means namedTypes. When Stripe rejects a
+	// token because of the parameter, the flag is set to select the other parameter.
 	prefersAllowedTypes atomic.Bool
 }
 

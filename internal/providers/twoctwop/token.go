@@ -74,7 +74,7 @@ func (m message) otherIDs() (ids []string) {
 	return ids
 }
 
-// money reads the amount exactly.
+// money parses the message's amount without rounding it.
 func (m message) money() (money.Money, error) { return m.Amount.money(m.CurrencyCode) }
 
 // fxMoney returns the amount in the second currency of a payment with multi-currency pricing. It is zero for any other

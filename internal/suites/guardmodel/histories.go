@@ -140,7 +140,7 @@ func (h *history) draw(random *rand.Rand, key int) call {
 	switch c.do {
 	case claim:
 		// Usually claim with the same request, number 1. Reusing a key with a different request returns a mismatch, so
-		// an even choice would make most claims end that way.
+		// picking all requests equally often would make most claims a mismatch.
 		c.request = 1 + max(0, random.IntN(8)-7+requests-1)
 	case complete, release, extend, abandon:
 		c.fence, c.response = h.drawFence(random, key), h.newResponse()

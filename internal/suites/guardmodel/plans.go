@@ -33,8 +33,8 @@ func initialStates() []state {
 	}
 }
 
-// basicPrograms returns the programs that consist of a single call. The last two only move the fake clock. In
-// initialStates, a running lease ends exactly at hour 1, and a running TTL exactly at hour 24.
+// basicPrograms returns the programs that consist of a single call. The last two only move the fake clock. They move
+// it to hour 1, when the unexpired leases of initialStates end, and to hour 24, when the unexpired TTLs end.
 func basicPrograms() []program {
 	return []program{
 		{{{do: claim, request: 1}}},

@@ -37,7 +37,8 @@ func (s setup) withFailovers(seed uint64) setup {
 	return s
 }
 
-// failover is the promotion of a synchronous standby. It loses no commits, so no exemption applies to it.
+// failover is the promotion of a synchronous standby. It loses no commits, so the checker excuses no violation because
+// of it (see exemptions.go).
 type failover struct {
 	at, endedAt time.Time
 	// ended means that the operator has run `recover --end`. harmless means that payonce has concluded that nothing was
@@ -87,8 +88,8 @@ func (w *world) endRecovery() {
 	w.count("verdict after a harmless failover:", string(verdict))
 	w.failover.ended, w.failover.endedAt, w.failover.harmless = true, clock.Now(), verdict == operator.Harmless
 	// If staff made a refund in the provider's dashboard, recovery may mistake it for a refund whose record payonce
-	// has lost. Recovery then wrongly concludes that commits were lost. Excuse this mistake, unless payonce already
-	// had the refund's webhook before the start of the period that recovery checks.
+	// has lost. Recovery then wrongly concludes that commits were lost. The simulation tolerates that conclusion, with
+	// one exception: the refund's webhook arrived before the period that recovery checks.
 	looksLost := verdict == operator.Adopted && slices.ContainsFunc(w.trades, func(t *trade) bool {
 		return t.staffRefunded && t.order.shop.installation == in && (!w.isReported(t) || !t.reportedAt.Before(since))
 	})

@@ -43,8 +43,8 @@ type trouble struct {
 	fault string
 	// The fault leaves the first `skip` calls alone, and then hits the next `times` calls.
 	skip, times int
-	// aimed makes a fault that pspsim injects obey skip and times, counting provider calls of every kind. Without
-	// aimed, such a fault hits the next calls of each operation, and none is skipped.
+	// aimed matters only for faults that pspsim injects. If it is true, the fields skip and times count all provider
+	// calls together. If it is false, the fault hits the next calls of each operation, and none is skipped.
 	aimed bool
 	// holds allows webhooks to be delayed.
 	holds bool

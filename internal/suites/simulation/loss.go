@@ -84,8 +84,9 @@ func (w *world) countWindows(in *installation) int {
 	return queryAll[int](in.db, "SELECT count(*) FROM payments.recoveries")[0]
 }
 
-// crashHarmlessly sometimes restarts a database without losing commits, which must not open a recovery window. It uses
-// a separate random generator, so that it does not change the steps of a seed.
+// crashHarmlessly sometimes restarts a database without losing commits. Such a restart must not open a recovery
+// window. The generator r is separate from the main one, so that these crashes do not change which steps a seed
+// produces.
 func (w *world) crashHarmlessly(r *rand.Rand) {
 	in := pick(r, w.installations...)
 	// Do not crash within a minute of a server restart, a loss of commits or a failover. The database would still list

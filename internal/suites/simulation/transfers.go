@@ -102,8 +102,8 @@ func (w *world) listLostTransfers(t *trade) []*bankTransfer {
 	})
 }
 
-// recordLostTransfers records again the bank transfers whose records were lost, as the runbook and a case's advice tell
-// the operator to. A nil payment means all payments.
+// recordLostTransfers re-enters the bank transfers for payment t whose records the database has lost. The runbook and
+// a case's advice tell an operator to do the same. A nil t means all payments.
 func (w *world) recordLostTransfers(t *trade) {
 	for _, made := range w.listLostTransfers(t) {
 		if w.countWindows(made.trade.order.shop.installation) == 0 {

@@ -21,8 +21,8 @@ type Adapter struct {
 	// Charge is a valid request for 10.00. The tests generate its merchant reference and
 	// passback metadata.
 	Charge psp.ChargeRequest
-	// SameNumber means that a refund that was rejected for a low merchant balance must be
-	// resent under the same reference.
+	// SameNumber applies when the provider rejects a refund because the merchant's balance is too low. If it is true,
+	// the refund must be resent under the same reference.
 	SameNumber bool
 	// New creates the adapter and the simulator that it calls, whose buyers pay
 	// immediately. cut makes the simulator unreachable.

@@ -31,8 +31,8 @@ BEGIN
         v_sums := payments.sum_repayments(p_charge => v_charge);
         v_is_gone := v_sums.final >= v_charge.amount;
         IF v_case.kind = 'refund_failed' THEN
-            -- Leave the case as it is unless its refund's row has the status failed. If the row still says succeeded,
-            -- v_sums counts money that the buyer never got, and would resolve the case wrongly.
+            -- Review this case only if its refund is stored as failed. If the refund is still stored as succeeded,
+            -- v_sums includes money that the buyer never got, and the case would be resolved wrongly.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND NOT m.superseded AND m.status = 'failed'
                 AND coalesce(m.retry_of, m.movement_id) = v_case.detail ->> 'refund_id';
@@ -66,10 +66,10 @@ BEGIN
         END IF;
 
         IF v_case.resolved_at IS NULL AND v_is_gone THEN
-            -- The buyer has been repaid, so resolve the case. The repayment can still be undone, and this function
-            -- then reopens the case if it has repaid_by. Two groups of cases get no repaid_by:
+            -- The buyer has been repaid, so resolve the case. Also store repaid_by in the case's detail, which lets
+            -- this function reopen the case if the repayment is later undone. Two groups of cases get no repaid_by:
             --   - Cases with the trait ends_for_good, which never reopen.
-            --   - Cases other than refund_failed that refunds alone have resolved. If such a refund fails,
+            --   - Cases that were resolved by refunds alone, except refund_failed cases. If such a refund fails,
             --     settle_refund opens a new case.
             v_repaid := jsonb_strip_nulls(jsonb_build_object('repaid_by', CASE
                 WHEN v_case.kind = ANY (payments.list_case_kinds(p_trait => 'ends_for_good')) THEN NULL

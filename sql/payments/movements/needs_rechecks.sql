@@ -26,8 +26,8 @@ BEGIN
         WHEN p_after.status = 'succeeded' AND p_after.kind = 'charge' AND p_before.direct
             AND (p_before.status = 'failed' OR payments.blocks_order(p_charge => p_before))
             AND p_before.created_at < p_now - interval '1 minute' THEN true
-        -- Soon after a loss of commits, any payment may still be reversed by a cancel whose record was lost
-        -- (may_meet_lost_cancel).
+        -- The database has recently lost commits, which may include the record of a cancel that payonce sent. That
+        -- cancel could still reach the provider and reverse this payment (see may_meet_lost_cancel).
         WHEN p_after.status = 'succeeded' AND p_lost_cancel THEN true
         ELSE false END;
 END;

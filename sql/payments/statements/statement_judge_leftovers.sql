@@ -1,6 +1,7 @@
--- statement_match_funds compares the two reports one day at a time, and stores the lines that are left over. This
--- function matches those leftovers across days. It groups them into the same items: a payment with its fee, or a
--- payment's refunds with their returned fees. Each item then gets a state:
+-- statement_match_funds compares a provider's payments report with its funds report (the changes to the balance), one
+-- day at a time. It stores the unmatched lines as leftovers. This function matches those leftovers across days. It
+-- groups them into items. An item is a payment with its fee, or a payment's refunds with their returned fees. Each
+-- item then gets a state:
 --   - If its lines add up to zero, the money was only booked on another day (in_transit).
 --   - If only a fee is left, that fee is no discrepancy (fee).
 --   - If the missing part may be in a statement that has not been imported yet, the item is also in_transit.

@@ -1,5 +1,5 @@
--- Recomputes an account's covered days, differences, balances, sums and cases from the version of each line that counts
--- (in_force). It changes no payment.
+-- Recomputes an account's covered days, differences, balances, sums and cases from its statement lines. If a line was
+-- imported in several versions, only the version marked in_force is used. This function changes no payment.
 --
 -- Locks: the cases, then the attempts that need a status query.
 CREATE OR REPLACE FUNCTION payments.statement_reconcile(p_provider text, p_account text, p_days date[])

@@ -86,9 +86,9 @@ func TestLockComesBeforeTheSnapshot(t *testing.T) {
 }
 
 // Eight REPEATABLE READ requests all start, and then update the same row one after another. Each must take its
-// snapshot only at its UPDATE. With an earlier snapshot, all but the first would get a serialization failure.
-// The test runs twice, because the route remembers that it must postpone BEGIN (see beginsLate). The second round
-// covers requests that send no BEGIN with their claim.
+// snapshot only at its UPDATE. With an earlier snapshot, all but the first would get a serialization failure. The test
+// has two rounds, to cover both ways of claiming. In the first, a request sends BEGIN with its claim, finds that this
+// is too early, and sets beginsLate. In the second, requests send no BEGIN with their claim.
 func TestEightBuyersPayOnce(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		db, stock := open(8, isolation, "repeatable read"), f.addLedger("public", "16")
@@ -146,7 +146,8 @@ func TestHandlerRunsAtTheTopLevel(t *testing.T) {
 }
 
 // A COMMIT from the handler must always fail. The guard blocks it by running a statement called the seal. This test
-// covers two ways to miss the seal: a SET makes the guard postpone it, and a rollback undoes it.
+// covers two moments at which the seal could be missing: after a SET, which makes the guard postpone the seal, and
+// after a rollback, which undoes the seal.
 func TestNoStatementEscapesTheSeal(t *testing.T) {
 	for name, prelude := range map[string]func(context.Context, layer){
 		"first statement": func(context.Context, layer) {},

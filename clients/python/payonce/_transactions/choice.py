@@ -84,7 +84,7 @@ def join_session(session: Any, is_dependency: bool) -> Transaction:
 
 
 def open_transaction(option: Any, database: Database) -> Transaction:
-    """option is True, or a function whose context manager commits on exit."""
+    """Creates the transaction for the transaction= option, which is True or a function whose context manager commits on exit."""
     if switch.is_on:
         return _PlainTransaction((lambda: nullcontext(_NoConnection() if switch.tx is None else switch.tx)) if option is True else option)
     if option is not True:

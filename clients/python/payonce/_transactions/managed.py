@@ -42,7 +42,8 @@ class Provided:
             link.close_if_broken()
 
     def lend(self, opening: Opening | None) -> Any:
-        # A connection from asyncpg's pool already stops working when it is released.
+        # Wrap only a psycopg connection. A connection from asyncpg's pool needs no wrapper, because it stops working
+        # when it is released.
         return lend(self.tx, opening) if hasattr(self.tx, "pgconn") else self.tx
 
     def recall(self) -> None: ...

@@ -59,7 +59,7 @@ class _Exchange:
     """The same attempt as `started`, but only while the middleware still has to finish it. Otherwise None."""
     guard: "Guard | None" = None
     is_direct: bool = False
-    """A test has called the view without the middleware."""
+    """True if a test has called the view without the middleware."""
     request: Any = None
     """The request that the view gets, which may be REST framework's."""
     answer: Response | None = None
@@ -208,7 +208,7 @@ class Guard(Runner):
         return str(problem) if problem else None
 
     def _check_at_startup(self) -> None:
-        """Only logs a setup problem, because an application may start before its database is up or migrated."""
+        """Logs a setup problem instead of raising it, because an application may start before its database is up or migrated."""
         if self._is_checked:
             return
         self._is_checked = True

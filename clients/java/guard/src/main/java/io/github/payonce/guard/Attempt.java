@@ -107,7 +107,7 @@ abstract class Attempt {
 
     /** Begins the transaction and runs {@code first} in it. If this method throws, no transaction is open. */
     final Row beginTransaction(Guard.Call first) throws SQLException {
-        // Retry, because after a database restart the pool may hand out each of its dead connections once.
+        // After a database restart, the pool may hand out several dead connections in a row, so retry.
         for (Backoff backoff = new Backoff();;) {
             try {
                 connection = transaction.begin(claim);
