@@ -32,10 +32,10 @@ const (
 // usage is one way of using the guard without a package.
 type usage struct {
 	Name string
-	// Goal is the highest acceptable value of the added p50 divided by the floor's added p50. Zero means no goal.
+	// Goal limits the p50 latency that this usage adds, as a multiple of what routeFloor adds. Zero means no goal.
 	Goal float64
-	// floorOf names the usage whose floor route this usage is compared with, if it has none of its own. baselineOf does
-	// the same for the unguarded route.
+	// A usage without a floor route of its own borrows that of the usage named in floorOf. A usage without an
+	// unguarded route borrows that of the usage named in baselineOf.
 	floorOf, baselineOf string
 }
 

@@ -37,8 +37,8 @@ func runTransactionalScenarios(t *testing.T, s, peer *target) {
 	}
 }
 
-// newOrder makes a request for the app's transactional route. The parameter `then` selects how the handler ends, such
-// as "decline". Only the tutorial apps use it.
+// newOrder makes a request for the app's transactional route. In a tutorial app, the parameter `then` selects how the
+// handler ends, such as "decline". Other apps ignore that parameter.
 func (s *target) newOrder(t *testing.T, then string) purchase {
 	if s.tutorial {
 		return s.newPurchase(t, "/purchases", then)

@@ -28,7 +28,8 @@ type wire struct {
 	down atomic.Bool
 }
 
-// wired starts a wire in front of the database. It returns the wire, and a database URL that connects through it.
+// wired starts a relay (type wire) in front of the database. It returns the relay, and a database URL that connects
+// through it.
 func wired(t *testing.T, databaseURL string) (*wire, string) {
 	t.Helper()
 	u, err := url.Parse(databaseURL)
@@ -147,9 +148,9 @@ func TestLostDatabaseResponses(t *testing.T) {
 		wire, appURL := wired(t, db.AppURL)
 		h := setupOn(t, db.URL, appURL, afterwards(func() { wire.lose.Store(1) }))
 		h.arm("charge", "error_before", 1)
-		// The call that releases the key loses its response, and the repeated call finds the key gone. The server
-		// cannot know whether it released the key itself or another request took the key over, so the test accepts any
-		// error status. The client's retry then succeeds.
+		// The response to the database call that releases the key is lost. The server repeats the call and finds the
+		// key gone. It cannot know whether its first call released the key or another request took the key over, so
+		// the test accepts any error status. The client's retry then succeeds.
 		require.GreaterOrEqual(t, h.charge("k1", chargeBody("order-1", 1000)).status, 400)
 		require.Empty(t, h.keyState("k1"))
 		require.Equal(t, http.StatusCreated, h.charge("k1", chargeBody("order-1", 1000)).status)

@@ -25,7 +25,7 @@ const (
 type startBody struct {
 	Merchant string
 	Cases    []caseCard
-	// Open counts all open cases, and More those that are not shown.
+	// Open is the number of open cases. More is how many of them the page does not show.
 	Open, More int64
 	Kinds      []caseKind
 	// Currency is the selected currency. Currencies lists all currencies, each with today's figures.

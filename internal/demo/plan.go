@@ -17,8 +17,8 @@ type trouble struct {
 	// clicks is the number of concurrent requests that the customer sends. Zero
 	// means one.
 	clicks int
-	// event is a webhook that the provider sends after the payment, in addition to its normal webhook. times is how
-	// often it sends event.
+	// event names an extra webhook that the provider sends after the payment, besides its normal webhook. times is the
+	// number of copies that it sends.
 	event string
 	times int
 	// killed means that the server is killed once, while all these customers are
@@ -30,8 +30,8 @@ type trouble struct {
 // the server can be killed during it.
 const midCharge = 700
 
-// troubles lists the scenarios. Their customers are shuffled, except those of
-// the last scenario, who always come last.
+// troubles lists the scenarios. The demo serves their customers in random order, except that the customers of the last
+// scenario always come last.
 var troubles = []trouble{
 	{says: "nothing goes wrong", customers: 4},
 	// The provider responds slowly, so that the requests of both clicks overlap.

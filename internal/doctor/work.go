@@ -8,7 +8,7 @@ import (
 
 // Work that has waited longer than these limits is reported.
 const (
-	// purgeWait is how long an expired key may remain undeleted. It allows for two nightly purges.
+	// purgeWait is how long an expired key may remain undeleted. A nightly purge gets two chances in that time.
 	purgeWait = 48 * time.Hour
 	// doubtWait is how long a key may be in doubt. It is far longer than a lease, and equals the reconciler's longest
 	// interval between two status queries.

@@ -25,11 +25,11 @@ type Query struct {
 	Kind string
 	// From (inclusive) and Until (exclusive) limit the creation time.
 	From, Until time.Time
-	// Amounts does not apply to cases.
+	// Amounts filters by amount. It is ignored in the list of cases.
 	Amounts AmountRange
 	// After is Page.Next of the previous page.
 	After string
-	// Limit is 1 to 1000.
+	// Limit is the maximum number of rows on a page, from 1 to 1000.
 	Limit int
 }
 
@@ -64,8 +64,8 @@ func StartOfDay(year int, month time.Month, day int, zone *time.Location) time.T
 // Page is a part of a list.
 type Page[T any] struct {
 	Rows []T
-	// Next is the Query.After of the next page, or empty on the last one. If matches are sparse, a page may have few rows or
-	// none and still not be the last.
+	// Next is the value to pass as Query.After to get the next page. It is empty on the last page. If few rows match,
+	// a page may be short or empty and still not be the last.
 	Next string
 }
 

@@ -253,7 +253,7 @@ type Order struct {
 	Metadata map[string]string `json:"metadata,omitempty"`
 	Charges  []Movement        `json:"charges"`
 	Refunds  []Movement        `json:"refunds"`
-	// Disputes are chargebacks. The status succeeded means that the merchant lost.
+	// Disputes are chargebacks. A dispute with the status "succeeded" is one that the merchant lost.
 	Disputes []Movement `json:"disputes"`
 	Cases    []Case     `json:"cases"`
 	Story    []Event    `json:"story"`
@@ -278,7 +278,8 @@ type Movement struct {
 	Debiting bool `json:"debiting,omitempty"`
 	// Submitted says that a pending charge awaits the money of a voucher, a bank transfer or a bank debit.
 	Submitted bool `json:"submitted,omitempty"`
-	// SavedMethod, Advice and NeedsBuyer are as in psp.Result.
+	// SavedMethod is the provider's ID of a payment method that was saved for later charges. Advice is the provider's
+	// code for whether to retry a decline. NeedsBuyer means that the card must not be retried without the buyer.
 	SavedMethod string `json:"saved_method,omitempty"`
 	Advice      string `json:"failure_advice,omitempty"`
 	NeedsBuyer  bool   `json:"needs_buyer,omitempty"`

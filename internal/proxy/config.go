@@ -47,7 +47,7 @@ const (
 	Raw Fingerprint = "raw"
 	// CanonicalJSON compares the body in the form of RFC 8785, which ignores whitespace and member order.
 	CanonicalJSON Fingerprint = "json"
-	// JSONFields compares the members that fingerprint_fields names, in the form of RFC 8785.
+	// JSONFields is like CanonicalJSON, but compares only the members that are listed in fingerprint_fields.
 	JSONFields Fingerprint = "fields"
 )
 
@@ -86,9 +86,9 @@ type Rule struct {
 	// nor a cookie. All such requests share one scope.
 	Anonymous bool `yaml:"anonymous"`
 
-	// StoreHeaders are stored in addition to the default headers.
+	// StoreHeaders names the response headers to store and replay, besides those that are stored by default.
 	StoreHeaders []string `yaml:"store_headers"`
-	// AnswerLimit is the largest body, in bytes, that is stored.
+	// AnswerLimit is the largest response body, in bytes, that is stored.
 	AnswerLimit int64 `yaml:"answer_limit"`
 	// RequestLimit is the largest request body, in bytes, that is accepted.
 	RequestLimit int64 `yaml:"request_limit"`
@@ -96,8 +96,8 @@ type Rule struct {
 	// UpstreamIdempotent declares that the upstream de-duplicates keys itself, so a request in doubt may be sent
 	// again.
 	UpstreamIdempotent bool `yaml:"upstream_idempotent"`
-	// Ends overrides what happens to the key after each result of the upstream. Its keys are a status ("500"), a
-	// status class ("5xx"), "cut" for a broken connection, or "timeout".
+	// Ends overrides what happens to the idempotency key after each result of the upstream. The map is indexed by a
+	// status ("500"), a status class ("5xx"), "cut" for a broken connection, or "timeout".
 	Ends map[string]Action `yaml:"ends"`
 }
 
@@ -116,7 +116,8 @@ type Config struct {
 	Service string `yaml:"service"`
 	// PreserveHost forwards the client's Host header.
 	PreserveHost bool `yaml:"preserve_host"`
-	// TrustForwarded forwards the X-Forwarded headers of a gateway.
+	// TrustForwarded passes the request's X-Forwarded-* and Forwarded headers on to the upstream. It is meant for a
+	// proxy behind a gateway that sets them.
 	TrustForwarded bool `yaml:"trust_forwarded"`
 	// Defaults apply to unmatched requests, and to settings that a route omits.
 	Defaults Rule `yaml:"defaults"`

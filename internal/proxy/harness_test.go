@@ -74,7 +74,7 @@ func newUpstream(t *testing.T) *upstream {
 	return u
 }
 
-// plan sets what happens to the requests of a case, in this order.
+// plan sets the upstream's reactions to the successive requests of one test case.
 func (u *upstream) plan(name string, reactions []reaction) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -239,8 +239,8 @@ func readAll(response *http.Response) answer {
 	}
 }
 
-// rawRequest writes text to the proxy unchanged, and reads the responses. If the flag "done" is set, it then stops
-// sending.
+// rawRequest writes text to the proxy unchanged, and returns the first response that is not a 1xx. If the flag "done"
+// is set, it closes the sending half of the connection before it reads.
 func (s *setup) rawRequest(ctx context.Context, text, method string, done bool) (answer, error) {
 	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", s.address)
 	if err != nil {
@@ -290,7 +290,7 @@ func (s *setup) send(ctx context.Context, name, method, path, body string, heade
 	return readAll(response), nil
 }
 
-// inspect shows the key of a case, as an operator sees it.
+// inspect returns the scope, state and fencing token of a test case's idempotency key, which is the case's name.
 func (s *setup) inspect(name string) (scope, state string, fence int64) {
 	s.t.Helper()
 	const sql = `SELECT k.scope, i.state, i.fence FROM guard.idempotency_keys AS k
@@ -299,8 +299,8 @@ func (s *setup) inspect(name string) (scope, state string, fence int64) {
 	return scope, state, fence
 }
 
-// operate performs the named action on a case's key. An action either resolves the key as an operator would, or lets
-// time pass.
+// operate performs an action on a test case's idempotency key. The action either resolves the key as an operator
+// would, or lets time pass.
 func (s *setup) operate(name, what string) {
 	s.t.Helper()
 	scope, _, fence := s.inspect(name)
@@ -327,13 +327,13 @@ func (s *setup) operate(name, what string) {
 	require.NoError(s.t, err)
 }
 
-// http11 writes a response as a server sends it.
+// http11 returns the raw text of an HTTP/1.1 response.
 func http11(status int, header, body string) string {
 	return fmt.Sprintf("HTTP/1.1 %d %s\r\n%sContent-Length: %d\r\nConnection: close\r\n\r\n%s",
 		status, http.StatusText(status), header, len(body), body)
 }
 
-// chunked writes a response of unknown length.
+// chunked returns the raw text of a response with chunked encoding.
 func chunked(status int, header string, trailer string, chunks ...string) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "HTTP/1.1 %d %s\r\n%sTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n", status, http.StatusText(status), header)

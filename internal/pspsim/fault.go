@@ -187,17 +187,19 @@ type call struct {
 	// systemError builds the provider's response to an internal failure, and refused builds its permanent
 	// rejection.
 	systemError, refused func() answer
-	// lowBalance rejects a refund because the merchant's balance is too low. If it is nil, refused is used.
+	// lowBalance rejects a refund because the merchant's balance is too low. If it is nil, c.refused is called
+	// instead.
 	lowBalance func() answer
 	// rolledBack processes a charge that is reported as paid although no money moves.
 	rolledBack func() answer
 	// undelivered processes a refund whose money does not reach the buyer.
 	undelivered func() answer
-	// rejected declines the request with the given code. If it is nil, refused is used.
+	// rejected declines the request with the given code. If it is nil, c.refused is called instead.
 	rejected func(code string) answer
-	// rateLimited rejects the request before processing it. If it is nil, systemError is used.
+	// rateLimited rejects the request before processing it. If it is nil, c.systemError is called instead.
 	rateLimited func(Fault) answer
-	// pending accepts a refund without completing it, under the simulator's lock. If it is nil, do is used.
+	// pending accepts a refund without completing it, under the simulator's lock. If it is nil, c.do is called
+	// instead.
 	pending func() answer
 	// do processes the request normally and moves the money, under the simulator's lock.
 	do func() answer

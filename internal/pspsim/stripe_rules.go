@@ -18,8 +18,8 @@ const (
 	stripeMaxOther      = 99_999_999
 )
 
-// stripeMinimum is the smallest amount in each settlement currency, in Stripe's units (from the same page). An amount
-// in another currency must reach the minimum after conversion, which the simulator does not check.
+// stripeMinimum is the smallest amount in each settlement currency, in Stripe's units (docs.stripe.com/currencies). An
+// amount in another currency must reach the minimum after conversion, which the simulator does not check.
 var stripeMinimum = map[string]int64{
 	"USD": 50, "EUR": 50, "AUD": 50, "CAD": 50, "CHF": 50, "SGD": 50, "NZD": 50, "BRL": 50, "INR": 50, "GBP": 30,
 	"AED": 200, "MYR": 200, "PLN": 200, "RON": 200, "DKK": 250, "NOK": 300, "SEK": 300, "HKD": 400, "MXN": 1000,

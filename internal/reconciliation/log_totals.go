@@ -48,7 +48,8 @@ type logSum struct {
 	FeeIn          string `json:"fee_in"`
 }
 
-// signedLog is a month of an account, as it was signed off and as it is now.
+// signedLog holds one account's sums for a month: as they were at the sign-off (Signed), and as they are now
+// (Present).
 type signedLog struct {
 	Provider, Account string
 	Signed, Present   []logSum

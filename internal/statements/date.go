@@ -19,7 +19,7 @@ const (
 	monthFirst
 )
 
-// datesSeen collects what a file's dates say about their order.
+// datesSeen collects evidence of whether a file's dates have the day or the month first.
 type datesSeen struct {
 	order     [monthFirst + 1]string
 	unclear   string
@@ -39,8 +39,8 @@ func (d *datesSeen) see(line int, text string) {
 	}
 }
 
-// decide returns the date order that the file's dates prove. If they prove none, it
-// returns the order that the provider documents.
+// decide returns whether the file's dates have the day or the month first. A date such as 18/12/2026 settles that. If
+// no date does, decide returns the format that the provider documents.
 func (d *datesSeen) decide(documented dateOrder) (dateOrder, error) {
 	switch {
 	case d.order[dayFirst] != "" && d.order[monthFirst] != "":

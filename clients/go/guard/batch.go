@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// statement is either a command, which has no arguments and no result, or a query that returns one row. into holds the
-// destinations of its columns.
+// statement is either a command, which has no arguments and no result, or a query that returns one row. A query's
+// columns are scanned into the pointers in the field "into".
 type statement struct {
 	text       string
 	args, into []any

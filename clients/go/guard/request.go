@@ -28,9 +28,8 @@ type request struct {
 	key, target string
 	body        []byte
 	// hash identifies the body. It leaves out what may change on a retry, such as a multipart boundary.
-	// rawHash is a second hash that the stored key may match, normally that of the body's exact bytes. Suppose that a
-	// key is stored, and the route then gets a Fingerprint option. The retry has a different hash, but rawHash
-	// matches.
+	// rawHash is normally the hash of the body's exact bytes. A retry is accepted if either hash equals the stored
+	// one. So a key that was stored before the route got a Fingerprint option still matches its retry.
 	hash, rawHash [sha256.Size]byte
 }
 

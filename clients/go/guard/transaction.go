@@ -198,7 +198,8 @@ func (t *transaction) commit(ctx context.Context, last ...statement) error {
 	return t.send(ctx, false, slices.Concat([]statement{unseal}, last, []statement{{text: t.commands.commit}})...)
 }
 
-// release rolls back what is open, and returns the connection.
+// release rolls back any open transaction, and returns the connection to its pool. If the rollback fails, the
+// connection is discarded.
 func (t *transaction) release(ctx context.Context) {
 	t.conn.release(!t.isOpen || t.conn.exec(ctx, t.commands.rollback) == nil)
 }

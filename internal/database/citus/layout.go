@@ -73,7 +73,7 @@ func (l *Layout) Nodes(ctx context.Context) ([]string, error) {
 	return next.nodes, nil
 }
 
-// IsByMerchant reports whether the payment tables are distributed.
+// IsByMerchant reports whether Citus has distributed the payment tables, which it does by merchant.
 func (l *Layout) IsByMerchant(ctx context.Context) (bool, error) {
 	if l.known.Load() == nil {
 		if _, err := l.Nodes(ctx); err != nil {

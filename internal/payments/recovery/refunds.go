@@ -12,7 +12,8 @@ import (
 // lost.
 type retriableRefund struct {
 	Row *payments.MovementRow
-	// Retries has the possible references of each later attempt.
+	// Retries has one entry for each retry that may have been lost. The entry lists the references that this retry
+	// could have used.
 	Retries [][]string
 }
 

@@ -20,11 +20,11 @@ type Policy struct {
 	// a refund whose row is gone may be in flight for this long. RefundWindow can be longer, because it also allows
 	// for a provider that responds with an error and completes the refund later.
 	LostRefundWait time.Duration
-	// ResendCharge and ResendRefund say that the provider de-duplicates a request by its
-	// reference, so that it may be sent again within the window.
+	// ResendCharge and ResendRefund say that the provider de-duplicates charges or refunds by their reference. payonce
+	// may then resend such a request during its in-flight window.
 	ResendCharge, ResendRefund bool
-	// CancelAfter is the age at which the reconciler calls Close for a direct debit whose
-	// result is still unknown. Zero: never.
+	// CancelAfter is the age at which the reconciler calls Close for a direct debit whose result is still unknown.
+	// Zero means never.
 	CancelAfter time.Duration
 	// QueryLag is how long it may take until a status query shows a completed direct debit. After the database has
 	// lost commits, an order may therefore seem unpaid although it is paid. So payonce waits this long before it sends
@@ -58,7 +58,8 @@ type Policy struct {
 // call to the provider, which failed, so the webhook should be delivered again.
 var ErrLookupFailed = errors.New("a look-up at the provider failed")
 
-// RetryAfter reads a response's Retry-After header, in seconds or as a date. Zero: none.
+// RetryAfter reads a response's Retry-After header, which has seconds or a date. It returns zero if there is no valid
+// header.
 func RetryAfter(header http.Header) time.Duration {
 	value := header.Get("Retry-After")
 	if seconds, err := strconv.ParseUint(value, 10, 31); err == nil {

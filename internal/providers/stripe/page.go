@@ -47,8 +47,9 @@ func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.
 // report that Stripe enforces this limit.
 const maxProductName = 250
 
-// productNames returns the product names to try when creating a session. The first is for a new session. The second is
-// cut at maxDescription, as by earlier versions of payonce, so that a retry matches a session that they created.
+// productNames returns the product names to try when creating a session. The first is cut at maxProductName. Earlier
+// versions of payonce cut the name at maxDescription instead. The second name is cut that way, so that a retry still
+// matches a session that such a version created.
 func productNames(request psp.ChargeRequest) []string {
 	name := cmp.Or(request.Subject, request.Mark.OrderID)
 	return slices.Compact([]string{cut(name, maxProductName), cut(name, maxDescription)})
@@ -132,7 +133,8 @@ func classifyPage(page *sdk.CheckoutSession) psp.Result {
 	return result
 }
 
-// queryPage reads a session by its id, or finds it by its intent or its creation time.
+// queryPage reads a charge's Checkout Session. If the session's ID is unknown, it searches by the intent's ID. If that
+// is unknown too, it searches the sessions that were created around the time of the charge.
 func (p *Provider) queryPage(ctx context.Context, trade psp.Trade) psp.Result {
 	if strings.HasPrefix(trade.TradeNo, pagePrefix) {
 		return p.readPage(ctx, trade.TradeNo)

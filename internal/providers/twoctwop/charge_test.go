@@ -288,9 +288,9 @@ func TestRefundedPaymentWasPaid(t *testing.T) {
 	require.Equal(t, sgd(1000), asked.Paid)
 }
 
-// Some codes say that the buyer paid, but not as requested, such as too little. The caller must then open a case,
-// which it does if the paid amount differs from the order's. So if 2C2P gives the order's own amount, or an unreadable
-// one, the adapter reports zero. A late payment (5017) counts as a normal payment (FF-51 in
+// Some codes say that the buyer paid, but not as requested: too little, for example. Such a payment must open a case,
+// and the caller opens one if the paid amount differs from the order's. So the adapter reports an amount of zero if
+// 2C2P's amount is unreadable or equals the order's. A late payment (5017) counts as a normal payment (FF-51 in
 // docs/reference/fault-patterns.md).
 func TestQueryOfAPaymentThatIsNotAsAsked(t *testing.T) {
 	t.Parallel()

@@ -141,7 +141,8 @@ func (p *Provider) appID(request psp.ChargeRequest) string {
 	return cmp.Or(request.Fields[fieldAppID], p.appIDs[0])
 }
 
-// attachOf returns the passback metadata, unless the merchant has supplied its own attach text.
+// attachOf returns the value for the field attach, which WeChat Pay passes back with the payment. That is the
+// merchant's own text if the request has one, and otherwise our mark.
 func attachOf(request psp.ChargeRequest) *string {
 	if own := given(request, "attach"); own != nil {
 		return own

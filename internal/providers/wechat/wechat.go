@@ -33,7 +33,7 @@ const Name = "wechat"
 // apiV3KeyBytes is the length of an APIv3 key (page 4012071382).
 const apiV3KeyBytes = 32
 
-// maxNotifyURL is the length of a notify_url in bytes (page 4012791877).
+// maxNotifyURL is the maximum length of a notify_url, in bytes (page 4012791877).
 const maxNotifyURL = 255
 
 // Config is one merchant.
@@ -54,14 +54,15 @@ type Config struct {
 	// (PUB_KEY_ID_…).
 	PublicKey   string
 	PublicKeyID string
-	// CertificatesOnly is for a merchant that has no WeChat Pay public key yet. It must not be set together with
-	// PublicKey. With a public key, platform certificates are accepted anyway.
+	// CertificatesOnly makes the adapter verify signatures with platform certificates alone, for a merchant that has
+	// no WeChat Pay public key yet. It must not be set together with PublicKey. If PublicKey is set, the adapter
+	// accepts both that key and platform certificates.
 	CertificatesOnly bool
 	// RefundFrom is the account that refunds are paid from. AVAILABLE means the available balance. If it is empty,
 	// WeChat Pay chooses.
 	RefundFrom string
-	// BaseURL is empty for WeChat Pay's own server. A path in it is prefixed to the API's paths and is not
-	// signed.
+	// BaseURL defaults to WeChat Pay's own server. If it has a path, that path is put before each API path, but is
+	// left out of the request's signature.
 	BaseURL string
 	// BackupURL is used when BaseURL fails. It defaults to WeChat Pay's backup domain if BaseURL is WeChat
 	// Pay's own server.
@@ -193,7 +194,8 @@ func (c Config) keys() (private *rsa.PrivateKey, public *rsa.PublicKey, err erro
 	return private, public, nil
 }
 
-// checkReady fails if responses cannot be verified. No request that moves money is sent in that case.
+// checkReady returns an error if there is neither a public key nor a platform certificate with which to verify WeChat
+// Pay's responses. No request that moves money is sent in that case.
 func (p *Provider) checkReady(ctx context.Context) error {
 	if !p.config.CertificatesOnly || p.certificates.GetNewestSerial(ctx) != "" {
 		return nil

@@ -48,7 +48,7 @@ func Run(t *testing.T, target Target) {
 	}
 }
 
-// Interleave runs every order of the steps of two sessions.
+// Interleave runs two sessions against each other, and tests every order in which their steps can interleave.
 func Interleave(t *testing.T, target Target) {
 	t.Helper()
 	explored, err := interleave(t.Context(), target, pairs(pgx.ReadCommitted, basicPrograms()), 2)

@@ -46,8 +46,8 @@ func (c Case) IsOpen(kinds ...string) bool {
 	return c.ResolvedAt == nil && slices.Contains(kinds, c.Kind)
 }
 
-// Rules describe a run, and so decide which kinds of case may explain an excess payment. The zero value accepts the
-// fewest kinds.
+// Rules describe the features that a test run uses. These decide which kinds of open case are accepted as the
+// explanation of an excess payment. The zero value accepts the fewest kinds.
 type Rules struct {
 	// Statements means that the run imports the providers' statements.
 	Statements bool

@@ -23,11 +23,11 @@ type ServerOptions struct {
 	// Binary is the payonce program. Args are its command and flags, without --listen.
 	Binary string
 	Args   []string
-	// Environment holds its settings, as NAME=value. No other PAYONCE_ variable reaches it.
+	// Environment holds the server's settings, as NAME=value. The server gets no other PAYONCE_ variable.
 	Environment []string
-	// Its log is Dir/Name.log.
+	// The server's log is Dir/Name.log.
 	Dir, Name string
-	// Address is where it listens. The default is a free port.
+	// Address is where the server listens. The default is a free port.
 	Address string
 }
 

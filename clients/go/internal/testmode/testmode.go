@@ -18,8 +18,8 @@ var (
 	reporters = map[*func(string)]bool{}
 )
 
-// StandIn turns the stand-in on until the returned function is called. Until then, every message passed to Report is
-// forwarded to the given callback.
+// StandIn replaces the guard with a fake until the returned function is called. Until then, every message passed to
+// Report is forwarded to the given callback.
 func StandIn(report func(message string)) (end func()) {
 	mu.Lock()
 	defer mu.Unlock()
@@ -33,10 +33,10 @@ func StandIn(report func(message string)) (end func()) {
 	}
 }
 
-// IsStandingIn reports whether a test has turned the stand-in on.
+// IsStandingIn reports whether a test has replaced the guard with the fake (see StandIn).
 func IsStandingIn() bool { return standIns.Load() > 0 }
 
-// Report fails the tests that have turned the stand-in on.
+// Report fails each test that is using the fake guard, by passing the message to the callback that it gave StandIn.
 func Report(message string) {
 	mu.Lock()
 	defer mu.Unlock()

@@ -98,8 +98,10 @@ class Exchange:
     def _count_places(self, attempt: Attempt, request: Request) -> int | None:
         """Returns how many duplicate requests may wait for a key at the same time.
 
-        None means that waiting ties up no thread or connection. A dependency or middleware may have opened its own database session, which
-        the guard cannot inspect. To be safe, the guard assumes that this session keeps a connection while the request waits.
+        None means no limit, because waiting ties up no thread or connection.
+
+        A dependency or middleware may have opened its own database session, which the guard cannot inspect. To be safe, the guard assumes
+        that this session keeps a connection while the request waits.
         """
         places = [attempt.count_places(), None if is_in_loop() else count_share(drive(run_in_loop(count_threads())))]
         dependant = getattr(request.scope.get("route"), "dependant", None)

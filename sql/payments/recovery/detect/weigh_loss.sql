@@ -23,18 +23,18 @@ DECLARE
                                          p_waits ->> p_charge.provider, '10 minutes')::interval;
 BEGIN
     PERFORM payments.get_recovery();
-    -- Lost commits may hide a refund of any charge that was created before a recovery window ended. The provider must
-    -- then be queried before each refund (ask_first). This includes a charge from during the window, which may be a
-    -- lost charge that was stored again. It applies even if an operator declared that nothing was lost, because the
-    -- operator may be wrong and the query costs only one call.
+    -- If a charge was created before a recovery window ended, the record of one of its refunds may have been lost. The
+    -- provider must then be queried before each refund (ask_first). A charge created during the window counts too,
+    -- because it may be a lost charge that was stored again. The query is made even if an operator declared that
+    -- nothing was lost, because the operator may be wrong and it costs only one call.
     SELECT bool_or(p_charge.created_at < coalesce(r.ended_at, 'infinity')) IS TRUE,
            max(r.detected_at) FILTER (WHERE r.verdict IS DISTINCT FROM 'harmless')
       INTO ask_first, lost_at
       FROM payments.recoveries AS r
      WHERE r.detected_at > '-infinity';
-    -- Only a payment from before the loss can have a refund request whose record was lost. But a charge created soon
-    -- after the loss may have reused a lost charge's reference, so its payment may really be the lost charge's.
-    -- Include such a charge if no report of its payment carried our charge ID (unmarked).
+    -- A refund request whose record was lost may still be in flight, but only for a payment from before the loss. A
+    -- charge created soon after the loss can hold such a payment, if it reused a lost charge's reference. So that
+    -- charge must wait too, if the provider never reported our charge ID with its payment (unmarked).
     in_flight_until := CASE WHEN p_charge.created_at < lost_at OR p_charge.unmarked AND p_charge.created_at < lost_at + c_wait
                             THEN lost_at + c_wait END;
     needs_client := (p_refund.origin = 'client' AND p_refund.created_at < lost_at) IS TRUE;
