@@ -9,8 +9,8 @@ import (
 	"github.com/payonce/payonce/bench/internal/report"
 )
 
-// The goals for ratios. Each ratio is the guard's cost divided by the cost of something else: the floor, a peer
-// library or release 0.5.0.
+// The goals for ratios. Each ratio is the guard's cost divided by the cost of something else: the floor (only one
+// INSERT and one UPDATE), a peer library or release 0.5.0.
 const (
 	goalPerFloor          = 1.4
 	goalPerPeer           = 1
@@ -28,7 +28,7 @@ func (p page) findFramework(experiment string, f framework, route string, at pac
 	return p.Figure(experiment, report.AddedName(f.compare(route).operation, 50), at.Name)
 }
 
-// AddedIn formats the p50 that a route adds in a framework, without its interval.
+// AddedIn formats the p50 that a route adds in a framework, without a confidence interval.
 func (p page) AddedIn(experiment string, f framework, route string, at pace) string {
 	if figure, ok := p.findFramework(experiment, f, route, at); ok {
 		return fmt.Sprintf("%.2f ms", figure.Value)
@@ -77,7 +77,8 @@ func (p page) JudgeTime(f framework, m mode, at pace) goal {
 	return p.judge("", "<", limit, "frameworks", report.AddedName(f.compare(m.Route).operation, 50), at.Name)
 }
 
-// JudgeFloor checks that the guard adds at most goalPerFloor times as much to the p50 as the floor does.
+// JudgeFloor checks that the guard adds at most goalPerFloor times as much to the p50 as the floor does. The floor is
+// the same handler with only one INSERT and one UPDATE in place of the guard.
 func (p page) JudgeFloor(f framework, m mode, at pace) goal {
 	return p.judgeRatio(f, m.Route, m.Route+floorSuffix, "≤", goalPerFloor, at)
 }

@@ -98,7 +98,8 @@ func (w *sale) runTrial(ctx context.Context, s *suite.Suite, rate, seconds float
 		t.last, t.memory = t.takeSnapshot(s.Postgres.Work()), s.Postgres.ServerMemory()
 		return nil
 	})
-	// Buyers keep arriving for a moment after the measurement ends, so that t.last is still taken under load.
+	// Buyers keep arriving for a moment after the measurement ends, so that the final snapshot (t.last) is taken under
+	// load.
 	for number, offset := range load.Arrivals(rate, warmUp+window+warmUp/10, seed) {
 		if buying.Err() != nil {
 			break

@@ -13,11 +13,12 @@ type tripBudget struct {
 	newKey, replay int
 	// transaction is the number of round trips that guarding may add to a handler that has its own transaction.
 	transaction int
-	// transactionParses is the number of Parse messages that guarding may add to such a handler on a direct connection.
+	// transactionParses is the number of Parse messages that the guard may add to a handler that has its own
+	// transaction, if no pooler is in between.
 	transactionParses int
 }
 
-// promisedTrips is the budget on a direct connection.
+// promisedTrips is the limit on round trips for an app that connects to PostgreSQL without a pooler.
 var promisedTrips = &tripBudget{newKey: 2, replay: 1, transaction: 2}
 
 // measure returns the database traffic of a typical request. It sends requests until five in a row cause identical

@@ -207,8 +207,8 @@ func (c *recoverCall) endWindow(cmd *cobra.Command, desk *operator.Desk) error {
 	if proof = describeProof(verdict, false); err != nil || proof == "" || c.force {
 		return err
 	}
-	// The report had no proof of lost commits, but EndRecovery's result has. The proof arrived in between, for example
-	// during the confirmation prompt. The recovery window must not end, so open it again.
+	// Proof of lost commits arrived after the report was read, for example during the confirmation prompt. EndRecovery
+	// has already ended the recovery window, so open it again.
 	return cmp.Or(desk.OpenRecovery(cmd.Context(), report.Window.Since), refuseToEnd(proof))
 }
 

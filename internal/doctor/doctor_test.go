@@ -77,8 +77,8 @@ func codes(t *testing.T, conn *pgx.Conn) []Code {
 	return found
 }
 
-// fires asserts that the proof's finding is absent before arrange runs and
-// present afterwards.
+// fires runs the test case. The doctor must not report p.code before p.arrange breaks the database, and must report it
+// afterwards.
 func (p proof) fires(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
 	require.NotContains(t, codes(t, conn), p.code)

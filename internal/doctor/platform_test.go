@@ -8,7 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// The doctor and the SQL functions must recognize the same platforms.
+// Some hosting platforms, such as Neon and Aurora, manage their own storage and need no fsync. The doctor and the SQL
+// functions must recognize the same platforms.
 func TestFsyncIsNeedlessOnlyWhereTheStorageIsManaged(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

@@ -51,8 +51,8 @@ const operatorForgetSQL = `SELECT forgotten, unfinished
   FROM guard.operator_forget(p_scope => $1::text, p_key => nullif($2::text, ''), p_actor => $3::text, p_reason => $4::text,
        p_whole_scope => $5::boolean)`
 
-// Forget deletes a completed key with its response, and logs that. With wholeScope and no key, it deletes all completed
-// keys of the scope.
+// Forget deletes a completed key with its response, and logs the deletion. If wholeScope is true and o.Key is empty,
+// it deletes all completed keys of the scope.
 func Forget(ctx context.Context, db DB, o Operation, wholeScope bool) (Forgotten, error) {
 	var result Forgotten
 	err := db.QueryRow(ctx, operatorForgetSQL, o.Scope, o.Key, o.Actor, o.Reason, wholeScope).Scan(&result.Forgotten, &result.Unfinished)

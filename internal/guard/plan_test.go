@@ -296,8 +296,8 @@ SELECT payments.list_orders('m');
 SELECT payments.record_delivery(m, e ->> 'order_id', e ->> 'kind', e ->> 'reference', 1, true, 'HTTP 200')
   FROM unnest(payments.list_due_merchants()) AS m, generate_series(20, 23) AS n, jsonb_array_elements(payments.claim_events(m, false, n)) AS e`
 
-// No function that serves a request scans a table, however small the table is,
-// so none can cache a plan with a scan.
+// The functions that serve requests must never scan a table, even a tiny one. PostgreSQL could cache that plan, and
+// keep scanning after the table has grown.
 func TestPaymentsNeverScan(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

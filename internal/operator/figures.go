@@ -29,8 +29,8 @@ func (s *Sum) Add(other Sum) {
 type Summary struct {
 	Sum
 
-	// Day identifies the time span in which they started. It lies between bounds[Day] and bounds[Day+1] of
-	// Desk.Summaries.
+	// Day is the index of the time span in which these charges or refunds started. That span runs from bounds[Day] to
+	// bounds[Day+1], where bounds is the argument of Desk.Summaries.
 	Day      int    `json:"day"`
 	Kind     string `json:"kind"`
 	Provider string `json:"provider"`
@@ -42,7 +42,8 @@ type Summary struct {
 
 // Summaries holds counts and sums of charges and refunds. The servers precompute them in the background.
 type Summaries struct {
-	// AsOf is the time up to which they include all changes. It is zero while they are first being computed.
+	// AsOf is the time up to which Rows includes all changes. It is zero until the summaries have been computed for
+	// the first time.
 	AsOf time.Time `json:"as_of"`
 	Rows []Summary `json:"rows"`
 }
@@ -105,7 +106,7 @@ func (t *Totals) add(row Summary, sum Sum) {
 }
 
 const (
-	// totalPages is how many pages of csvPage rows Totals reads at most.
+	// totalPages limits how many pages of a list Totals reads. Each page has up to csvPage rows.
 	totalPages = 3
 	// maxSummarized is the longest time range that Totals reads from the summaries: a leap year, plus a margin for a
 	// daylight saving change.

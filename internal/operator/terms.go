@@ -15,8 +15,8 @@ const (
 	maxTerms  = 50
 	// maxIDLength is the length of the longest identifier, an idempotency key.
 	maxIDLength = 255
-	// If a pasted text has a term with at least longNumber digits, terms shorter than shortNumber characters are not
-	// searched, because they are probably quantities or prices.
+	// If pasted text contains a long number (longNumber digits or more), the search skips its short terms (under
+	// shortNumber characters). Those are probably quantities or prices.
 	shortNumber, longNumber = 4, 8
 )
 

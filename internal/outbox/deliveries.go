@@ -82,7 +82,8 @@ type resendParams struct {
 
 var resendEvent = postgres.Named[resendParams](`SELECT payments.operator_resend_event(...)`)
 
-// Resend makes an event due again and journals the actor. It needs the role that owns the schemas.
+// Resend queues an event's merchant webhook again, and records in the journal who asked for it. It needs the role that
+// owns the schemas.
 func Resend(ctx context.Context, db guard.DB, f Filter, id, actor string) error {
 	rows, err := listRows(ctx, db, f, MaxListed)
 	if err != nil {

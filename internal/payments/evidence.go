@@ -66,7 +66,7 @@ type text string
 
 func (t text) MarshalText() ([]byte, error) { return []byte(postgres.Text(string(t))), nil }
 
-// texts converts strings to text, and drops the empty ones.
+// texts converts each string to the type text, and drops empty strings.
 func texts(values []string) (converted []text) {
 	for _, value := range values {
 		if value != "" {

@@ -63,8 +63,8 @@ type Format struct {
 	Provider, Name string
 	// ChineseName is what the provider or its Chinese users call the report.
 	ChineseName string
-	// Funds means that the file lists each change of the balance, while another file
-	// lists the payments.
+	// Funds means that the file is a funds report, which lists each change of the account's balance. The provider
+	// lists the payments themselves in a separate report.
 	Funds    bool
 	Coverage Coverage
 	// UniqueIDs means that Entry.ID alone identifies a line, in all of the provider's files.
@@ -84,8 +84,8 @@ type Format struct {
 	Columns  map[Field][]string
 	Required []Field
 	// FreeText names the columns that may contain an unquoted separator, such as a product name with a comma. Times
-	// names the columns that hold dates. To find where a free text ends, the reader checks that the cells after it fit
-	// their date and amount columns.
+	// names the columns that hold dates. To find where such a text ends, the reader looks for a split that leaves
+	// dates in the date columns and amounts in the amount columns.
 	FreeText, Times []string
 	// Positions is used instead of Columns for a file without column names. It gives each field's column, counted
 	// from 1. IsFirstRecord recognizes such a file by its first record.
@@ -110,7 +110,7 @@ func (f *Format) Label() i18n.Text { return i18n.Text{f.Name, cmp.Or(f.ChineseNa
 // IsUsable reports whether the format has no Refusal.
 func (f *Format) IsUsable() bool { return f.Refusal == i18n.Text{} }
 
-// header is the position of a format's columns in one file.
+// header describes the header row of one file: which format it matches, and where each of that format's columns is.
 type header struct {
 	format *Format
 	// at has the column index of each field, or -1 if the file has no such column.

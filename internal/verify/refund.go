@@ -52,7 +52,7 @@ func (r *run) refundOrder(ctx context.Context, orderID string) Step {
 	return passed("%s went back to the buyer", refund.trade().Money)
 }
 
-// refundLeftovers returns the money that interrupted or failed runs have taken.
+// refundLeftovers refunds the test payments that interrupted or failed runs have left unrefunded.
 func (r *run) refundLeftovers(ctx context.Context) Step {
 	ids, err := r.records.listLeftovers(ctx, r.Provider)
 	if err != nil {

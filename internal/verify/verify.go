@@ -33,7 +33,8 @@ const (
 const (
 	// stepTimeout limits each wait that has no timeout flag of its own.
 	stepTimeout = time.Minute
-	// serverInterval and providerInterval are the pauses between two polls.
+	// serverInterval is the pause between two polls of the payonce server. providerInterval is the pause between two
+	// status queries at the provider.
 	serverInterval, providerInterval = 250 * time.Millisecond, 2 * time.Second
 	// maxTimeout is the upper limit of the timeout flags. With a longer wait, a provider's QR code or payment link
 	// could expire first.
@@ -115,7 +116,8 @@ type run struct {
 	charge         movement
 	// payment is the provider's own report of the charge.
 	payment psp.Result
-	// debitListFailure is the result of checkDebitList.
+	// debitListFailure is set if the provider's list of direct debits could not be read, or lacked the test charge
+	// (see checkDebitList).
 	debitListFailure *Step
 }
 

@@ -27,7 +27,7 @@ type Suite struct {
 	// Capacity is the number of orders per second that the peak experiment treats as full load. If it is zero, the
 	// experiment searches for that rate.
 	Capacity float64
-	// Apps limits the frameworks and distant experiments to some apps. Empty means all.
+	// Apps names the apps that the experiments "frameworks" and "distant" measure. Empty means all.
 	Apps []string
 	// DataDir is where the servers' files are.
 	DataDir string
@@ -101,7 +101,7 @@ func (s *Suite) Compare(
 type Point struct {
 	report.Condition
 	Slice time.Duration
-	// Primed has the same meaning as in load.Plan.
+	// Primed is how many clients make unmeasured calls before the measurement starts (see load.Plan).
 	Primed int
 	// WithoutCPU skips measuring CPU time, which is slow when there are many processes.
 	WithoutCPU bool

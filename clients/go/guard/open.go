@@ -118,8 +118,8 @@ func (a *attempt) openInPool(ctx context.Context, query statement, got *outcome)
 }
 
 // openForRole is called if the route's connection was denied permission to call the guard. Some applications get their
-// privileges only when the handler runs SET ROLE. If such a role exists, openForRole claims the key on the guard's own
-// pool. Otherwise it returns denied.
+// privileges only when the handler runs SET ROLE. If the connection could switch to a role with access to the guard,
+// openForRole claims the key on the guard's own pool. Otherwise it returns the original error (denied).
 func (a *attempt) openForRole(ctx context.Context, tx *transaction, query statement, denied error) error {
 	var schema string
 	var hasRole bool

@@ -117,7 +117,8 @@ func Lines(v i18n.Locale, order operator.Order) []Line {
 	return lines
 }
 
-// variantOf returns the event's name with the suffix of the text variant that fits, such as /told or /replaced.
+// variantOf returns the key of the event's text in the map events. That is the event's name, plus a suffix such as
+// /replaced if the text has a variant for this situation.
 func (t describer) variantOf(name string, event operator.Event, i int, asked bool) string {
 	switch {
 	case event.Detail["failure_code"] == casetext.Replaced:

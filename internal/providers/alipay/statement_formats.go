@@ -84,7 +84,8 @@ func totalPattern(label, amount string) *regexp.Regexp {
 }
 
 var (
-	// An account number is the seller ID followed by a currency number.
+	// In a bill's title, the account number is the seller ID followed by a currency number. billAccount captures only
+	// the seller ID.
 	billAccount = regexp.MustCompile(`账号[:：]\[(2088\d{12})`)
 	billPeriod  = regexp.MustCompile(`起始日期[:：]\[(\S+) 00:00:00\].*终止日期[:：]\[(\S+) 00:00:00\]`)
 )

@@ -32,15 +32,17 @@ type RoundTrip struct {
 	WebhookAdvice string
 	// Advice says what to change after a charge or refund was rejected with one of these codes.
 	Advice map[string]string
-	// Each of these is set if a step of the test does not apply, and gives the reason. NoClose is for closing a
-	// charge, NoRefundWebhook for receiving a refund's webhook, and NoStatement for downloading a statement.
+	// NoClose, NoRefundWebhook and NoStatement each say why a step of the test does not apply, and are empty if it
+	// does. NoClose is about closing a charge. NoRefundWebhook is about receiving a refund's webhook. NoStatement is
+	// about downloading a statement.
 	NoClose, NoRefundWebhook, NoStatement string
 	// DoubtfulList is set if this account's event list may fail or miss a payment despite correct settings. It gives
 	// the reason.
 	DoubtfulList string
 	// StatementAge is how many days old the newest available statement is: 0 for today's, 1 for yesterday's.
 	StatementAge int
-	// MarkIsOptional means that a status query may omit the passback metadata.
+	// MarkIsOptional means that the response to a status query may lack the mark: the charge ID that payonce sent with
+	// the charge.
 	MarkIsOptional bool
 	Assumptions    []Assumption
 }
@@ -58,7 +60,7 @@ type PaymentCodeTest struct {
 type RefundedPayment struct {
 	// Refund is the refund request, without the provider's ID of the refund.
 	Refund RefundRequest
-	// Payment is the status query from before the refund. The buyer paid between From and Until.
+	// Payment is the result of a status query that was made before the refund. The buyer paid between From and Until.
 	Payment     Result
 	From, Until time.Time
 }
@@ -104,7 +106,8 @@ var (
 			return seen, seen.Verdict == Succeeded
 		},
 	}
-	// AssumeRefundedIsPaid matters because a refunded payment must not be taken for one that was never made.
+	// AssumeRefundedIsPaid checks that a status query still reports a fully refunded payment as paid. Otherwise
+	// payonce would conclude that the buyer never paid.
 	AssumeRefundedIsPaid = Assumption{
 		Name: "refunded payment", Claim: "a fully refunded payment is reported as paid and refunded",
 		Test: func(ctx context.Context, provider Provider, p RefundedPayment) (Result, bool) {

@@ -59,7 +59,7 @@ func TestWrongSecretKey(t *testing.T) {
 	require.Empty(t, simulator.Ledger())
 }
 
-// The requests go to the base URL and nowhere else, with the path that it has.
+// Requests go only to the base URL. If that URL has a path, it is put in front of the API's paths.
 func TestBaseURL(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, map[string][]told{"POST /behind/proxy/v1/payment_intents": {intent("succeeded")}})

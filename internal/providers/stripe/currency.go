@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// maxUnits is the largest amount that Stripe accepts for any card: twelve digits. Some cards have a lower limit, and
-// each account has a minimum. payonce checks neither, because Stripe rejects such a charge without moving money
+// maxUnits is Stripe's upper limit on an amount: twelve digits. Some cards have a lower limit, and each account has a
+// minimum. payonce checks neither, because Stripe rejects such a charge without moving money
 // (docs.stripe.com/currencies#minimum-and-maximum-charge-amounts).
 const maxUnits = 999_999_999_999
 
@@ -39,8 +39,8 @@ func stripeDecimals(currency string) int {
 	}
 }
 
-// ratio returns the multiplier and divisor that convert our minor units to Stripe's. It fails if Stripe would
-// misread the amount.
+// ratio returns the multiplier and divisor that convert our minor units to Stripe's. It fails if payonce and Stripe
+// give the currency different numbers of decimals, unless the currency is in nonISODecimals.
 func ratio(currency string) (times, by int64, err error) {
 	ours, err := money.Exponent(currency)
 	if err != nil {

@@ -139,9 +139,9 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 	// A bank debit succeeds days after the buyer submitted it. Only Stripe's charge object has the submission time, so
 	// that object is fetched. If the fetch fails, the payment is normally reported without a time.
 	//
-	// If the payment saved its payment method, the charge object is essential. Only it shows whether the method is a
-	// card, and the merchant webhook order_confirmation names a saved method only if it is. So a temporary failure of
-	// the fetch is then returned as an error, and Stripe redelivers the webhook.
+	// If the payment saved its payment method, the charge object is essential. The merchant webhook order_confirmation
+	// names a saved method only if it is a card, and only the charge object shows that. So a temporary failure of the
+	// fetch is then returned as an error, and Stripe redelivers the webhook.
 	if !allowsOnlyCards(&intent) {
 		n.PaidAt = time.Time{}
 		if !psp.IsRecorded(ctx, number) {
@@ -165,10 +165,10 @@ func eventTime(event sdk.Event) time.Time {
 	return time.Unix(event.Created, 0)
 }
 
-// parseUnpaidIntent handles an event about an intent that has not been paid. A cancelled intent closes its charge. Any
-// other status may be out of date, so at most it makes payonce query the charge.
+// parseUnpaidIntent handles an event about an intent that has not been paid. The event may be out of date, so in
+// general it at most makes payonce query the charge.
 //
-// A cancelled intent leads to a query, and does not close its charge, in two cases:
+// Only the status "canceled" is final. It closes the charge without a query, except in two cases:
 //   - The charge is from schema version 3, and so may have continued with another intent.
 //   - An off-session payment was declined. The event lacks the decline's code and advice.
 func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
@@ -195,8 +195,8 @@ func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notifica
 // refund failure from charge.refund.updated.
 const eachRefundSince = "2024-10-28"
 
-// ownerOf finds a payment's charge by reading its intent. An intent without our metadata belongs to another
-// system.
+// ownerOf fetches a PaymentIntent, and copies into reported the fields that identify our charge. If the intent lacks
+// our metadata, it belongs to another system, and ours is false.
 func (p *Provider) ownerOf(ctx context.Context, of *sdk.PaymentIntent, reported *psp.Notification) (ours bool, err error) {
 	if of == nil {
 		return false, nil

@@ -56,7 +56,8 @@ func (p *Provider) Statement(ctx context.Context, _ string, day time.Time, into 
 	return nil
 }
 
-// transactions writes the balance transactions after last, and returns the last one written.
+// transactions writes the day's balance transactions to file, starting after the one whose ID is last. It returns the
+// ID of the last transaction written.
 func (p *Provider) transactions(
 	ctx context.Context, begins time.Time, last string, limit int64, file *csv.Writer,
 ) (string, error) {

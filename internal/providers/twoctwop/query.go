@@ -103,9 +103,9 @@ func (p *Provider) paymentTime(payment message) time.Time {
 	return at.UTC()
 }
 
-// reportMismatch builds the result for a payment that a person must review. The caller opens a case if the paid amount
-// differs from the order's. So if 2C2P gives the order's own amount, or no readable amount, reportMismatch reports
-// zero.
+// reportMismatch builds the result for a payment that a person must review. The caller opens a case only if the paid
+// amount differs from the order's. To force that case, reportMismatch reports an amount of zero if 2C2P's amount is
+// unreadable or equals the order's.
 func reportMismatch(result psp.Result, payment message, trade psp.Trade) psp.Result {
 	result.Verdict, result.Paid = psp.Succeeded, money.Money{Currency: trade.Money.Currency}
 	if amount, err := payment.money(); err == nil && amount != trade.Money {

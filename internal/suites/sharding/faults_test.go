@@ -117,7 +117,8 @@ func TestCrashesAndMovesUnderTraffic(t *testing.T) {
 	require.Zero(t, healthy.countWebhooks("recovery_started"))
 }
 
-// requireBackgroundWork gives one job each to order expiry, the reconciler and the purge, and checks that they do it.
+// requireBackgroundWork checks that three background tasks still run: order expiry, the reconciler and the purge. It
+// makes one row due for each task, and checks that the row gets processed.
 func (s *shop) requireBackgroundWork(to *testenv.Server) {
 	s.t.Helper()
 	s.insist(to, request{"/v1/orders", "expiring", `{"order_id":"expiring","amount":1000,"currency":"USD"}`})

@@ -121,10 +121,10 @@ type intent struct {
 	// moved counts how often the provider has applied this charge or refund, minus reversals. overdue counts how often
 	// the provider applied it after the in-flight window had ended.
 	moved, overdue int
-	// movedOn lists the payments on which the intent's money has moved.
+	// movedOn lists each payment that this charge has made, or that this refund was paid from.
 	movedOn []*trade
-	// bounced means that this refund may have failed at the provider. It is set when any refund of the same order
-	// fails at a time when this refund is not paid out.
+	// bounced means that this refund may have failed at the provider. It is set if any refund of the same order fails
+	// while the provider has not paid this refund out.
 	bounced bool
 	// handedOver means that staff have taken over this refund, for example in the provider's dashboard, so the shop no
 	// longer retries it. transferred means that the operator has repaid the buyer by bank transfer.

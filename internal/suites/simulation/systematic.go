@@ -15,7 +15,7 @@ import (
 // call is a provider call or database call into which the systematic search can inject a fault. Only the calls in the
 // last step of a path are used.
 type call struct {
-	// provider is empty for the database. name is the provider's operation, or the SQL function.
+	// provider is empty for a database call. name is the provider's operation, or the SQL function.
 	provider, name string
 	isAboutOrder   bool
 }
@@ -172,8 +172,8 @@ func countCalls(calls []call, matches func(call) bool) (n int) {
 	return n
 }
 
-// fact describes the state of one order, movement or trade. describeSituation uses the detail field only when it
-// describes a call to the same provider.
+// fact describes the state of one order, movement or trade. describeSituation includes detail only for a call to this
+// fact's provider.
 type fact struct{ provider, text, detail string }
 
 const factsSQL = `

@@ -32,8 +32,8 @@ BEGIN
         RETURN;
     END IF;
     IF v_moved THEN
-        -- If the provider gives no payment time for a direct debit that was unresolved, use the time at which the
-        -- charge was created.
+        -- The provider may give no payment time. If the charge is a direct debit that had no result until this report,
+        -- use the time at which the charge was created.
         v_evidence.paid_at := coalesce(
             p_evidence.paid_at, CASE WHEN p_before.direct AND payments.blocks_order(p_charge => p_before) THEN p_before.created_at END);
         PERFORM payments.credit_payment(p_charge => p_after, p_evidence => v_evidence, p_auto_refund => p_auto_refund);

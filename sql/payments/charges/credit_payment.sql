@@ -41,8 +41,9 @@ BEGIN
     v_paid_at := nullif(v_paid_at, date_trunc('second', v_order.cancelled_at));
     IF v_order.paid_charge_id IS NOT NULL THEN
         SELECT * INTO STRICT v_paid FROM payments.movements AS m WHERE m.merchant = p_charge.merchant AND m.movement_id = v_order.paid_charge_id;
-        -- In schema version 3, two charge rows could describe the same payment at the provider. The second row is then
-        -- no excess payment, and must not be refunded.
+        -- The order is already paid, so this payment is normally an excess. But in schema version 3, two charge rows
+        -- could describe the same payment at the provider. The condition below excludes such a second row, which must
+        -- not be refunded.
         IF v_paid.provider <> p_charge.provider OR v_paid.number IS NOT NULL OR p_charge.number IS NOT NULL
             OR NOT coalesce(nullif(p_charge.trade_no, '') = nullif(v_paid.trade_no, ''), p_charge.attempt = v_paid.attempt)
         THEN
@@ -61,7 +62,7 @@ BEGIN
     UPDATE payments.orders AS o
        SET status = 'paid', paid_charge_id = p_charge.movement_id, open_charge_id = NULL, fast_path = false, due_at = NULL, updated_at = v_now
      WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
-    -- Tell the shop to deliver, unless the provider reports that the payment was refunded in full or by an unknown
+    -- Tell the shop to deliver, unless the provider reports a full refund of the payment, or a refund without its
     -- amount.
     IF p_evidence.refunded IS NOT TRUE OR p_evidence.refunded_total < p_charge.amount THEN
         PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'order_confirmation');

@@ -73,7 +73,7 @@ BEGIN
         v_fence := v_claim.fence;
     END IF;
 
-    -- This query normally finds a row. If it finds none, commits may have been lost.
+    -- Check that no commits have been lost. This query normally finds a row, and finds none if a loss is possible.
     PERFORM 1 FROM guard.continuity AS c WHERE c.only_row AND c.xmin = c.stamp AND c.loss_detected_at IS NULL
                                            AND c.started_at = pg_postmaster_start_time();
     -- The key was just written, so this transaction should have an ID. If it has none, Citus wrote the key on another
@@ -92,7 +92,8 @@ BEGIN
         p_order_id, p_merchant, p_account <> '', p_amount, p_currency, 'processing', p_charge_id, true, p_metadata, v_now + p_checkout, v_now, v_now)
     ON CONFLICT DO NOTHING;
     IF FOUND AND p_number IS NOT NULL THEN
-        -- The five seconds in due_at repeat the first wait of schedule_query, to save calling that function.
+        -- due_at is five seconds from now, which is the first wait that schedule_query would return. The value is
+        -- copied here to save that call.
         INSERT INTO payments.movements (
             movement_id, order_id, merchant, idempotency_key, fence, provider, account, method, parameter_hash, number, direct, amount, currency,
             metadata, subject, status, payable_until, due_at, request_state, sent_at, created_at, updated_at)

@@ -44,8 +44,8 @@ BEGIN
     SELECT w.lost_at INTO v_lost_at FROM payments.weigh_loss(p_charge => v_row, p_refund => NULL) AS w WHERE w.lost_at >= v_row.created_at;
     v_now := clock_timestamp();
 
-    -- Set earlier_sent_at if an earlier reversal can still reach the provider. It cannot if its in-flight window ended
-    -- before the status query, because the query would then have shown any effect that it had.
+    -- Set earlier_sent_at if an earlier reversal can still reach the provider. A reversal whose in-flight window ended
+    -- before the status query does not count, because the query would have shown its effect.
     -- Lost commits may hide a resend of that reversal. After a loss, its in-flight window therefore counts from
     -- the time at which the loss was detected.
     IF v_row.reversal_sent_at IS NOT NULL AND greatest(v_row.reversal_sent_at, v_lost_at) + p_in_flight_window >= v_now - p_query_age THEN

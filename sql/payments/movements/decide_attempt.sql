@@ -30,8 +30,8 @@ DECLARE
 BEGIN
     attempt := p_attempt;
     IF v_is_holder AND p_evidence.in_flight IS NOT TRUE THEN
-        -- The caller holds the attempt's lease, and has no provider request in flight. A previous lease holder's
-        -- request may still reach the provider (earlier_sent_at). Only then does the attempt stay in flight.
+        -- The caller holds the attempt's lease, and has no provider request in flight. So the attempt stays in flight
+        -- only if a previous lease holder's request may still reach the provider (earlier_sent_at).
         attempt.sent_at := p_attempt.earlier_sent_at;
         attempt.request_state := CASE WHEN attempt.sent_at IS NULL THEN 'settled'::payments.request_state ELSE 'in_flight' END;
     END IF;
@@ -43,9 +43,9 @@ BEGIN
         -- Ignore a "not found" or an unknown result unless the caller holds the attempt's lease. It proves nothing,
         -- because the lease holder may be just about to send the request.
         WHEN v_unresolved AND NOT v_is_holder AND evidence.result IN ('unknown', 'not_applied') THEN true
-        -- Ignore a "closed" webhook for a direct debit that has been taken over. The holder may have cancelled the
-        -- debit itself because the result was unknown, and that must not count as a decline. The holder's own report,
-        -- or a later status query, decides the result.
+        -- Ignore a "closed" webhook for a direct debit that has been taken over. The new lease holder may have
+        -- cancelled the debit because its result was unknown, and that must not count as a decline. The lease holder's
+        -- own report, or a later status query, decides the result.
         WHEN evidence.source = 'webhook' AND evidence.result = 'closed' AND p_attempt.status = 'processing' AND p_attempt.direct
             AND p_attempt.earlier_sent_at IS NOT NULL THEN true
         ELSE false END;

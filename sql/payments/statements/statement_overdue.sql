@@ -9,7 +9,8 @@ SET enable_seqscan = off
 SET jit = off
 AS $function$
 DECLARE
-    -- This day ended at least a day ago in every provider's time zone.
+    -- v_last is the latest day whose statement can be overdue. It ended at least a day ago in every provider's time
+    -- zone.
     v_last date := (clock_timestamp() AT TIME ZONE 'UTC')::date - 2;
 BEGIN
     IF payments.get_node_role() = 'worker' THEN -- statements are on the coordinator

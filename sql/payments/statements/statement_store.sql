@@ -68,8 +68,8 @@ BEGIN
         day, line_id, line_key, kind, at, number, trade_no, refund_no, refund_trade_no, order_id, mark, ours, detail, mirrored,
         repeated, overcharged, currency, amount, coupon, fee_in, settled, fee, tax, withheld, balance, agreed_fee)
     SELECT p_import_id, p_provider, p_account,
-           -- If no other import has this line, it counts (in_force) immediately. Otherwise statement_elect later
-           -- chooses the version that counts.
+           -- Several imports may list the same line, but only one copy is used (in_force). If no other copy exists,
+           -- use this one immediately. Otherwise statement_elect chooses among the copies later.
            (SELECT true FROM payments.statement_lines AS v WHERE v.line_key = l.line_key LIMIT 1) IS NULL,
            CASE WHEN x.equal THEN c.merchant END, CASE WHEN x.equal THEN c.movement_id END, CASE WHEN x.equal THEN l.amount END,
            CASE WHEN x.equal OR l.mirrored OR l.kind IN ('fee', 'payout', 'other') THEN NULL

@@ -46,7 +46,7 @@ BEGIN
     THEN
         -- This provider reports a cancelled payment as a full refund. The charge is still being rechecked (see
         -- needs_rechecks), so a late cancel request may have reversed it. If the charge has no known refund that
-        -- explains the event, assume that this has happened.
+        -- explains the event, assume that a cancel has returned the payment.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
             AND m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual';
@@ -80,8 +80,9 @@ BEGIN
                       AND r.kind = 'refund' AND r.status = 'succeeded' AND r.amount = p_evidence.refund_amount
                       AND (r.origin = 'external' AND r.trade_no IS NULL
                            OR r.origin = 'legacy' AND starts_with(coalesce(r.trade_no, r.number), 'webhook:')
-                           -- A client's retry may have taken over a full refund that was recorded from the refunded
-                           -- total (adopt_refund). Its origin is then no longer external.
+                           -- Also match a full refund that was first recorded from the provider's refunded total. A
+                           -- client's retry may since have claimed that row as its own (adopt_refund), so that its
+                           -- origin is no longer external.
                            OR r.trade_no IS NULL AND r.amount = p_charge.amount AND v_evidence.result = 'succeeded'))
         RETURNING m.* INTO v_refund;
         IF NOT FOUND AND v_evidence.result IN ('pending', 'succeeded') THEN

@@ -74,7 +74,7 @@ class CommitWatch:
         self._link, self._counter = link, _count_calls(pooled, link.commits if link else [0])
         self._before = self._counter[0]
         self.has_statement = False
-        """True after a statement has succeeded. If the driver is outside a transaction after that, the handler has ended it."""
+        """True after a statement has succeeded. From then on, an idle connection means that the handler has ended the transaction."""
 
     def was_bypassed(self) -> bool:
         """Reports whether the transaction was committed or rolled back directly on the driver."""

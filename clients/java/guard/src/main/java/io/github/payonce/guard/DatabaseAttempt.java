@@ -34,7 +34,7 @@ final class DatabaseAttempt extends Attempt {
         + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
         + Contract.OPEN_HERE.substring("SELECT".length()) + "; COMMIT";
     private static final String CLAIM_AND_SEAL = CLAIM_HERE + "; BEGIN; " + Contract.SEAL;
-    /** Cancels the first backend's statement if it waits for a lock of the second backend, directly or through other backends. */
+    /** Takes two backend PIDs, A and B. Cancels A's statement if it waits for a lock that B holds, directly or through other backends. */
     private static final String END_SELF_WAIT = "WITH RECURSIVE waits (waiter, pid) AS (SELECT p, p FROM (SELECT ?::int) AS first (p)"
         + " UNION SELECT waiter, pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) FROM waits)"
         + " SELECT pg_catalog.pg_cancel_backend(waiter) AS ok FROM waits WHERE pid = ? AND pid <> waiter";
