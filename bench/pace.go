@@ -48,8 +48,8 @@ func (p pace) recordAdded(s *suite.Suite, experiment string, c comparison) {
 	}
 }
 
-// recordRatio records the added p50 of the first comparison, divided by that of the second. It does nothing if the
-// second was not measured.
+// recordRatio compares how much two operations add to the median latency of their baselines. It records the increase
+// for "of" divided by the increase for "to". It does nothing if "to" was not measured.
 func (p pace) recordRatio(s *suite.Suite, experiment, name string, of, to comparison) {
 	find := func(operation string) *report.Series { return s.Result.Lookup(p.condition(experiment), operation) }
 	if find(to.operation) == nil {

@@ -461,8 +461,8 @@ func refusedAtOnce(t *testing.T, p program) {
 	}
 }
 
-// refusedAfterUnknown lets the first try pay but lose its response, and then refuses the retries with 401. A 401 says
-// nothing about the first try, so the program must report an unknown result, not a refusal.
+// refusedAfterUnknown lets the first request pay, drops its response, and then refuses the retries with 401. A 401
+// says nothing about the first request, so the program must report an unknown result, not a refusal.
 func refusedAfterUnknown(t *testing.T, p program) {
 	s := serve(t, pspsim.Options{}, cut, answer(401), answer(401))
 	p.ends(unknown, s.url, "order-1")

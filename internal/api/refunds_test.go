@@ -409,9 +409,8 @@ func TestRefundAtAProviderThatWasRemoved(t *testing.T) {
 	require.Contains(t, log.String(), `their provider is not configured","provider":"alipay","number":1}`)
 }
 
-// A refund made in Stripe's dashboard is reported under Stripe's ID, and so is its
-// failure, possibly twice and in any order. A refund that failed does not count as
-// refunded.
+// Stripe reports a refund made in its dashboard, and that refund's failure, under its own ID. The two webhooks may
+// arrive in either order, and may be repeated. A refund that failed does not count as refunded.
 func TestRefundPastUsThatFails(t *testing.T) {
 	t.Parallel()
 	event := func(kind psp.Event, key, number string) psp.Notification {
@@ -571,8 +570,8 @@ func TestRefundsInParallelNeverExceedTheCapture(t *testing.T) {
 }
 
 // Our refund gets no response and was never applied. Meanwhile, somebody refunds the payment in Alipay's merchant
-// portal. Alipay's webhook reports only the refunded total, which could be our refund, so the webhook can be applied
-// only once our refund has a result.
+// portal. Alipay's webhook reports only the refunded total, which could come from our refund. So payonce cannot apply
+// the webhook until our refund has a result.
 func TestRefundPastUsWhileOursIsOpen(t *testing.T) {
 	t.Parallel()
 	made := psp.Notification{

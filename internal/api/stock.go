@@ -124,8 +124,8 @@ func (api *API) changeStock(w http.ResponseWriter, r *http.Request, change payme
 	}
 }
 
-// writeStockOutOfRange writes the problem for a refused stock change. It includes the number of reserved
-// units, which is the lowest quantity that is accepted.
+// writeStockOutOfRange writes the problem for a refused stock change. The response includes the number of reserved
+// units, because on_hand cannot be set below that number.
 func (api *API) writeStockOutOfRange(w http.ResponseWriter, r *http.Request, change payments.StockChange, result payments.Result) {
 	stock, err := api.payments.GetStock(r.Context(), change.Owner, change.SKU)
 	if err != nil { // send the refusal without the detail

@@ -98,8 +98,8 @@ func attribute(span tracetest.SpanStub, name string) string {
 	return ""
 }
 
-// One trace runs from the client's span through the request, its SQL calls and
-// its provider call to the provider. The log has the trace's ID.
+// One trace includes the client's span, the request, its SQL calls and its provider call. The provider receives the
+// trace's context. The log has the trace's ID.
 func TestOneTraceAcrossHTTPSQLAndProvider(t *testing.T) {
 	t.Parallel()
 	for name, c := range providerCases {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Finance looks through the payments of a day, page by page.
+// An accountant looks through one day's payments, page by page.
 func TestLists(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

@@ -135,7 +135,7 @@ func unbalanced(all []Statement, customers int) []string {
 	return broken
 }
 
-// Balance prints the statements of the guarded side.
+// Balance prints the total of each provider's statements, and how much it differs from payonce's records.
 func (r Result) Balance(out io.Writer) error {
 	_, err := fmt.Fprintf(out, "\nthe providers' statements of the day, compared with payonce\n")
 	for _, s := range r.Statements {

@@ -8,8 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// start_charge and finish_attempt write the key's row themselves, because calling the
-// guard would cost more than the write. They must write the same row as the guard does.
+// start_charge and finish_attempt write the key's row themselves, because the call to a guard function would cost more
+// than the write itself. They must write the same row as the guard does.
 func TestAChargeWritesItsKeyAsTheGuardDoes(t *testing.T) {
 	t.Parallel()
 	owner := pgtest.New(t).Conn(t)

@@ -8,8 +8,8 @@ type answer struct {
 	header http.Header
 	body   []byte
 	// isList is true for a page of a list. Normally a buyer can pay once the payment's QR code or link has reached the
-	// shop in a response. A list can contain codes that the shop never shows to a buyer, so writeResponse makes an
-	// exception for it.
+	// shop in a response. A code in a list does not count if its order already has another delivered code, because the
+	// shop would not show it to the buyer.
 	isList bool
 }
 

@@ -30,8 +30,8 @@ const (
 	BuyerTwice Buyer = "twice"
 	// BuyerLate pays just as the shop's request to close the trade arrives.
 	BuyerLate Buyer = "late"
-	// BuyerDriven acts only through Simulator.Act. A Stripe card is debited immediately, whereas with BuyerWaits
-	// the payment first waits for authentication.
+	// BuyerDriven does nothing until a test calls Simulator.Act. Unlike with BuyerWaits, a Stripe card is debited
+	// immediately, without waiting for authentication.
 	BuyerDriven Buyer = "driven"
 	// BuyerEager pays a QR code or link even if the response that contains it is lost, which no person could do. It
 	// lets a test treat every method as a direct debit: the money has moved, and the shop does not know.
@@ -140,9 +140,9 @@ func (s *Simulator) after(d time.Duration, do func()) {
 	})
 }
 
-// givenUp lets a BuyerLate pay when the shop tries to close the trade. It is called just before the close is
-// applied. It is also called when Alipay rejects the close because the QR code has not been scanned. The caller
-// holds mu.
+// givenUp handles the shop's request to close a trade: a buyer with the behavior BuyerLate pays at that moment. It is
+// called just before the close is applied. It is also called when Alipay rejects the close because the QR code has not
+// been scanned. The caller holds mu.
 func (s *Simulator) givenUp(t *trade) {
 	if s.buyerOf(t) == BuyerLate && t.payable() && !s.isUnseen(t) {
 		_ = s.buyerPays(t)

@@ -112,9 +112,9 @@ type stripeEndpoint struct {
 
 func stripeOp(op string) func(stripeParams) string { return func(stripeParams) string { return op } }
 
-// stripeCreateOp returns the operation under which the creation of an intent is counted and gets its faults. It is
-// "charge" if the request also confirms the intent, or if the buyer will pay it with its client_secret. It is
-// "create" if the merchant's server still has to confirm the intent.
+// stripeCreateOp returns the operation name of a request that creates an intent. The simulator counts requests and
+// injects faults by that name. It is "charge" if the request also confirms the intent, or if the buyer will pay it
+// with its client_secret. It is "create" if the merchant's server still has to confirm the intent.
 func stripeCreateOp(p stripeParams) string {
 	if p.confirms() || p.forBuyer() {
 		return opCharge

@@ -226,7 +226,7 @@ func (a *twoctwopAPI) endNewestRefund(t *trade, status string) bool {
 	return false
 }
 
-// endRefund ends a pending refund. The amount of a failed one can be refunded again.
+// endRefund ends a pending refund. If the refund fails, its amount becomes refundable again.
 func (a *twoctwopAPI) endRefund(t *trade, made *twoctwopRefund, status string) bool {
 	if made.status != twoctwopRefundPending {
 		return false

@@ -34,7 +34,7 @@ type ImportInfo struct {
 	UndoneAt   *time.Time `json:"undone_at,omitempty"`
 }
 
-// Days writes the day or the range of days of the import.
+// Days returns the day that the import covers, or its range of days as "first..last".
 func (i ImportInfo) Days() string {
 	return strings.Join(slices.Compact([]string{i.FirstDay, i.LastDay}), "..")
 }
@@ -66,8 +66,8 @@ func (b *Books) Undo(ctx context.Context, importID int64, actor string) error {
 	})
 }
 
-// Review matches the recent discrepancies of all accounts again, because payonce may have learned of their
-// transactions since the import.
+// Review compares every account's recent discrepancies with payonce's records again. payonce may have recorded a
+// missing transaction since the statement was imported.
 func (b *Books) Review(ctx context.Context) error {
 	return b.write(ctx, func(ctx context.Context, tx pgx.Tx) error { return review(ctx, tx, nil) })
 }

@@ -26,7 +26,7 @@ const (
 	// batchText bytes.
 	batchLines = 5000
 	batchText  = 1 << 20
-	// maxDays limits the days with lines in one file.
+	// maxDays limits how many different days the lines of one file may cover.
 	maxDays = 4000
 )
 
@@ -75,8 +75,7 @@ type lineWriter struct {
 	batch    lineBatch
 	// text counts the bytes of the IDs in batch.
 	text int
-	// ownAccount, if set, is our merchant account in a file that also has the lines of other
-	// accounts.
+	// ownAccount is our merchant account. It is set only if the file may also have lines of other accounts.
 	ownAccount string
 	// storing receives the result of the batch that is being stored, if there is one.
 	storing chan error
@@ -101,8 +100,8 @@ func (w *lineWriter) add(ctx context.Context, e statements.Entry) error {
 	}
 	key, repeated := w.identify(e)
 	if w.ownAccount != "" && e.Account != "" && e.Account != w.ownAccount {
-		// This line belongs to another merchant account. Clearing its IDs makes it count as
-		// another program's, even if it has one of our references.
+		// This line belongs to another merchant account. Clear its IDs, so that it cannot match one of our payments,
+		// even if it has one of our references.
 		e.Number, e.TradeNo, e.RefundNo, e.Mark, e.HasMark, repeated = "", "", "", "", true, false
 	}
 	// Copy the strings, because each one is a substring that would keep its whole line in
@@ -164,8 +163,8 @@ func (w *lineWriter) add(ctx context.Context, e statements.Entry) error {
 	return w.flush(ctx)
 }
 
-// isMirrored reports whether an entry of a funds report duplicates a line of the payments
-// report.
+// isMirrored reports whether an entry of a funds report, which lists the changes of the account's balance, repeats a
+// line of the payments report.
 func isMirrored(e statements.Entry) bool {
 	return e.Format.Funds && (e.Kind == statements.Payment || e.Kind == statements.Refund || e.Kind == statements.Fee && e.Number != "")
 }

@@ -85,8 +85,8 @@ var (
 // marksSeen collects evidence about the separators that a file uses.
 type marksSeen struct {
 	point, comma string
-	// likelyComma means that an ambiguous amount suggests a decimal comma: in 1.234 EUR, the point probably
-	// separates thousands. It counts only if no other amount is conclusive.
+	// likelyComma means that an ambiguous amount suggests that the decimal separator is a comma. In 1.234 EUR, for
+	// example, the point probably separates thousands. This guess is used only if no amount is unambiguous.
 	likelyComma bool
 }
 

@@ -100,8 +100,8 @@ func (l *layout) learnNotation() error {
 
 const progressLines = 10_000
 
-// forEachRow calls the given function for every non-empty record. A file is read twice, and the pass argument says
-// which reading this is, 0 or 1. It is used only to report progress.
+// forEachRow calls the given function for every non-empty record. A file is read twice. The argument "pass" is 0 the
+// first time and 1 the second, and is used only to report progress.
 func (l *layout) forEachRow(pass int, each func(Row) error) error {
 	text, err := l.part.open()
 	if err != nil {

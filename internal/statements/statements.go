@@ -24,9 +24,9 @@ type Statement struct {
 	// Period is the range of days that the file states, if any.
 	Period  Period
 	Entries int
-	// Checked is how many of the totals that the file states were compared with its lines. All of them matched.
+	// Checked counts the file's stated totals that were compared with the sums of its lines. All of them matched.
 	Checked int
-	// Verified means that those totals cover every entry.
+	// Verified means that every entry is included in a total that the file states and that was checked.
 	Verified bool
 }
 
@@ -174,7 +174,7 @@ func (s *Statement) readTitle(row Row) error {
 	return s.setAccount(account)
 }
 
-// maxAccounts limits the merchant accounts of a shared file.
+// maxAccounts limits how many merchant accounts may have lines in one file.
 const maxAccounts = 100
 
 func (s *Statement) setAccount(account string) error {

@@ -18,8 +18,8 @@ type Status string
 const (
 	Passed Status = "passed"
 	Failed Status = "failed"
-	// NotChecked means that payonce needs what the step tests, but the test was not possible in this run or with this
-	// account.
+	// NotChecked means that the step could not be performed in this run or with this account, although payonce relies
+	// on the behavior that it tests.
 	NotChecked Status = "not checked"
 	// NotApplicable means that there is nothing to check, such as a call that the provider does not have.
 	NotApplicable Status = "not applicable"
@@ -124,7 +124,7 @@ func describeResult(result psp.Result, do string) Problem {
 	return Problem{Code: result.Code, RequestID: result.RequestID, Detail: strings.TrimSpace(detail), Do: do}
 }
 
-// dependsOnEarlier is the result of a step that cannot run.
+// dependsOnEarlier is the result of a step that cannot run, because an earlier step did not succeed.
 var dependsOnEarlier = notChecked("it depends on an earlier step")
 
 const reportIt = "run the command with --report, and attach the file to a bug report"

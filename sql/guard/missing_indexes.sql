@@ -2,7 +2,7 @@
 -- keep purge, stats and operator_list fast in a large table.
 --
 -- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
--- builds them only if the table is small. Otherwise `payonce migrate` or an operator builds them.
+-- builds these indexes only if the table is small. Otherwise `payonce migrate` or an operator builds them.
 --
 -- A lookup of one key must use the primary key, so these indexes are deliberately unusable for it. The two partial
 -- indexes have a condition on response_status, whereas key lookups test completed_at. The other index has the scope in

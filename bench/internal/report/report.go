@@ -119,7 +119,7 @@ type Condition struct {
 	Offered    float64
 }
 
-// NewSeries summarizes the slices of one operation.
+// NewSeries summarizes the samples that were measured for one operation.
 func NewSeries(condition Condition, operation string, samples []load.Sample) (Series, error) {
 	s := Series{
 		Experiment: condition.Experiment, Operation: operation, Clients: condition.Clients, RTT: condition.RTT,

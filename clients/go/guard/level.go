@@ -207,8 +207,8 @@ func (l *level) undoWrites(ctx context.Context) error {
 }
 
 // reportLateCommit logs a warning if a nested transaction commits after its context was cancelled or timed out.
-// Without the guard, the driver would roll that transaction back. The guard keeps the writes instead, because a failed
-// request would be retried, and the retry could call a provider again.
+// Without the guard, the driver would roll that transaction back. The guard keeps the writes, because a rollback would
+// fail the request, and the client's retry could call a provider again.
 func reportLateCommit(ctx context.Context, ended error) {
 	if ended != nil {
 		slog.WarnContext(ctx, "payonce: a nested transaction keeps its writes although its context has ended", "error", ended)

@@ -45,8 +45,8 @@ func TestSlowNewConnectionRefusesACallOnlyIfNoneIsIdle(t *testing.T) {
 		}
 
 		// The call must take a connection as soon as one becomes idle, before another call can take it. To prove that,
-		// the call may wait an hour, but its context ends after 30 seconds. A call that looked for an idle connection
-		// only at the end of its wait would fail.
+		// the test allows a wait of an hour, but ends the context after 30 seconds. A call that looked for an idle
+		// connection only at the end of its wait would fail.
 		wait := time.Hour
 		if released == 0 {
 			wait = 2 * time.Second

@@ -24,8 +24,8 @@ func postWithKey(ctx context.Context, handler http.Handler, key, body string) *h
 	return answer
 }
 
-// With the guard added to its two statements, the handler gives retries a byte-identical
-// response, and the money moves once.
+// The retrofitted handler calls the guard in its two SQL statements. It gives retries a byte-identical response, and
+// the money moves once.
 func TestARetrofittedHandlerChargesOnce(t *testing.T) {
 	t.Parallel()
 	p, pool := open(t)

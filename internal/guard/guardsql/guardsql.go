@@ -119,8 +119,8 @@ var (
 	possibleRole = regexp.MustCompile(`^[^'"\\%$\x00-\x1f]{1,63}$`)
 )
 
-// findRole raises an error if the requested role does not exist. Otherwise the install would create the role, and a
-// mistyped name would go unnoticed.
+// findRole raises an error if Options.Role, which replaces payonce_app in this SQL, does not exist. Without this
+// check, the install would create the role, and a mistyped name would go unnoticed.
 const findRole = `DO $do$
 BEGIN
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = 'payonce_app') THEN

@@ -13,8 +13,8 @@ const spreadsheetDigits = 15
 var scientific = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
 
 // checkRounding returns an error if a spreadsheet has rounded the IDs. One sign is an ID such as 2.02612E+15. The
-// other is that every long numeric ID has only zeros after its 15th digit. A few such zeros can be chance, so if the
-// whole file has fewer than six of them, the result is only a warning.
+// other is that every long numeric ID has only zeros after its 15th digit. A few trailing zeros can occur by chance.
+// So if all IDs together have fewer than six such zeros, checkRounding returns only a warning.
 func checkRounding(ids []string) (warnings []string, err error) {
 	const advice = "export the file again with that column formatted as text"
 	zeros, example, intact := 0, "", false

@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/providers"
 )
 
-// Mood selects the color of a line.
+// Mood selects the color in which a summary or timeline entry is shown.
 type Mood string
 
 // The moods.

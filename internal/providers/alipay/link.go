@@ -21,7 +21,7 @@ func (p *Provider) link(trade sdk.Trade, request psp.ChargeRequest) psp.Result {
 		trade.ReturnURL, trade.ProductCode = request.Fields[fieldReturn], "QUICK_WAP_WAY"
 		made, err = p.address(sdk.TradeWapPay{Trade: trade, QuitURL: request.Fields[fieldQuit], TimeExpire: trade.TimeExpire})
 	default:
-		// This call has no seller_id: the money goes to the application's merchant.
+		// This call has no seller_id parameter. The money goes to the merchant that owns the Alipay application.
 		trade.ReturnURL, trade.ProductCode, trade.SellerId = request.Fields[fieldReturn], "FAST_INSTANT_TRADE_PAY", ""
 		made, err = p.address(sdk.TradePagePay{
 			Trade: trade, QRPayMode: request.Fields[fieldQRMode], QRCodeWidth: request.Fields[fieldQRWidth],

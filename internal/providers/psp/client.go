@@ -75,9 +75,9 @@ var errConnectTimeout = errors.New("the connection attempt timed out")
 
 type unsentMarker struct{ next http.RoundTripper }
 
-// RoundTrip adds ErrUnsent to an error only if connecting failed and the request never had a connection. Any other
-// request may have been sent. RoundTrip also applies the connect timeout, provided that the next transport reports its
-// connection attempts through httptrace.
+// RoundTrip adds ErrUnsent to an error only if connecting failed, and no earlier try of this request got a connection.
+// Any other request may have been sent. RoundTrip also applies the connect timeout, provided that the next transport
+// reports its connection attempts through httptrace.
 func (m unsentMarker) RoundTrip(request *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(request.Context())
 	timeout, _ := ctx.Value(connectTimeoutKey{}).(time.Duration)

@@ -154,8 +154,9 @@ func TestRefundNotifications(t *testing.T) {
 	require.Error(t, err, "2C2P cannot be asked for the currency")
 }
 
-// If the buyer did not pay as requested, the webhook is reported with an unknown amount, so that the caller opens a
-// case (FF-51 in docs/reference/fault-patterns.md).
+// A webhook's code may say that the payment does not match the request, or its amount may be unreadable. The adapter
+// then reports a payment of an unknown amount, so that the caller opens a case (FF-51 in
+// docs/reference/fault-patterns.md).
 func TestPaidOtherwise(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)

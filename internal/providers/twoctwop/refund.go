@@ -108,8 +108,8 @@ func classifyRefundStatus(result psp.Result, status, reference string, request p
 }
 
 // QueryRefund implements psp.Provider. It lists the invoice's refunds, and looks for our reference in their
-// userDefined1. A listed refund with the same amount and no reference could be ours, so it leaves the result in doubt.
-// NotFound means that no listed refund can be ours.
+// userDefined1. A listed refund with the same amount and no reference could be ours, so in that case the result is in
+// doubt. NotFound means that no listed refund can be ours.
 func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.Result {
 	asked, err := actionOf(processRefundStatus, request, request.Trade.Money)
 	if err != nil {
@@ -167,9 +167,9 @@ func classifyRecord(result psp.Result, made record, request psp.RefundRequest) p
 	return classifyRefundStatus(result, made.Status, made.ReferenceNo, request)
 }
 
-// A refund that 2C2P lists without a reference was probably made in the portal, but it might be ours.
-// unnamedRefundDoubt is how long such a refund keeps our own in doubt. After that time it has appeared in the
-// settlement file, so an operator knows of it.
+// unnamedRefundDoubt is how long our refund stays in doubt if 2C2P lists a similar refund without a reference. The
+// listed refund was probably made in 2C2P's portal, but it might be ours. After this time, the listed refund has
+// appeared in the settlement file, so an operator knows of it.
 const unnamedRefundDoubt = 72 * time.Hour
 
 // couldBe reports whether a listed refund might be the requested one.

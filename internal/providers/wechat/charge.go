@@ -146,7 +146,8 @@ func validateMethod(request psp.ChargeRequest) error {
 	return nil
 }
 
-// beijing is a fixed zone for time_expire, because a resent order must have identical parameters.
+// beijing is the zone in which time_expire is formatted. A resent order must have identical parameters, so the text
+// must not depend on a server's own time zone.
 var beijing = time.FixedZone("CST", 8*60*60)
 
 // expiry returns the order's expiry or the request's time_expire field, whichever is earlier. It returns nil if
@@ -328,8 +329,8 @@ func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIR
 		return awaitBuyer(result, trade, earliestReversal)
 	}
 	result.Prompting = state == stateUserPaying
-	// Here NotFound means an unpaid order (NOTPAY). Barred says that no request of ours that is still in flight can
-	// move money. That holds because only the buyer can pay the order.
+	// Here NotFound means an unpaid order (NOTPAY). Only the buyer can pay that order, so a late request of ours
+	// cannot move money. Barred tells the caller so.
 	result.Barred = result.Verdict == psp.NotFound
 	return result
 }

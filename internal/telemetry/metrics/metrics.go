@@ -57,8 +57,8 @@ type Metrics struct {
 	prevented       prometheus.Counter
 }
 
-// New creates a server's metrics. They include the pool's statistics, and the gauges that the readings query from the
-// database.
+// New creates a server's metrics. They include the pool's statistics, and the gauges of each Reading, which are
+// queried from the database at every scrape.
 func New(pool *pgxpool.Pool, log *slog.Logger, readings ...Reading) *Metrics {
 	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "payonce_" + name, Help: help}, labels)
@@ -146,7 +146,7 @@ func (m *Metrics) Request(route, method string, status int, took time.Duration) 
 	m.requestSeconds.WithLabelValues(route).Observe(took.Seconds())
 }
 
-// Claim counts a try to claim an idempotency key, by its outcome, such as a replay.
+// Claim counts a request to claim an idempotency key. Its outcome, such as a replay, becomes a label.
 func (m *Metrics) Claim(work Work, outcome string) {
 	m.claims.WithLabelValues(string(work), outcome).Inc()
 }
@@ -156,7 +156,7 @@ func (m *Metrics) TakeOver(work Work, by By) {
 	m.takeovers.WithLabelValues(string(work), string(by)).Inc()
 }
 
-// Ended counts a piece of claimed work that has ended, by its result, such as "succeeded".
+// Ended counts a finished attempt, such as a charge. Its result, such as "succeeded", becomes a label.
 func (m *Metrics) Ended(work Work, end string) { m.attempts.WithLabelValues(string(work), end).Inc() }
 
 // Found counts a status query of the reconciler, by what the query found.

@@ -42,7 +42,7 @@ func (e *Evidence) Check() []Verdict {
 	}
 }
 
-// CheckStock checks that the stock is exact. It needs only the database and Stock.
+// CheckStock checks that the stock is exact. It reads only the database and the field Evidence.Stock.
 func (e *Evidence) CheckStock() Verdict { return e.run(checkStock, "stock is exact") }
 
 // CheckFinished checks that all work has finished. It needs only the database.

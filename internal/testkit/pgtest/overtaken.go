@@ -11,9 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Overtaken simulates a slow pool connection to force a race. A query that
-// contains Late is held back until the next query that contains By has
-// finished, or until a short timeout.
+// Overtaken simulates a slow pool connection to force a race. Late and By are pieces of SQL text. A query that
+// contains Late is held back until the next query that contains By has finished, or until a short timeout.
 type Overtaken struct {
 	Late, By string
 	// Waiting receives a value when a query is being held back.

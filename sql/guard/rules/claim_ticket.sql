@@ -54,9 +54,8 @@ BEGIN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- Claim the key only if the dry run (preview_claim) succeeded. The row belongs to another attempt, and holds that
-    -- attempt's claim token. A real call of claim_request would erase that token even if it then refused this request
-    -- as in_doubt.
+    -- The row holds another attempt's claim token. claim_request would erase that token even if it refused this
+    -- request as in_doubt. So call claim_request only if the dry run (preview_claim) succeeded.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,

@@ -3,8 +3,8 @@
 --
 -- The exception is an earlier refund that is in doubt and whose reference cannot be sent again (spent). For example,
 -- Stripe may have stored a 500 for the reference, which it would replay. No retry can resolve such a refund, and it
--- may stay in doubt for a day. It therefore delays only new refunds of the same amount. Its own amount stays reserved
--- (sum_repayments).
+-- may stay in doubt for a day. To avoid blocking all refunds for that long, only a new refund of the same amount must
+-- wait. The earlier refund's amount stays reserved (sum_repayments).
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.awaits_other_refund(p_charge payments.movements, p_amount bigint)

@@ -72,7 +72,8 @@ BEGIN
         IF v_match.outcome = 'amount_mismatch' THEN
             v_line.difference := coalesce(nullif(v_line.difference, 'awaited'), 'other_amount');
         ELSIF v_line.difference IS NOT NULL THEN
-            -- A status query usually removes the difference, so its case opens only after c_query_time.
+            -- The line differs from our record, but a status query usually brings the record up to date. So wait for
+            -- c_query_time before opening a case.
             v_line.queried_at := coalesce(p_line.queried_at, p_now);
             IF p_line.difference IN ('unsettled', 'awaited') AND p_now < v_line.queried_at + c_query_time THEN
                 v_line.difference := 'awaited';

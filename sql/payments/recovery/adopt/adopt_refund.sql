@@ -37,8 +37,8 @@ BEGIN
           FROM payments.movements AS m
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'refund'
            AND m.origin = 'external' AND m.amount = p_request.amount AND m.status <> 'failed'
-           -- An external refund that already has the client's refund ID is taken over only if rows may have been lost.
-           -- Otherwise the request gets refund_exists.
+           -- An external refund may already have the ID that the client chose. Take that refund over only if the
+           -- database may have lost rows. If it has lost none, the request gets refund_exists.
            AND (v_may_be_lost OR m.movement_id IS DISTINCT FROM p_request.movement_id)
            -- A row normally matches by its reference. But if the provider reported only that the payment is fully
            -- refunded, payonce made up the row's reference (rf_...). During a recovery window, such a row matches too.
