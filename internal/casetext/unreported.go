@@ -35,7 +35,8 @@ var UnreportedChanges = []UnreportedChange{
 	{What: "statement imports, undone imports, days declared empty, sign-offs and reopened months"},
 }
 
-// addLossChecks puts the checks that are needed after lost commits in front of the advice.
+// addLossChecks prepends steps to a case's advice, for use after the database has lost commits. The steps tell the
+// operator what to verify before repaying the buyer.
 func addLossChecks(todo i18n.Text) (checked i18n.Text) {
 	for language, steps := range todo {
 		for _, change := range UnreportedChanges {

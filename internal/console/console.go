@@ -74,7 +74,7 @@ type Console struct {
 	recent snapshot
 }
 
-// New makes the handler of everything at and below Root.
+// New creates the console, which handles Root and every path below it.
 func New(ctx context.Context, options Options) (*Console, error) {
 	if err := options.Access.Check(); err != nil {
 		return nil, err
@@ -179,8 +179,8 @@ type snapshot struct {
 	cost time.Duration
 }
 
-// A snapshot is reused for freshFor. If it was slow to read, it is reused for longer: costFactor times the time that
-// the read took. Many open pages therefore put no more load on the database than a single page.
+// A snapshot is reused for the duration freshFor, or for costFactor times as long as it took to read, whichever is
+// longer. All open pages share the snapshot, so many pages put no more load on the database than one page.
 const (
 	freshFor   = time.Second
 	costFactor = 20

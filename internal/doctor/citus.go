@@ -8,8 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/database/citus"
 )
 
-// layoutFaultsSQL lists the tables and functions that are not distributed by merchant and colocated with the table of
-// idempotency keys.
+// layoutFaultsSQL lists the tables and functions that are placed wrongly on Citus. Each must be distributed by
+// merchant, and colocated with the table of idempotency keys.
 const layoutFaultsSQL = `
 WITH placed AS (
     SELECT logicalrelid::text AS name, colocationid FROM pg_catalog.pg_dist_partition

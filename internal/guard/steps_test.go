@@ -26,7 +26,8 @@ var (
 	command  = regexp.MustCompile(`^(ALTER|CALL|DELETE|DROP|RELEASE|REVOKE|ROLLBACK|SAVEPOINT|SET|UPDATE) `)
 	sqlstate = regexp.MustCompile(`^(IK\d{3}|42883)$`)
 
-	// A test puts snapshot before some steps and unchanged after them, to check that those steps write no row.
+	// To check that some steps write no row, a test puts the step `snapshot` before them and the step `unchanged`
+	// after them.
 	snapshot  = step{"remember(everything())", ""}
 	unchanged = step{"everything() = recall()", "t"}
 )

@@ -28,7 +28,8 @@ const (
 // csvPage is how many rows are in memory at a time.
 const csvPage = 1000
 
-// WriteCSV writes a list from q.After on, with times in the given zone. A q.Limit of zero writes all rows.
+// WriteCSV writes a list as CSV, with times in the given zone. It starts at the position q.After. If q.Limit is zero,
+// it writes all remaining rows.
 func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, zone *time.Location) error {
 	at := func(t time.Time) string { return t.In(zone).Format(time.DateTime) }
 	switch list {

@@ -43,7 +43,7 @@ type RecoveryWindow struct {
 	Checked int64    `json:"checked"`
 	Waiting int64    `json:"waiting"`
 	// Outstanding is the recovery work that could not be done yet, for example because a provider is down. If the
-	// window ends first, recovery continues only for the accounts and orders that this work concerns.
+	// window ends before this work is done, recovery continues, but only for the affected accounts and orders.
 	Outstanding []Outstanding `json:"outstanding"`
 }
 

@@ -22,7 +22,8 @@ type Repayment struct {
 type RepaymentResult struct {
 	Outcome  string `json:"outcome"`
 	RefundID string `json:"refund_id,omitempty"`
-	// Pending is the amount of the order's refunds that may still succeed, and would then repay the buyer again.
+	// Pending is the total of the order's unfinished refunds. If they succeed, the buyer gets that money in addition
+	// to this repayment.
 	Pending int64 `json:"pending,omitempty"`
 }
 

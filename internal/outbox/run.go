@@ -89,7 +89,8 @@ type workers struct {
 	backlog bool
 }
 
-// release frees a worker. keptUp means that its event was accepted within slowAfter.
+// release frees a worker and adjusts the limit. `keptUp` means that the endpoint accepted the worker's event within
+// slowAfter.
 func (w *workers) release(keptUp bool) {
 	w.busy--
 	if !keptUp {

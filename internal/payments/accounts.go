@@ -30,7 +30,8 @@ type accounts struct {
 	numberPrefixes  string
 }
 
-// SetMerchants replaces the listed merchants. Requests that are running keep their providers.
+// SetMerchants replaces the accounts that come from the merchants file. Requests that are running keep their
+// providers.
 func (s *Service) SetMerchants(merchants map[string]Account) {
 	next := &accounts{byName: map[string]Account{"": s.shared}}
 	names := maps.Clone(s.shared.Providers)
@@ -62,8 +63,8 @@ func (s *Service) SetMerchants(merchants map[string]Account) {
 
 func (s *Service) account(name string) Account { return s.accounts.Load().byName[name] }
 
-// AccountOf returns the name of the account that a merchant's new charges use: the merchant's own name if it is
-// listed, and otherwise "" for the shared account.
+// AccountOf returns the name of the account that a merchant's new charges use. A merchant in the merchants file has an
+// account under its own name. Any other merchant uses the shared account, whose name is "".
 func (s *Service) AccountOf(merchant string) string {
 	if _, listed := s.accounts.Load().byName[merchant]; listed {
 		return merchant

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// A webhook with another amount or currency is never applied. That includes a
-// zero amount, and a payment without an amount.
+// A webhook whose amount or currency differs from the order's is never applied. That includes a zero amount, and a
+// payment without an amount.
 func TestOnlyTheOrdersOwnAmountPaysIt(t *testing.T) {
 	t.Parallel()
 	pool := pgtest.New(t).Pool(t)

@@ -8,8 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
-// handOut responds to a charge request with an earlier charge of the order that the buyer can still pay. It starts no
-// new charge, and stores the response under the request's key.
+// handOut handles a charge request for an order that already has a charge which the buyer can still pay. It responds
+// with that charge instead of starting a new one, and stores the response under the request's key.
 func (s *Service) handOut(ctx context.Context, request guard.Request, charge Movement, respond Respond) (Result, error) {
 	response, err := respond(charge)
 	if err != nil {

@@ -51,8 +51,8 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 		respondWithoutClaim(w, r, claim)
 		return
 	}
-	// The outcome is Claimed or InDoubt. The metrics count both as a claim. InDoubt counts as a takeover of the key
-	// that ends immediately.
+	// The outcome is Claimed or InDoubt, and the metrics count both as a claim. For InDoubt, they also record a
+	// takeover of the key, and an attempt that ended immediately.
 	p.metrics.Claim(metrics.Proxied, string(guard.Claimed))
 	if claim.Recovered {
 		p.metrics.TakeOver(metrics.Proxied, metrics.Request)

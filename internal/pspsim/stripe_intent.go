@@ -29,8 +29,7 @@ type stripeIntent struct {
 	// hasVoucher is true if the submitted payment is a voucher, and false if it is a bank
 	// transfer.
 	hasVoucher bool
-	// offersBank means that the intent also offered the buyer a bank account as a payment
-	// method.
+	// offersBank means that a bank account was among the payment methods that the intent offered to the buyer.
 	offersBank bool
 }
 

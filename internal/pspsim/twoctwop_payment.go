@@ -13,9 +13,9 @@ import (
 // twoctwopInvoice holds the 2C2P-specific data of a trade.
 type twoctwopInvoice struct {
 	asked twoctwopClaims // the fields of its payment token request
-	// told is the response code of the buyer's last attempt to pay. It is set only if the trade's status alone does
-	// not imply that code. left is the trade's status after that attempt. told applies only while the trade still has
-	// that status.
+	// The field `told` is the response code of the buyer's last attempt to pay. It is set only if the trade's status
+	// alone does not imply that code. The field `left` is the trade's status after that attempt. Once the trade has a
+	// different status, `told` no longer applies.
 	told      twoctwopRefusal
 	left      tradeStatus
 	voided    bool
@@ -129,8 +129,7 @@ func twoctwopAmountText(amount int64, currency string) string {
 
 func twoctwopTime(t time.Time) string { return t.In(twoctwopZone).Format("20060102150405") }
 
-// eventTold reports the result of the buyer's last attempt at 2C2P, whatever that result
-// was.
+// eventTold is the event that reports the result of the buyer's last attempt to pay, whether or not it succeeded.
 const eventTold = "told"
 
 // eventRefundTold reports the final status of an asynchronous refund.

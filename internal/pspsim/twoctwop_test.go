@@ -50,7 +50,8 @@ func signHS256(t *testing.T, c claims, secret string) string {
 	return token
 }
 
-// twoctwop sends claims and parses the response, whose signature must verify.
+// twoctwop sends a request to the simulated 2C2P, with c as the payload of its JWT. It verifies the response's
+// signature, and returns the response's payload.
 func (f *fixture) twoctwop(path string, c claims) claims {
 	f.t.Helper()
 	body, err := json.Marshal(map[string]string{"payload": signHS256(f.t, c, f.keys.TwoCTwoPSecretKey)})

@@ -77,8 +77,8 @@ func TestPartOfADay(t *testing.T) {
 	require.Empty(t, s.OpenCases())
 }
 
-// If a day's statement lacks most of its lines, one case is opened instead of thousands. Importing the right file
-// closes that case.
+// If most of a day's payments are missing from its statement, one case is opened, instead of one for each payment.
+// Importing the right file closes that case.
 func TestWrongFile(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)

@@ -22,8 +22,9 @@ const defaultMaxLookUps = 1_000_000
 // errUnmatchable means that a line lacks the IDs that payonce stores.
 var errUnmatchable = i18n.Errorf(i18n.Text{"matching needs the columns", "对账需要以下列"})
 
-// identity supplies what a line of an imported file lacks: its kind and IDs, as found in the report that payonce
-// downloads from the provider. It has no amounts, because those to reconcile must come from the imported file.
+// identity holds the kind and IDs of one transaction, taken from the report that payonce downloads from the provider.
+// It fills in what a line of an imported file lacks. It has no amounts, because the amounts to reconcile must come
+// from the imported file.
 type identity struct {
 	kind                                                                 statements.Kind
 	number, tradeNo, refundNo, refundTradeNo, mark, orderID, cardCountry string

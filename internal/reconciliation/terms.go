@@ -51,8 +51,8 @@ func ParseTerms(text string) (Terms, error) {
 	return terms, nil
 }
 
-// findExceeded returns a payment's agreed fee, and whether the actual fee is higher. It tolerates two minor units,
-// because the provider rounds both the fee and its tax.
+// findExceeded returns a payment's agreed fee, and whether the actual fee is higher. An excess of up to two minor
+// units, such as cents, does not count, because the provider rounds both the fee and its tax.
 func (t Terms) findExceeded(e statements.Entry) (agreed statements.Amount, exceeded bool) {
 	if len(t) == 0 || e.Kind != statements.Payment || e.Amount <= 0 || e.SettledCurrency != e.Currency {
 		return 0, false

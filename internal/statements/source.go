@@ -35,8 +35,8 @@ const (
 
 // Limits bound the time and memory that one file can take.
 type Limits struct {
-	// Unpacked limits the file's unpacked size, and SharedStrings limits the total size of a workbook's texts. Both
-	// are in bytes.
+	// Unpacked limits the file's unpacked size. SharedStrings limits the table in which an Excel workbook stores the
+	// text of its cells. Both are in bytes.
 	Unpacked      int64
 	SharedStrings int
 	Lines         int
@@ -64,13 +64,13 @@ type opener func() (io.ReadCloser, error)
 
 // part is one text within a file: the whole file, a member of an archive, or a worksheet.
 type part struct {
-	// open returns UTF-8 without a byte order mark.
+	// open returns a reader of the part's text, converted to UTF-8 and without a byte order mark.
 	open     opener
 	lines    int
 	workbook bool
 }
 
-// budget tracks a file's use of the limits.
+// budget counts the bytes and lines of a file so far, so that they can be checked against the Limits.
 type budget struct {
 	Limits
 	size  int64
@@ -88,7 +88,7 @@ func (b *budget) spend(size int64, lines int) error {
 	return nil
 }
 
-// unpack finds the texts of a plain file, a gzip or zip archive, or a workbook.
+// unpack splits a file into its parts. The file may be plain text, a gzip or zip archive, or a workbook.
 func unpack(file io.ReaderAt, size int64, allowed Limits) ([]part, error) {
 	if size > MaxSize {
 		return nil, tooLarge(i18n.Text{"the limit is %d GiB", "上限为 %d GiB"}, MaxSize>>30)
@@ -130,7 +130,8 @@ func isJSON(start []byte) bool {
 	return len(text) > 0 && (text[0] == '{' || text[0] == '[')
 }
 
-// meteredFile fails once more than left bytes were read.
+// meteredFile limits how much can be read from a file. The field `left` is the number of bytes still allowed, and a
+// read that exceeds it fails.
 type meteredFile struct {
 	io.ReaderAt
 	left int64
@@ -145,8 +146,8 @@ func (f *meteredFile) ReadAt(into []byte, at int64) (int, error) {
 }
 
 func unpackZip(file io.ReaderAt, size int64, limits *budget) ([]part, error) {
-	// Package zip loads the whole list of members into memory, where it takes several times its size in the file.
-	// So limit how much it may read while it opens the archive.
+	// archive/zip loads the archive's whole list of members, which takes several times as much space in memory as in
+	// the file. To bound that memory, limit how many bytes zip.NewReader may read.
 	metered := &meteredFile{ReaderAt: file, left: maxDirectory}
 	archive, err := zip.NewReader(metered, size)
 	if metered.left < 0 || err == nil && len(archive.File) > maxParts {
@@ -184,7 +185,8 @@ func unpackZip(file io.ReaderAt, size int64, limits *budget) ([]part, error) {
 	return parts, nil
 }
 
-// decode measures a text against the limits and detects its encoding.
+// decode reads a text once, to count its size and lines against the limits and to detect its encoding. The returned
+// part reads the text as UTF-8.
 func decode(open opener, limits *budget) (part, error) {
 	raw, err := open()
 	if err != nil {

@@ -187,8 +187,8 @@ func samples(t require.TestingT) map[string]saved {
 	}
 }
 
-// A statement yields the same entries however a spreadsheet has saved it again
-// (FF-56).
+// A user may open a statement in a spreadsheet program and save it in another format. The saved file must yield the
+// same entries as the original (FF-56).
 func TestSavedAgain(t *testing.T) {
 	t.Parallel()
 	for name, sample := range samples(t) {
@@ -207,7 +207,7 @@ func TestSavedAgain(t *testing.T) {
 	}
 }
 
-// again saves the report in one of the ways that spreadsheets do.
+// again returns the report as a spreadsheet program might save it, in a randomly chosen format.
 func (s saved) again(t *rapid.T) (content []byte, text string) {
 	german := rapid.Bool().Draw(t, "decimal comma")
 	dates := rapid.SampledFrom([]string{"2006/1/2 15:04:05", "02/01/2006 15:04:05", "1/2/2006 3:04:05 PM", "2-Jan-06 15:04:05", "2006.01.02 15:04:05"}).Draw(t, "dates")
@@ -340,7 +340,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// Whatever the file, reading it ends with a statement or an error.
+// Reading any input must return a statement or an error, and never panic or hang.
 func FuzzRead(f *testing.F) {
 	for _, seed := range []string{alipay, alipayFunds, wechat, stripe, settlement()} {
 		f.Add([]byte(seed))

@@ -32,9 +32,10 @@ type attempt struct {
 	// the claim. It is nil on a route without a transaction.
 	tenant string
 	schema any
-	// usesGuardPool means that the guard calls its SQL functions on its own pool, instead of on the route's connection.
-	// There are two causes. The route's connection may lack permission to call them. Or the database has a synchronous
-	// standby and the route's driver is not pgx, so the guard cannot see whether the standby confirmed a commit.
+	// usesGuardPool means that the guard calls its SQL functions on its own pool, instead of on the route's
+	// connection. It is set if the route's connection lacks permission to call them. It is also set if the database
+	// has a synchronous standby and the route's driver is not pgx, because the guard then cannot see whether the
+	// standby confirmed a commit.
 	usesGuardPool bool
 
 	extending sync.Mutex

@@ -80,9 +80,9 @@ func (q *queue) takeTurn(ctx context.Context, pause time.Duration) bool {
 	}
 }
 
-// open claims the key and returns nil. If the work must not run, it returns the replay or the error to report. While
-// another attempt has the key, open retries for as long as the route's Wait option allows. Cancelling the context stops
-// the waiting, but never interrupts a claim in progress.
+// open tries to claim the key. It returns nil if the work may run, and otherwise the replay or the error to report.
+// While another attempt has the key, open retries for as long as the route's Wait option allows. Cancelling the
+// context stops the waiting, but never interrupts a claim in progress.
 func (a *attempt) open(caller context.Context) *outcome {
 	s, ctx := a.route, context.WithoutCancel(caller)
 	if testmode.IsStandingIn() {

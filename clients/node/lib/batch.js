@@ -80,7 +80,7 @@ function sendBatch (client, steps, prepared) {
         this.callback(null, { rows: [], fields: [] })
       }
     })
-    // Pass a callback, because tracers end their spans in it.
+    // Pass a callback, because tracing libraries wrap it to find out when the query has ended.
     client.query(query, (/** @type {unknown} */ error) => error ? reject(error) : resolve(row))
   })
 }

@@ -5,7 +5,7 @@ const { Controller, Inject } = require('@nestjs/common')
 const { Test } = require('@nestjs/testing')
 const { createSender } = require('./support')
 
-/** methods maps each method's name to its decorators, from top to bottom. */
+/** Makes a class a Nest controller. `methods` maps each method's name to its decorators, in the order of TypeScript source. */
 function defineController (Class, methods, { inject = [], decorators = [] } = {}) {
   for (const [name, list] of Object.entries(methods)) Reflect.decorate(list, Class.prototype, name, Object.getOwnPropertyDescriptor(Class.prototype, name))
   inject.forEach((token, index) => Inject(token)(Class, undefined, index))

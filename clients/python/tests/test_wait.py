@@ -30,7 +30,10 @@ class WaitTest(AppTest):
         return Depends(read_user)
 
     async def expect_waiters(self, count: int, refused: int = 2) -> None:
-        """Frees the key once the excess duplicates have been refused. One of the waiting duplicates then runs the handler."""
+        """Sends duplicates for a held key, and checks that `count` of them wait and `refused` of them get 409.
+
+        It then frees the key. One of the waiting duplicates must run the handler, and the others must get a replay.
+        """
         take_over(self.key)
         posts = [asyncio.create_task(self.post_once()) for _ in range(count + refused)]
         for _, post in zip(range(refused), asyncio.as_completed(posts), strict=False):

@@ -23,7 +23,7 @@ const (
 	maxMemberBytes = 64 << 10
 )
 
-// Priority orders the calls that wait for a connection.
+// Priority decides which of the waiting calls gets a connection first.
 type Priority int
 
 const (
@@ -103,7 +103,8 @@ type Queue struct {
 	subject  string
 }
 
-// Queue returns a Queue whose calls fail with ErrBusy if they are not sent within the given time.
+// Queue returns a Queue with the given priority. A call that is still queued after the duration `wait` fails with
+// ErrBusy.
 func (b *Batcher) Queue(priority Priority, wait time.Duration) Queue {
 	return Queue{batcher: b, priority: priority, wait: wait}
 }

@@ -10,9 +10,9 @@ const (
 	// stallAfter is how long a lane may run before it counts as stalled, perhaps waiting for a lock. A stalled lane
 	// does not count against usualLanes.
 	stallAfter = 100 * time.Millisecond
-	// maxStallFactor caps the extra time that a batch gets: with n calls, it counts as stalled after stallAfter *
-	// min(n, maxStallFactor). Batches need that time because each stalled batch lets another batch start. A slow
-	// database would otherwise get more and more concurrent batches, and with them more lock conflicts.
+	// A batch of n calls counts as stalled only after stallAfter * min(n, maxStallFactor). Each stalled batch lets
+	// another batch start. So if batches got no more time than single calls, a slow database would get more and more
+	// concurrent batches, and with them more lock conflicts.
 	maxStallFactor = 5
 	// burstTime is how long new work may queue before that counts as a backlog.
 	burstTime = time.Second
@@ -177,9 +177,9 @@ func (b *Batcher) takeCalls(now time.Time) []*call {
 				return false
 			}
 			if holder := b.subjects[c.subject]; holder != nil && size > 1 {
-				// Another transaction (holder) is working on the same key or order, so c would wait for its locks.
-				// Normally c stays in the queue. The exception is a holder that is a single call and has stalled: c
-				// may then run alone and wait for the lock in the database.
+				// Another lane, `holder`, is working on the same key or order, so c would wait for that lane's locks.
+				// Normally c stays in the queue. But if `holder` is a single call that has stalled, c may run alone
+				// and wait for the lock in the database.
 				if len(calls) > 0 || len(holder.calls) > 1 || !b.isStalled(holder, now) || !mayGoAndWait(c) {
 					return false
 				}

@@ -49,7 +49,8 @@ func (c *collector) readTable(lines []string) error {
 	return nil
 }
 
-// addLine adds a line that no header describes, and reports whether it has an ID.
+// addLine collects the possible order IDs from a line that is not part of a table with a known header. It reports
+// whether it found any.
 func (c *collector) addLine(line string) bool {
 	cells := splitCells(line, findSeparator(line))
 	if len(cells) == 1 {

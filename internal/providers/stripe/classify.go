@@ -44,7 +44,7 @@ var codes = map[sdk.ErrorCode]verdicts{
 	sdk.ErrorCodeIdempotencyKeyInUse: {},
 	sdk.ErrorCodeLockTimeout:         {refund: psp.Transient},
 
-	// The money may have moved, or may still move.
+	// A charge that gets one of these codes stays in doubt, because its money may have moved or may still move.
 	sdk.ErrorCodePaymentIntentUnexpectedState: {refund: psp.Terminal},
 	sdk.ErrorCodeIntentInvalidState:           {refund: psp.Terminal},
 	sdk.ErrorCodeChargeAlreadyCaptured:        {refund: psp.Terminal},
@@ -65,7 +65,7 @@ var codes = map[sdk.ErrorCode]verdicts{
 	sdk.ErrorCodePlatformAccountRequired:        notProcessed,
 }
 
-// clientErrors are the error types that blame the request.
+// clientErrors are the error types which mean that the fault is in the request or the card, and not at Stripe.
 var clientErrors = []sdk.ErrorType{sdk.ErrorTypeCard, sdk.ErrorTypeInvalidRequest, sdk.ErrorTypeIdempotency}
 
 // operation is the kind of call that failed.
@@ -100,8 +100,9 @@ func classifyResponse(op operation, problem *sdk.Error) psp.Result {
 	if problem.HTTPStatusCode >= http.StatusInternalServerError {
 		result.Err = fmt.Errorf("stripe: status %d for request %s", problem.HTTPStatusCode, problem.RequestID)
 		result.Replayed = op != querying && replayed(problem.LastResponse)
-		// If Stripe has stored the error, the idempotency key is used up (Spent). Only a replayed response proves
-		// that. Until then, a retry under the same key may succeed.
+		// Stripe may store a 5xx under the idempotency key, and then returns it to every retry. The key counts as used
+		// up (Spent) only when Stripe marks the response as replayed. Until then, a retry under the same key may
+		// succeed.
 		result.Spent = result.Replayed
 		return result
 	}

@@ -57,8 +57,8 @@ var statementFormats = []*statements.Format{
 	},
 }
 
-// newReportFormat returns the format of a report that lists balance transactions. special adds to or overrides the
-// columns that such reports share.
+// newReportFormat returns the format of a report that lists balance transactions. All such reports share a set of
+// columns. The argument `special` adds columns to that set, or overrides them.
 func newReportFormat(
 	name string, coverage statements.Coverage, read func(statements.Row, *statements.Entry, *statements.Tally) error,
 	special map[statements.Field][]string, required ...statements.Field,
@@ -74,7 +74,8 @@ func newReportFormat(
 	}
 }
 
-// feeTaxColumn is the tax within the fee. Only the files that Statement writes have it.
+// feeTaxColumn names the column with the part of the fee that is tax. Only the files that Provider.Statement writes
+// have this column.
 const feeTaxColumn = "fee_details[tax]"
 
 // transactionKinds maps a row's reporting category or type, whichever the report has, to the kind of its entry
@@ -124,8 +125,9 @@ func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally)
 		}
 	}
 	e.ZoneUnknown = !r.HasColumn("created_utc") // the file does not say which time zone the column "created" is in
-	// Detail ranks entries when several reports list the same transaction: the highest counts as the most exact. Each
-	// item below sets one bit if this file has it. The first is the most important, and sets the highest bit.
+	// If several reports list the same transaction, the entry with the highest Detail counts as the most exact. Detail
+	// has one bit for each condition in the list below. The first condition is the most important, so it gets the
+	// highest of these bits.
 	e.Detail = 1
 	for _, present := range []bool{!e.ZoneUnknown, r.Has(statements.PaidField), e.HasMark, r.Has(statements.TradeField), r.Has(statements.TaxField)} {
 		if e.Detail *= 2; present {

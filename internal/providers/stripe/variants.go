@@ -53,8 +53,8 @@ func (limit cardLimit) other() cardLimit {
 }
 
 // chooseLimit picks the cardLimit for a new intent. The default is namedTypes, so that a page with an older Stripe.js
-// works on the first try. After Stripe has rejected a confirmation token for the wrong cardLimit, later tokens get the
-// other one, because they probably come from the same page.
+// works on the first try. If Stripe rejects a confirmation token because of the cardLimit, later charges with a token
+// use the opposite cardLimit, because their tokens probably come from the same page.
 func (p *Provider) chooseLimit(request psp.ChargeRequest) cardLimit {
 	switch {
 	case request.Fallback != "":
@@ -77,7 +77,7 @@ func (limit cardLimit) apply(params sdk.PaymentIntentCreateParams) *sdk.PaymentI
 	return &params
 }
 
-// limitOf reads the metadata that apply sets.
+// limitOf returns the cardLimit with which an intent was created, judging by the metadata that cardLimit.apply sets.
 func limitOf(intent *sdk.PaymentIntent) cardLimit {
 	if intent.Metadata[metaMethod] == methodCard {
 		return allowedTypes

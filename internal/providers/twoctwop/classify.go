@@ -45,7 +45,7 @@ const (
 // review the payment.
 var mismatchCodes = []string{"4008", "4010", "4011", "4016", "5015", "5016"}
 
-// pageEnded are the failure codes after which the buyer cannot try again on the page.
+// pageEnded lists the failure codes after which the buyer cannot try again on the same payment page.
 var pageEnded = []string{codeCancelled, codeExpired, "9020"}
 
 // blamedFields maps rejections of a payment token request to the request field that they are about.
@@ -66,7 +66,8 @@ type outcomes struct{ token, payment, refund psp.Verdict }
 var codes = map[string]outcomes{
 	codeSuccess: {token: psp.Pending, payment: psp.Succeeded},
 
-	// 2C2P does not know the outcome, or reports misdirected money. These need a status query or review.
+	// These codes leave the result in doubt: 2C2P does not know the outcome, or the money did not move as requested. A
+	// status query or a person has to decide.
 	"0999": {},
 	"2000": {},
 	"2003": {},

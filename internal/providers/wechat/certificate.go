@@ -32,7 +32,8 @@ const (
 	// downloadInterval is the least time between two downloads. Without it, anybody could force a download by sending
 	// a webhook that names an unknown certificate.
 	downloadInterval = 10 * time.Second
-	// downloadTime keeps a download within WeChat Pay's webhook timeout.
+	// downloadTime is the timeout of a download. It is shorter than the time that WeChat Pay waits for the response to
+	// a webhook.
 	downloadTime = 4 * time.Second
 )
 
@@ -177,7 +178,8 @@ func readCertificate(text []byte) (*x509.Certificate, error) {
 	return certificate, nil
 }
 
-// verifier returns a verifier that uses the public key or the certificate that each signature names.
+// verifier returns a verifier for WeChat Pay's signatures. Each signature comes with an ID, which selects the public
+// key or one of the certificates.
 func (c *certificates) verifier(publicKeyID string, publicKey *rsa.PublicKey) auth.Verifier {
 	if publicKey == nil {
 		return verifiers.NewSHA256WithRSAVerifier(c)

@@ -109,8 +109,9 @@ var codes = map[string]outcomes{
 	"TRADE_OVERDUE":         {refund: psp.Terminal},
 	"USER_ACCOUNT_ABNORMAL": {refund: psp.Terminal},
 
-	// The request was rejected before processing. The rate-limit codes leave a refund in doubt, because the refund may
-	// be in progress all the same.
+	// For a charge, these codes mean that the request was rejected before processing. For a refund, only the entries
+	// with notProcessed prove that. The others leave a refund in doubt: after a rate-limit code, for example, the
+	// refund may still be in progress.
 	"APPID_MCHID_NOT_MATCH": {charge: psp.Transient},
 	"FREQUENCY_LIMITED":     {charge: psp.Transient},
 	"MCH_NOT_EXISTS":        notProcessed,
@@ -172,9 +173,10 @@ type refusal struct {
 	code, message string
 }
 
-// classifyRejection returns the outcome of a rejection. A rejected query proves nothing, unless it says that
-// the order or refund does not exist. A request with an invalid signature is not executed and gets a 401,
-// whatever the code (pay.weixin.qq.com/wiki/doc/apiv3_partner/wechatpay/wechatpay3_3.shtml).
+// classifyRejection returns the outcome of a rejection. A rejected query proves nothing, unless it says that the order
+// or refund does not exist. A 401 with an unlisted error code counts as not processed, because WeChat Pay responds 401
+// to an invalid signature without executing the request
+// (pay.weixin.qq.com/wiki/doc/apiv3_partner/wechatpay/wechatpay3_3.shtml).
 func classifyRejection(op operation, r refusal) psp.Result {
 	result := psp.Result{Code: r.code, Message: r.message}
 	known, listed := codes[r.code]
@@ -187,9 +189,9 @@ func classifyRejection(op operation, r refusal) psp.Result {
 	case refunding:
 		result.Verdict, result.Again = known.refund, known.again
 	case reversing:
-		// The table has no column for reversals, so use the one for charges. The verdict here is about the reversal
-		// call, not about the payment. InDoubt means that WeChat Pay may have applied the reversal. Any other verdict
-		// means that it refused.
+		// The map `codes` has no verdicts for reversals, so use the verdict for charges. Here it describes the
+		// reversal call, not the payment. InDoubt means that WeChat Pay may have applied the reversal. Any other
+		// verdict means that WeChat Pay refused the reversal.
 		if result.Verdict = known.charge; r.code == codeOrderNotExist || r.code == codeOrderNotExistOld {
 			result.Verdict = psp.NotFound
 		}

@@ -41,7 +41,7 @@ type attemptCase struct {
 	request int
 	// commitsEarly means that the handler commits rows of its own before it ends.
 	commitsEarly bool
-	// ending is nil if only the claim is checked.
+	// ending says how the attempt ends after its claim. It is nil for a case that checks only the claim.
 	ending *ending
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestInterleavings runs every order of the steps of two and of three sessions, and checks each result and each final
-// row against the model.
+// TestInterleavings runs two or three sessions, and interleaves their steps in every possible order. It checks each
+// result and each final row against the model.
 func TestInterleavings(t *testing.T) {
 	t.Parallel()
 	for name, plans := range map[string][]plan{

@@ -43,9 +43,9 @@ type call struct {
 	fence    int64
 	response int
 	hour     int
-	// since is the simulated hour in which the call began. A lease starts when the call reads the clock, and the test
-	// may move the clock forward before the transaction ends. The model needs this hour to work out when such a lease
-	// ends. A call that waits for a lock may read the clock in a later hour.
+	// since is the simulated hour in which the call began. The test may move the simulated clock forward before the
+	// call's transaction ends, so the call may have read the clock in this earlier hour or, after waiting for a lock,
+	// in a later one. The model needs both possibilities, because a lease starts at the time that the call read.
 	since int
 }
 

@@ -117,8 +117,8 @@ func seededBugs() []seededBug {
 	}
 }
 
-// checkers returns the checkers by name. Each applies a change to a copy of the database, and returns the first error
-// that it finds.
+// checkers returns the checkers by name. Each puts a deliberate bug into the SQL of a copy of the database, and
+// returns the first error that it then finds.
 func checkers() map[string]func(context.Context, Target, replacement) error {
 	return map[string]func(context.Context, Target, replacement) error{
 		byInterleavings: findByInterleavings,

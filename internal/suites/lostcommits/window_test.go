@@ -99,7 +99,8 @@ func TestLostUnmarkedDebitIsNotRepeatedUnderAnotherReference(t *testing.T) {
 			require.NoError(t, err)
 			w.openOldWindow("1 minute")
 			require.Equal(t, want, w.sendOnce(http.MethodPost, "/v1/charges", "page", page.body("order1")).HTTPStatus)
-			// Make the page's charge look much newer than the payment, and its request no longer in flight.
+			// Backdate the request of the payment page's charge, so that it is no longer in flight. Also move that
+			// charge's creation forward, so that it looks much newer than the lost debit.
 			w.exec("UPDATE payments.movements SET created_at = now() + interval '10 minutes', sent_at = now() - interval '1 hour'")
 			require.Equal(t, "charge_in_progress", w.sendOnce(http.MethodPost, "/v1/charges", "lost", paymentCode(1).body("order1")).Code)
 			require.Len(t, w.simulator.Ledger(), 1)

@@ -190,8 +190,8 @@ func (w *world) book(t *trade, entry pspsim.Entry) {
 	}
 }
 
-// refundOf returns the intent that a refund in the ledger belongs to. It returns nil for the full refund of an extra
-// payment, which the shop never asked for.
+// refundOf returns the shop's refund request (intent) that a refund in the ledger belongs to. It returns nil for the
+// full refund of an extra payment, because the shop never asks for that refund.
 func (w *world) refundOf(t *trade, amount int64) *intent {
 	w.followPayingTrade(t.order)
 	if amount == price && t.order.view.payment != t {

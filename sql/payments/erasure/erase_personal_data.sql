@@ -14,8 +14,8 @@ DECLARE
     v_now    timestamptz := clock_timestamp();
     v_erased boolean;
 BEGIN
-    -- Take the order off the queue before erasing. A write that commits during the erasure then leaves the order
-    -- queued.
+    -- Remove the order from deferred_erasures before erasing, not afterwards. If another transaction writes new data
+    -- and queues the order during the erasure, the order then stays queued.
     DELETE FROM payments.deferred_erasures AS d WHERE d.merchant = p_merchant AND d.order_id = p_order_id;
     UPDATE payments.orders AS o SET metadata = NULL WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.metadata IS NOT NULL;
     v_erased := FOUND;

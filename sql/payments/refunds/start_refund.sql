@@ -139,8 +139,8 @@ BEGIN
         RETURN payments.reject_request(p_request => v_request, p_outcome => v_outcome, p_attempt => v_row);
     END IF;
 
-    -- The provider may require an interval between refunds. If at most c_patience of it remains, the request waits. If
-    -- more remains, the refund is queued for the reconciler.
+    -- The provider may require an interval between refunds. If the remaining wait is at most c_patience, the caller is
+    -- told to wait and call again. If the wait is longer, the refund is queued for the reconciler.
     v_turn := payments.find_refund_turn(p_charge => v_charge, p_gaps => p_gaps, p_after_queue => true);
     v_wait := v_turn - clock_timestamp();
     IF v_wait > interval '0' AND v_wait <= c_patience THEN

@@ -29,8 +29,9 @@ const LOWER_LEVEL = /^\s*set\s+transaction\b[^;]*\b(?:(repeatable)|(?:un)?commit
 // How long a running handler waits for a free connection, in milliseconds. It is long, because the handler may already have
 // called a provider, so a delay is better than a failure.
 const HANDLER_PATIENCE = 60000
-// The transaction begins with the claim. If the handler sends no statement within this many milliseconds, the guard rolls it back and
-// frees the connection, because the handler may be in a slow call to a provider.
+// Claiming the key also begins the handler's transaction. If the handler then sends no statement within this many
+// milliseconds, it may be in a slow call to a provider. The guard therefore rolls the unused transaction back and
+// frees the connection.
 const EARLY_BEGIN = 5
 
 const isUnderTest = () => process.env.NODE_ENV === 'test' || Boolean(process.env.NODE_TEST_CONTEXT)

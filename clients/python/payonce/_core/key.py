@@ -143,8 +143,9 @@ class Key:
         return self._accept_lock(await fetch(self._build_enter()))
 
     async def lock_apart(self) -> Row:
-        """Claims the key with a lock, for a transaction that already has its snapshot and so would not see a new row.
+        """Claims the key by taking a lock, instead of by committing a row.
 
+        This is needed if the handler's transaction already has its snapshot, because it would not see that row.
         One of the guard's connections holds the lock until release is called.
         """
         pool = self.database.get_pool(serves_handlers=True)

@@ -24,7 +24,7 @@ class Deadline:
         return self._end - monotonic()
 
     def set_remaining(self, seconds: float) -> None:
-        """Resets the remaining time. Callers use it to exclude the wait for a busy pool, which has its own timeout."""
+        """Resets the remaining time. Callers use it so that waiting for a busy pool, which has its own timeout, does not count."""
         self._end = monotonic() + seconds
 
     @contextmanager

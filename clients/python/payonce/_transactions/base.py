@@ -21,14 +21,14 @@ class Ending(Enum):
 
 
 class RollbackError(Exception):
-    """Makes the application's context manager roll back."""
+    """Raised inside the application's transaction context manager, to make it roll back."""
 
 
 class Transaction(ABC):
     """The transaction that the handler writes in. The order of calls is claim (if there is a key), start, and then commit or rollback."""
 
     tenant_evidence = ""
-    """The name of a setting which suggests that the application has several tenants, such as "schema_translate_map", or "".
+    """Names a setting, such as "schema_translate_map", which suggests that the application has several tenants. Empty if there is none.
 
     If it is set and the scope has only one part, the guard warns, because the scope may not identify the tenant.
     """
@@ -53,7 +53,7 @@ class Transaction(ABC):
         return False
 
     def reserve_for_job(self, is_async: bool) -> None:  # noqa: B027
-        """Raises TypeError if run (or run_sync) cannot use this transaction. If it does not raise, call end_job after the job."""
+        """Raises TypeError if a job cannot use this transaction. After a successful call, call end_job when the job has ended."""
 
     def end_job(self) -> None: ...  # noqa: B027
 

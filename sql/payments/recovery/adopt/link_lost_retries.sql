@@ -27,8 +27,9 @@ BEGIN
         UPDATE payments.movements AS m
            SET retry_of = coalesce(p_failed.retry_of, p_failed.movement_id), attempt = p_failed.attempt + v_later
          WHERE m.merchant = v_retry.merchant AND m.movement_id = v_retry.movement_id;
-        -- An operator may have declared that a failover lost nothing (the verdict harmless). If that failover came
-        -- after this refund began, the lost retry proves the operator wrong, so change the verdict.
+        -- An operator may have declared that a failover lost nothing, which is stored as the verdict 'harmless'. If
+        -- that failover came after this refund began, the lost retry proves the operator wrong. Change the verdict to
+        -- 'adopted', which means that a lost record was restored from the provider.
         UPDATE payments.recoveries AS r SET verdict = 'adopted' WHERE r.detected_at > p_failed.created_at AND r.verdict = 'harmless';
     END LOOP;
 END;

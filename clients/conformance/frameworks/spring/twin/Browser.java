@@ -55,7 +55,7 @@ class Browser {
         this.patterns = patterns;
     }
 
-    /** Runs a pattern. Reports its response, whether it set a cookie, and the session's contents afterwards. */
+    /** Calls the named test handler. Reports its response, whether it set a cookie, and the session's contents afterwards. */
     @PostMapping("/{twin:plain|guarded}/{name:(?:session|upload)-.*}")
     public ResponseEntity<String> visit(@PathVariable String twin, @PathVariable String name, @RequestBody Map<String, String> body) throws Exception {
         HttpClient client = HttpClient.newBuilder().cookieHandler(new CookieManager()).build();

@@ -60,7 +60,8 @@ final class HandlerConnection {
     }
 
     /**
-     * Seals the transaction, so that the handler cannot commit. With some database settings, it postpones that until the handler's first statement.
+     * Seals the transaction, so that the handler cannot commit. Above READ COMMITTED or with an idle timeout, sealing is postponed until the
+     * handler's first statement, provided that the handler's statements go through this wrapper.
      *
      * @param settings the transaction's isolation level and idle timeout
      * @param wasIdle whether only the guard has used the transaction so far
@@ -100,7 +101,7 @@ final class HandlerConnection {
         return sql;
     }
 
-    /** Wraps a JDBC object in a proxy. For a prepared statement, prepared is its SQL; otherwise it is null. */
+    /** Wraps a JDBC object in a proxy. The argument {@code prepared} is the SQL of a prepared statement, or null for other objects. */
     private Object wrap(Object inner, String prepared) {
         InvocationHandler handler = (self, method, arguments) -> {
             if (method.getName().equals("equals")) {
