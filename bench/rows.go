@@ -27,7 +27,8 @@ func countCalls(ops []*load.Op, routes ...string) (calls int64) {
 	return calls
 }
 
-// rowCount is an expected result of "SELECT count(*) FROM <from>". The field rows names the rows in an error message.
+// rowCount is an expected result of "SELECT count(*) FROM <from>". The field "rows" is what an error message calls the
+// counted rows.
 type rowCount struct {
 	rows, from string
 	want       int64

@@ -109,7 +109,7 @@ var callsOfSchema18 = calls{
 type releasedServer struct {
 	release upgrade.Release
 	calls   calls
-	// retried lists the SQLSTATEs after which that server repeats its call, or tells its client to retry.
+	// retried lists the SQLSTATEs after which the old server repeats its call, or tells its client to retry.
 	retried []string
 	// keepsWorking means that the old server's calls must succeed once the migration has finished.
 	keepsWorking bool

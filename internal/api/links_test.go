@@ -55,8 +55,8 @@ func TestLinkNeverOutlastsItsOrder(t *testing.T) {
 		p.reconcile()
 		require.WithinDuration(t, expiry, p.payableUntil(p.reread(first)), 0, "after a status query")
 
-		// The link has less than a minute left. A new link would also end with the order, so the buyer keeps the first
-		// link.
+		// The link has less than a minute left. A new link would last no longer, because it too would expire with the
+		// order. So the buyer keeps the first link.
 		p.age(51 * time.Second)
 		p.expect(p.tap("again"), http.StatusCreated, "charge_id", first.field(t, "charge_id"))
 	})

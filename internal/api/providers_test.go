@@ -156,8 +156,8 @@ func (s secondHeld) Charge(ctx context.Context, request psp.ChargeRequest) psp.R
 	return result
 }
 
-// The buyer returns after an hour, and the shop sends a new idempotency key. It must get the charge that is still
-// open.
+// The buyer returns after an hour, and the shop sends a new idempotency key. The shop must get the same charge, which
+// is still open.
 func TestTradeStaysOpenForALaterKey(t *testing.T) {
 	t.Parallel()
 	c := providerCases["wechat"]
@@ -403,8 +403,8 @@ func (c providerCase) late(t *testing.T, provider string) {
 }
 
 // again uses the given function to retry a request until it gets 201. The simulator is still delaying the original
-// request, and applies it afterwards. For Stripe, the original is applied first, because Stripe refuses a retry while
-// the original is still running.
+// request, and applies it after the retry has succeeded. For Stripe, the original is applied first, because Stripe
+// refuses a retry while the original is still running.
 func (h *harness) again(provider string, do func() answer) {
 	h.t.Helper()
 	if provider == "stripe" {

@@ -8,7 +8,7 @@ import (
 
 // State has the current facts about a case's order. The SQL function payments.describe_case_state computes it.
 type State struct {
-	// Action is empty if the usual action of the case's kind applies.
+	// Action is what the operator should do. It is empty if the default action for this kind of case applies.
 	Action      Action `json:"action,omitempty"`
 	OrderAmount int64  `json:"order_amount"`
 	// Returned is the amount that is refunded, being refunded or disputed. It counts only the payment that paid the
@@ -23,7 +23,8 @@ type State struct {
 	Refunded int64 `json:"refunded,omitempty"`
 	Disputed int64 `json:"disputed,omitempty"`
 	// Later and LaterRefunds are for a case about a failed refund. Somebody may already have replaced that refund with
-	// others, usually sent later. Later is their total amount, and LaterRefunds lists those IDs that are known.
+	// others, usually sent later. Later is the total amount of the replacements. LaterRefunds lists their IDs, where
+	// known.
 	Later        int64    `json:"later,omitempty"`
 	LaterRefunds []string `json:"later_refunds,omitempty"`
 	// FailureCode says why the latest attempt of the case's refund failed.

@@ -22,8 +22,8 @@ func CheckPublicKey(ctx context.Context, db guard.DB) ([]Finding, error) {
 	return []Finding{PublicKeyValid.newFinding("the API key sk_dev_payonce is valid in this database")}, nil
 }
 
-// checkAPIKeys runs CheckPublicKey, except on a development database: one on which the last server to start was
-// `payonce dev`.
+// checkAPIKeys runs CheckPublicKey, except on a development database. A database counts as such if `payonce dev` was
+// the last server to start on it.
 func checkAPIKeys(ctx context.Context, p *target) ([]Finding, error) {
 	stored, err := payments.ReadPolicy(ctx, p.conn)
 	if err != nil || stored.Simulated {

@@ -27,7 +27,8 @@ var (
 )
 
 // findRefusedPatterns names the patterns in a function body that Citus would refuse, or would run on all shards
-// instead of one. The pattern "readers" matches a call of any of our functions that may read tables.
+// instead of one. The regular expression in the readers argument matches a call of any of our functions that may read
+// tables.
 func findRefusedPatterns(body string, readers *regexp.Regexp) (found []string) {
 	for _, statement := range statementEnd.Split(withoutText(body), -1) {
 		tables := usesShards.FindAllStringSubmatch(statement, -1)

@@ -13,7 +13,7 @@ import (
 const minIdle = time.Second
 
 // EvictIdle closes a server's idle connections whenever the number of open connections reaches the limit, until ctx
-// ends. Otherwise idle clients could occupy every slot, and keep out health checks and provider webhooks. Call it
+// ends. Without it, idle clients could occupy every slot, and keep out health checks and provider webhooks. Call it
 // before serving.
 func EvictIdle(ctx context.Context, server *http.Server, limit int) {
 	if limit <= 0 {

@@ -10,8 +10,8 @@ import (
 // documents the other outcomes.
 const ChargeEnded guard.Outcome = "ended"
 
-// EndCharge records that a charge was closed without payment. It does not call the provider. Of o, it uses only Actor,
-// Reason and Force.
+// EndCharge records that a charge was closed without payment. It does not call the provider. It reads only the fields
+// Actor, Reason and Force of the guard.Operation.
 func (d *Desk) EndCharge(ctx context.Context, order Order, chargeID string, o guard.Operation) (guard.Outcome, error) {
 	var outcome guard.Outcome
 	err := d.db.QueryRow(ctx, `

@@ -6,8 +6,8 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// Erase erases an order's personal data, and journals the actor and the reason. The outcomes are those of
-// payments.Service.EraseOrder.
+// Erase erases an order's personal data, and journals the actor and the reason. It returns the outcome payments.Erased,
+// ChargeInProgress or OrderUnknown. If the order stays locked, it returns an error.
 func (d *Desk) Erase(ctx context.Context, order Order, actor, reason string) (guard.Outcome, error) {
 	var outcome guard.Outcome
 	err := d.db.QueryRow(ctx, `

@@ -31,8 +31,9 @@ var (
 	ErrSuperseded = errors.New("nothing was recorded: somebody else has just taken this key over, or a webhook says otherwise; look at the key again")
 )
 
-// errUnrecorded means that the database did not confirm the resolution, so it may or may not be stored. If it is not,
-// the key looks busy until the lease that the operator took has expired. That is why the text says to wait.
+// errUnrecorded means that the database did not confirm the resolution, so it may or may not be stored. If the
+// resolution was not stored, the key looks busy until the operator's lease has expired. That is why the message says to
+// wait.
 var errUnrecorded = errors.New("the database did not respond, so nobody knows whether this was recorded; look at the key again in a minute")
 
 // Resolution is what an operator says happened to a key's request. Set Verdict if the request was a charge or refund,
@@ -46,7 +47,8 @@ type Resolution struct {
 
 // Ended is the result of Release or Resolve.
 type Ended struct {
-	// Outcome is guard.Taken on success. If it is Held, Completed or Gone, nothing changed.
+	// Outcome is guard.Taken if the operator's decision was recorded. If it is Held, Completed or Gone, nothing
+	// changed.
 	Outcome guard.Outcome `json:"outcome"`
 	// OrderID and ID identify the key's charge or refund, and Status is its new status.
 	OrderID string          `json:"order_id,omitempty"`
@@ -133,7 +135,8 @@ func (d *Desk) finish(
 	case done.Outcome != guard.Completed && done.Outcome != payments.Released:
 		return Ended{}, ErrSuperseded
 	case done.Outcome == guard.Completed && verdict.Verdict == psp.NotFound:
-		// A provider webhook decided first, so the key has a response and was not released.
+		// The operator asked to release the key, but a provider webhook had already reported a result. The key
+		// stores that result instead.
 		return Ended{Outcome: guard.Completed}, nil
 	}
 	ended := Ended{Outcome: taken.Outcome, OrderID: taken.Movement.OrderID, ID: taken.Movement.ID}

@@ -20,7 +20,7 @@ import (
 // AlipayCertificates are the certificate files that Alipay issues to an application that uses certificates instead
 // of a plain key pair. They certify the Alipay keys in Keys.
 type AlipayCertificates struct {
-	// App, Alipay and Root are appCertPublicKey_….crt, alipayCertPublicKey_RSA2.crt and
+	// App is the content of appCertPublicKey_….crt, Alipay of alipayCertPublicKey_RSA2.crt, and Root of
 	// alipayRootCert.crt.
 	App, Alipay, Root string
 
@@ -80,10 +80,10 @@ const (
 	AnotherKey
 	// AnotherMerchant is a certificate whose subject is not Alipay.
 	AnotherMerchant
-	// AnotherRoot is a certificate from a different authority that has the same name.
+	// AnotherRoot is a certificate from a fake authority with the same name as the real one.
 	AnotherRoot
-	// AnotherSigner is a certificate signed by a merchant whose own certificate chains to
-	// the root.
+	// AnotherSigner is a certificate that a merchant has signed. The merchant's own certificate chains to Alipay's
+	// root.
 	AnotherSigner
 )
 

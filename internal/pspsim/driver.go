@@ -17,7 +17,8 @@ type Driver interface {
 	Schedule(after time.Duration, run func())
 	// Enqueue receives a webhook, which the driver may delay, repeat or lose.
 	Enqueue(webhook Webhook)
-	// Observe reports a request that is about to run, and its fault if it has one.
+	// Observe is called just before the simulator handles a request. It gets the fault that is injected into the
+	// request, if any.
 	Observe(provider, op, fault string)
 }
 

@@ -6,9 +6,9 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// SetListLag hides the entries that are younger than the given lag from a provider's list of account
-// activity: Stripe's events, or Alipay's account log. WeChat Pay and 2C2P have no such list.
-// Queries, webhooks and Stripe's lists of objects stay current. Zero ends the lag.
+// SetListLag delays new entries by the given lag before they appear in a provider's list of account activity: Stripe's
+// events, or Alipay's account log. WeChat Pay and 2C2P have no such list. Queries, webhooks and Stripe's lists of
+// objects stay current. Zero ends the lag.
 func (s *Simulator) SetListLag(provider string, lag time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

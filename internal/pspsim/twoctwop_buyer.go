@@ -91,7 +91,7 @@ func (a *twoctwopAPI) awaitsTransfer(t *trade) bool {
 	return t.status == waiting && a.invoices[t].told == twoctwopEvents[eventWaiting]
 }
 
-// endTransfer pays a slip, or lets it expire.
+// endTransfer makes the buyer pay the slip from submitTransfer, or lets that slip expire.
 func (a *twoctwopAPI) endTransfer(t *trade, succeeds bool) bool {
 	if !a.awaitsTransfer(t) {
 		return false
@@ -106,7 +106,7 @@ func (a *twoctwopAPI) endTransfer(t *trade, succeeds bool) bool {
 	return true
 }
 
-// posted implements posts. The form that the buyer's browser posts to the shop is not signed
+// posted returns the form that the buyer's browser posts to the shop after the payment page. 2C2P does not sign it
 // (api-payment-response-front-end-parameter).
 func (a *twoctwopAPI) posted(t *trade) map[string]string {
 	told := map[string]string{"invoiceNo": t.outTradeNo, "channelCode": t.method, "respCode": "2001", "respDesc": "Transaction in progress"}

@@ -31,8 +31,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// redirect is a transport that sends each request to the host and path prefix in to. It is needed because the SDK's
-// base URL cannot be configured.
+// redirect is a transport that sends each request to another base URL (the field "to"). The SDK's own base URL cannot
+// be configured.
 type redirect struct {
 	to   *url.URL
 	next http.RoundTripper

@@ -12,7 +12,8 @@ import (
 // Adjustment is a figure that has changed since its month was signed off.
 type Adjustment struct {
 	Currency string
-	// Change is Present minus Signed. All three figures have the same Name.
+	// Signed is the figure at the sign-off, and Present is the figure today. Change is Present minus Signed. All three
+	// have the same Name.
 	Signed, Change, Present Figure
 }
 

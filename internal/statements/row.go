@@ -51,7 +51,7 @@ func (r Row) name(f Field) i18n.Text {
 
 var sumLabel = regexp.MustCompile(`(?i)^((grand |sub)?totals?|sum|summe|合计|总计|小计|汇总)[:：]?$`)
 
-// isEntry distinguishes the table's rows from comments, notes and sums that somebody added.
+// isEntry reports whether the row is a real entry, and not a comment, note or sum that somebody added.
 func (r Row) isEntry() bool {
 	filled := 0
 	for _, cell := range r.cells {

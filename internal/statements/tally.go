@@ -82,8 +82,8 @@ func (t *Tally) check(totals ...Total) error {
 	return nil
 }
 
-// Expect records totals that the file states before their entries. It first checks the previous such totals,
-// because their entries end here.
+// Expect records totals that a file states above the entries that they sum. New totals end the previous group of
+// entries, so Expect first checks that group against its own totals.
 func (t *Tally) Expect(r Row, totals ...Total) error {
 	err := t.checkExpected()
 	t.expected, t.expectedLine = totals, r.line

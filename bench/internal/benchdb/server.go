@@ -71,7 +71,7 @@ type Server struct {
 	reading time.Duration
 }
 
-// Start starts the server, with its files in a new folder below dir. That must be on a disk, because flushes cost
+// Start starts the server, with its files in a new folder below dir. The folder must be on a disk, because flushes cost
 // nothing on an in-memory file system.
 func Start(ctx context.Context, dir string) (*Server, error) {
 	folder, err := os.MkdirTemp(dir, "payonce-bench-")

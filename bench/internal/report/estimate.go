@@ -89,7 +89,7 @@ func bootstrap(rounds int, statistic func(weights []int) float64) Figure {
 	return Figure{Value: value, Interval: []float64{values[tail], values[resamples-1-tail]}, Note: confidenceNote}
 }
 
-// bucket counts the calls of one round that had one latency.
+// bucket is one bar of a round's latency histogram: the number of calls that took about that many nanoseconds.
 type bucket struct {
 	nanos, count int64
 	round        int

@@ -300,8 +300,8 @@ public class App {
         Function<HttpServletRequest, String> scope = request -> path.equals("/unscoped") ? null : request.getHeader("Authorization");
         IdempotencyGuard guard = LEGACY ? new IdempotencyGuard(pool, scope) : IdempotencyGuard.scoped(pool, scope);
         guard.schema = System.getenv("SCHEMA");
-        // A test counts the app's connections during a request to /one-connection. The filter's init would open an
-        // extra one in that route's own pool, so register only doFilter, which skips init.
+        // A test counts the app's connections during a request to /one-connection. The filter's init method would open
+        // an extra connection in that route's pool. To skip init, register only doFilter.
         filter(path, path.equals("/one-connection") ? guard::doFilter : guard);
         serve(path, handler);
         return guard;

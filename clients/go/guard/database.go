@@ -113,8 +113,8 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 		sent++
 		err = sendPipeline(ctx, conn.Conn(), []statement{query})
 		// If this connection was lost, the pool's idle connections probably were too. The guard's own pool does not
-		// ping them before use, so close them all. Skip this if the pool belongs to the application. That is the case
-		// for the Legacy middleware, where g.transactions is nil.
+		// ping them before use, so close them all. Leave the Legacy middleware's pool alone, because it belongs to the
+		// application. With that middleware, g.transactions is nil.
 		if g.transactions != nil && conn.Conn().IsClosed() && ctx.Err() == nil {
 			g.claims.Reset()
 		}

@@ -19,8 +19,8 @@ const { readRunOptions } = require('./options')
 const { formatScope } = require('./scope')
 const { testing } = require('./setup')
 
-// Matches text that PostgreSQL stores unchanged, of up to 255 code points. It cannot store NUL. Lone surrogates would all become
-// U+FFFD, so different keys could collide.
+// Matches up to 255 code points that PostgreSQL stores unchanged. PostgreSQL cannot store NUL. Lone surrogates would all become U+FFFD, so
+// different keys could collide.
 const STORABLE = /^[^\0\p{Surrogate}]{1,255}$/u
 const HEADERS = new Map([['Content-Type', 'application/json']])
 const [RETURNED, THREW, STILL_RUNNING] = [200, 500, 504]

@@ -2,7 +2,7 @@ import type { RouteOptions } from './types'
 
 export interface IdempotentOptions extends Omit<RouteOptions, 'transaction'> {
   /**
-   * Takes the same values as for Express, or the injection token of the client, such as DataSource or PrismaService. The provider may
+   * Takes the same values as for Express, or the injection token of a database client, such as DataSource or PrismaService. That client may
    * be request-scoped.
    */
   transaction?: RouteOptions['transaction'] | string | symbol | (abstract new (...args: never[]) => unknown)

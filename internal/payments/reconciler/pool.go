@@ -10,8 +10,8 @@ import (
 )
 
 // pool holds the workers of one provider, so that a provider that hangs does not delay the others. If the provider's
-// rate limit is n calls a second, the pool has n workers. A claimed attempt therefore waits at most a second for the
-// rate limit.
+// rate limit is n calls a second, the pool has n workers. At most n claimed attempts then queue for the rate limit, so
+// each waits at most a second.
 type pool struct {
 	provider string
 	workers  chan struct{}

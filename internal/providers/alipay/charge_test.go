@@ -223,7 +223,8 @@ func TestWaitingForThePassword(t *testing.T) {
 	require.Equal(t, "7", result.TradeNo)
 }
 
-// A rejected query says nothing about the trade, whatever its code means for a charge.
+// If Alipay rejects a status query, the outcome stays in doubt, even if the same error code would fail a charge
+// request.
 func TestRefusedQueryIsInDoubt(t *testing.T) {
 	t.Parallel()
 	for _, code := range []string{"ACQ.INVALID_PARAMETER", "ACQ.ACCESS_FORBIDDEN", "isv.invalid-signature", "isv.app-call-limited"} {

@@ -19,7 +19,7 @@ const (
 	// A time_expire must be between one minute and 15 days in the future.
 	soonest, latest = time.Minute, 15 * 24 * time.Hour
 	shortestLink    = soonest + time.Minute
-	// The sandbox allows at most 15 hours.
+	// In Alipay's sandbox, a trade must expire within 15 hours.
 	sandboxLatest, sandboxTimeout = 15 * time.Hour, "15h"
 )
 
@@ -85,8 +85,9 @@ func payableUntil(request psp.ChargeRequest, now time.Time, longest time.Duratio
 
 // linkExpired reports whether the trade's QR code or link can no longer be opened.
 //
-// trade.ExpiresAt is normally the link's expiry. If the result of Charge was lost, it may be the order's expiry, which
-// can be too early: every link lasts at least shortestLink. So the charge must also be older than shortestLink.
+// trade.ExpiresAt is normally the link's expiry. If the result of Charge was lost, the field may hold the order's
+// expiry instead. The link can outlive the order, because every link lasts at least shortestLink. So the charge must
+// also be older than shortestLink.
 func linkExpired(trade psp.Trade) bool {
 	if trade.ExpiresAt.IsZero() {
 		return clock.Now().Sub(trade.StartedAt) >= qrCodeTTL+psp.CloseGrace

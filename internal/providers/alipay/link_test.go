@@ -184,8 +184,8 @@ func TestEachOrderEnds(t *testing.T) {
 	}
 }
 
-// A link or code that nobody opened has no trade, and counts as closed only some time after
-// it expires.
+// Alipay creates no trade until the buyer opens the link or QR code. Without a trade, Close reports the charge as
+// closed only after the link's expiry plus psp.CloseGrace.
 func TestCloseOfWhatNobodyOpened(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)

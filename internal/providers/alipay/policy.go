@@ -9,8 +9,8 @@ import (
 const (
 	// inFlightWindow is payonce's own assumption: Alipay documents no limit.
 	inFlightWindow = 10 * time.Minute
-	// queryLag is also an assumption. Alipay documents a lag of 10 seconds for refund queries,
-	// and gives no figure for payment queries.
+	// queryLag is how far a status query may lag behind the trade. The value is payonce's own assumption: Alipay
+	// documents a lag of 10 seconds for refund queries, and gives no figure for payment queries.
 	queryLag = 25 * time.Second
 	// passwordTime is how long a payment-code trade is polled while the buyer enters a password. After that, payonce
 	// ends the trade (opendocs.alipay.com/open/00f7nv).

@@ -30,10 +30,10 @@ type CertificateHolder interface {
 // Trouble is a setting that does not work.
 type Trouble struct {
 	Kind TroubleKind
-	// What describes the problem, with the provider's error code if there is one.
+	// What is a description of the problem, with the provider's error code if there is one.
 	What string
-	// Do describes the fix and where to make it in the provider's console. If it is empty, the kind's default
-	// advice applies.
+	// Do is the advice on how to fix the problem, and where in the provider's console. If it is empty, the default
+	// advice for Kind is shown.
 	Do string
 	// Affects names the Function that the problem breaks, such as Charging. It is zero if the problem breaks
 	// everything, or something that has no Function constant.
@@ -42,7 +42,7 @@ type Trouble struct {
 	Code, RequestID string
 }
 
-// Function is something that payonce uses a provider account for.
+// Function is a feature of a provider account that payonce uses, such as charging or refunding.
 type Function int
 
 // The functions of an account.
@@ -76,7 +76,8 @@ const (
 	TroubleProviderKey
 	// TroubleCertificate means that a certificate is missing, unknown, replaced or too old.
 	TroubleCertificate
-	// TroubleAccount means that the merchant or application is unknown, or they do not belong together.
+	// TroubleAccount means that the merchant or application is unknown, or that the application does not belong to the
+	// merchant.
 	TroubleAccount
 	// TroubleContract means that the merchant has not signed up for the requested product.
 	TroubleContract
@@ -84,7 +85,8 @@ const (
 	TroublePermission
 	// TroubleWebhook means that the provider's webhooks are not set up to reach payonce.
 	TroubleWebhook
-	// TroubleUnavailable means that a new account or a sandbox lacks a function, although no setting is wrong.
+	// TroubleUnavailable means that a new account or a sandbox does not offer a feature that payonce uses, although no
+	// setting is wrong.
 	TroubleUnavailable
 )
 
@@ -136,7 +138,7 @@ func NameSetting(provider, key string) string {
 	return strings.ToUpper("payonce_"+provider+"_"+key) + " (" + key + " in a merchants file)"
 }
 
-// Response is what the headers of a provider's response say.
+// Response holds the clock difference and request ID that were read from the headers of a provider's response.
 type Response struct {
 	// Ahead is how far the provider's clock is ahead of ours.
 	Ahead     time.Duration

@@ -14,7 +14,7 @@ import (
 type Descriptor struct {
 	// Name is the provider's name in the API.
 	Name string
-	// DisplayName is its name for people, and Portal the name of its merchant portal.
+	// DisplayName is the provider's name as shown to users. Portal is the name of its merchant portal.
 	DisplayName, Portal i18n.Text
 	// PortalURL is the merchant portal's address. It is empty if merchants do not all use the same
 	// one.
@@ -34,8 +34,8 @@ type Descriptor struct {
 	// Declines and RefundFailures list the provider's failure codes by their meaning.
 	Declines       map[DeclineReason][]string
 	RefundFailures map[RefundFailure][]string
-	// FinalRefundCodes lists individual codes after which retrying a refund is pointless, even though their
-	// RefundFailure usually allows a retry.
+	// FinalRefundCodes lists individual codes after which retrying a refund is pointless, even though RefundFailures
+	// lists them under a reason that usually allows a retry.
 	FinalRefundCodes []string
 	// RefundArrival says when a buyer receives a refund. It is optional.
 	RefundArrival i18n.Text

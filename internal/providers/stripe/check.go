@@ -32,8 +32,8 @@ const (
 	dashboardURL = "https://dashboard.stripe.com/payments"
 )
 
-// probeAmount is the amount of the probe objects, which nobody pays. It is far above the minimum in
-// every settlement currency.
+// probeAmount is the amount of the intent and the Checkout Session that Check creates. Nobody pays them. The amount is
+// far above Stripe's minimum in every settlement currency.
 var probeAmount = money.Money{Amount: 1000, Currency: "USD"}
 
 // Check implements psp.Checker. It tests each permission that payonce needs, because a restricted API key may lack
@@ -83,8 +83,8 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 	return append(troubles, p.checkEndpoints(ctx)...)
 }
 
-// ignoreMissing treats the rejection of an unknown ID as a success, because Stripe checks the key's
-// permissions before it looks the ID up.
+// ignoreMissing treats the rejection of an unknown ID as a success. Stripe checks the API key's permissions before it
+// looks the ID up, so that rejection proves that the key has the permission.
 func ignoreMissing[T any](_ T, err error) error {
 	if hasStatus(err, http.StatusBadRequest, http.StatusNotFound) {
 		return nil

@@ -15,8 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// A dispute has none of our metadata, so its intent decides which charge it
-// belongs to.
+// A dispute has none of our metadata, so the adapter finds the charge through the dispute's PaymentIntent.
 func TestDisputes(t *testing.T) {
 	t.Parallel()
 	const dispute = `{"id":"du_1","object":"dispute","amount":900,"currency":"usd","payment_intent":"pi_1","reason":"product_not_received",

@@ -45,8 +45,8 @@ func (p *Provider) Numbers(method string) psp.Numbers {
 	return psp.Numbers{Min: 1, Max: 50}
 }
 
-// Validate implements psp.Provider. The method is one of 2C2P's payment
-// channels, such as CC; empty means all that the merchant has.
+// Validate implements psp.Provider. request.Method names one of 2C2P's payment channels, such as CC. If it is empty,
+// the page offers all of the merchant's channels.
 func (p *Provider) Validate(request psp.ChargeRequest) error {
 	amount, err := request.Money.Decimal()
 	whole, _, _ := strings.Cut(amount, ".")
@@ -185,7 +185,8 @@ func (p *Provider) tokenRequest(request psp.ChargeRequest, amount string) jwt.Ma
 }
 
 // resolveUsedInvoice queries an invoice after 2C2P has rejected its invoiceNo as already used. If the invoice has no
-// payment, an earlier request must have used the invoiceNo with other parameters. The result then asks for a new one.
+// payment, an earlier request must have used the invoiceNo with other parameters. The result then asks for a new
+// invoiceNo.
 func (p *Provider) resolveUsedInvoice(ctx context.Context, request psp.ChargeRequest, rejection message) psp.Result {
 	result := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
 	if result.Verdict == psp.NotFound || result.Verdict == psp.Terminal {

@@ -33,7 +33,7 @@ type Report struct {
 	// Cases counts the cases that need manual review, by kind.
 	Cases    map[string]int   `json:"cases"`
 	Verdicts []ledger.Verdict `json:"verdicts"`
-	// Exposed counts the orders that had activity in a period whose commits a failover lost.
+	// Exposed counts the orders that a failover may have affected: they had activity while commits were being lost.
 	Exposed int `json:"exposed,omitempty"`
 	// Exemptions lists the violations that the checker excused. Nil means that the run did not record them.
 	Exemptions []ledger.Exemption `json:"exemptions"`

@@ -55,7 +55,7 @@ var substitutes = map[string]*regexp.Regexp{
 	"0.5::float8": regexp.MustCompile(`(pg_catalog\.)?\brandom\(\)`),
 }
 
-// vacuumEvery is the number of histories after which dead rows are removed.
+// vacuumEvery is the number of histories (simulated runs) after which dead rows are removed.
 const vacuumEvery = 50
 
 // database is a database with the shipped schema, changed to use the simulated clock. It is reused between histories.
@@ -132,8 +132,9 @@ func (d *database) reset() {
 	}
 }
 
-// useStorage sets whether the table guard.continuity is logged. A crash normally empties that table, which is how
-// payonce notices it. On some managed database services, the row survives a crash or a restore.
+// useStorage makes the table guard.continuity LOGGED or UNLOGGED. It is normally UNLOGGED, so a crash empties it, and
+// payonce detects the crash that way. LOGGED simulates the managed database services on which the table's row survives
+// a crash or a restore.
 func (d *database) useStorage(logged bool) {
 	if d.logged != logged {
 		d.logged = logged

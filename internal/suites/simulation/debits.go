@@ -21,8 +21,8 @@ var directDebits = []method{
 
 var allMethods = slices.Concat(methods, directDebits)
 
-// withDirectDebits turns a setup into one for a renewal job or a point-of-sale terminal. Its buyers also have one other way to pay
-// at each provider.
+// withDirectDebits changes a setup to simulate a renewal job or a point-of-sale terminal. At each provider, buyers get
+// two direct debit methods, and one more method of any kind.
 func (s setup) withDirectDebits(seed uint64) setup {
 	r := newRandom(seed, "direct debit setup")
 	s.providers, s.methods = pickSome(r, pick(r, 1, 1, 2), stripe, stripe, wechat, wechat, wechat), nil

@@ -45,8 +45,8 @@ func (w *world) hasOverdueRefund(o *order) bool {
 var notPromisedAfterLoss = regexp.MustCompile(
 	`^(confirmed_after_cancel|double_debit/(payment_code|bank_debit)|false_denial/charge|shop_state|refund_lost|false_case/(unknown_|paid_after_close))`)
 
-// promisedUnmarked matches the violations that are not excused even if hasUnmarkedCollision is true. All others are
-// excused, because payonce then cannot tell another installation's Alipay payment from its own.
+// promisedUnmarked matches the violations that still count when payonce cannot tell another installation's Alipay
+// payment from its own (see hasUnmarkedCollision). In that situation, all other violations are excused.
 var promisedUnmarked = regexp.MustCompile(`^foreign_payment_|/(wechat|stripe|2c2p)`)
 
 // touch notes that something happened to an order.

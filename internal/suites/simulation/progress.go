@@ -50,7 +50,8 @@ type delays struct {
 	// databaseFailed means that a database call failed, so a server may hold results in memory that it has yet to
 	// write.
 	databaseFailed bool
-	// storedError means that Stripe may replay a refund's error until the refund's in-flight window ends.
+	// storedError means that Stripe has stored an error under a refund's idempotency key. Retries may get that error
+	// until the refund's in-flight window ends.
 	storedError bool
 }
 
@@ -71,9 +72,9 @@ func (w *world) noteFault(fault string) {
 	if sent != nil && sent.intent.method.direct && (!inDatabase || isCrash(fault)) && fault != responseLost {
 		sent.intent.order.debitUnknown = true
 	}
-	// An unpaid charge by WeChat Pay payment code blocks its order until the reconciler reverses the charge. A fault
-	// can delay the reversal, so let the buyer wait longer. Only two faults count: one in a call about this charge,
-	// and a WeChat Pay rate limit, which pauses all calls.
+	// An unpaid charge by WeChat Pay payment code blocks its order until the reconciler reverses the charge. Two faults
+	// can delay the reversal: a fault in a call about this charge, and a WeChat Pay rate limit, which pauses all calls.
+	// After either fault, the buyer may be kept waiting longer.
 	isPaused := fault == "rate_limit" && strings.Contains(w.calling, "/v3/")
 	for _, t := range w.trades {
 		if sent == nil && t.Provider == wechat && t.debit != nil && t.Paid == 0 && (isPaused || strings.Contains(w.calling, t.OutTradeNo)) {
@@ -82,8 +83,9 @@ func (w *world) noteFault(fault string) {
 	}
 }
 
-// endLeftovers records that a server no longer holds results in memory that a database fault kept it from storing.
-// Either it has stored them, or it has died. If it died, the results are lost, and clients may have to wait longer.
+// endLeftovers records that a server has no unstored results left. A server keeps a result in memory if a database
+// fault prevents storing it. It later stores the result, or dies. If it dies, the result is lost, and clients may have
+// to wait longer.
 func (w *world) endLeftovers(in *installation, died bool) {
 	for _, o := range w.orders {
 		if o.shop.installation == in && o.claimUnwritten {
@@ -99,7 +101,8 @@ func (w *world) checkProgress() {
 	if !w.firstFaultAt.IsZero() {
 		backoff = min(start.Sub(w.firstFaultAt), maxBackoff)
 	}
-	// A real reconciler runs continuously. Here it runs each time the elapsed time has grown by 50%.
+	// A real reconciler runs continuously. Here simulated time advances in growing steps, each about half of the time
+	// waited so far, and the reconciler runs at each step.
 	waitUntil := func(limit time.Duration) {
 		for passed := clock.Now().Sub(start); passed < limit && !w.aborted; passed = clock.Now().Sub(start) {
 			w.wait(min(max(passed/2, promptly/2).Round(time.Second), limit-passed))
@@ -254,9 +257,9 @@ func (w *world) watchReservation(i *intent) (check func()) {
 		shown.intent.method.provider == i.method.provider && shown.intent.method.name == i.method.name {
 		return func() {}
 	}
-	// The buyer changes the payment method only if the earlier QR code or page can still be paid. A 2C2P trade cannot
-	// be closed, so it looks payable even after its page has expired. By then it can really be paid only with a
-	// voucher that the buyer already has.
+	// A request counts as a change of payment method only if the earlier QR code or page can still be paid. A 2C2P
+	// trade cannot be closed, so it looks payable even after its page has expired. After that expiry, it can be paid
+	// only with a voucher that the buyer already has.
 	t := cmp.Or(shown.opened, w.tradeBehind(shown.next))
 	if t == nil || !t.Payable || t.Provider == twoctwop && t.LinkExpired && !t.awaitsFunds() {
 		return func() {}

@@ -31,7 +31,8 @@ type shop struct {
 	stored  []event
 	// sequences maps each refund ID and dispute ID to the sequence number of the newest event applied to it.
 	sequences map[string]int64
-	// announced holds every case that the shop was told about. inbox holds those that may still be open.
+	// announced holds every case that a webhook has reported to the shop. inbox holds the reported cases that may still
+	// be open.
 	announced, inbox []*reportedCase
 }
 
@@ -245,8 +246,8 @@ func (w *world) checkShop(o *order, recorded response) {
 	}
 }
 
-// sumFailedRepeats adds up the second payouts of refunds that were paid out twice, where one payout later failed. It
-// counts only the amounts that refunded_twice cases have reported.
+// sumFailedRepeats returns the total of duplicate payouts that later failed. A payout is a duplicate if the provider
+// paid the same refund twice. Only the amounts that refunded_twice cases have reported count.
 func (t *trade) sumFailedRepeats(reported []int64) (total int64) {
 	cases, payouts, failures := map[int64]int64{}, map[int64]int64{}, map[int64]int64{}
 	for _, amount := range reported {

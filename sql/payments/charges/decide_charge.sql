@@ -78,12 +78,13 @@ BEGIN
     ELSIF v_same THEN
         outcome := 'charge_open';
     ELSIF payments.blocks_order(p_charge => p_current)
-        -- A second request waits while the open charge's first request is running. After c_patience, the buyer may
-        -- switch to another provider.
+        -- Refuse this request while the open charge's first request is still running. A request for another provider is
+        -- refused only until that first request has run for c_patience.
         OR p_current.status = 'processing' AND p_current.earlier_sent_at IS NULL
            AND (p_current.provider = p_request.provider OR p_current.sent_at > p_now - c_patience)
-        -- The charge is still pending after a check. A card that was awaiting authentication may have been debited, or
-        -- may still be. Only a close that the provider has confirmed rules that out.
+        -- The caller has queried or tried to close a charge, but the open charge is still pending. A card that was
+        -- awaiting authentication may have been debited, or may be debited later, until the provider confirms the
+        -- close.
         OR p_current.status = 'pending' AND p_checked IS NOT NULL AND (p_current.direct OR p_current.movement_id <> ALL (p_checked))
         OR p_off_session AND p_current.status = 'pending'
            AND (p_current.submitted OR least(p_current.created_at + c_visit, p_current.payable_until) > p_now)
@@ -92,8 +93,8 @@ BEGIN
     ELSIF p_current.status = 'pending' AND p_checked IS NULL THEN
         outcome := 'close_first';
     ELSIF p_page.movement_id IS NOT NULL THEN
-        -- The buyer may have started a bank debit on that payment page, and its webhook may be lost. Only a confirmed
-        -- close of the page rules that out.
+        -- The buyer may have started a bank debit on that payment page, and its webhook may be lost. Only the
+        -- provider's confirmation that the page is closed rules out such a debit.
         outcome := CASE WHEN p_page.movement_id = ANY (p_checked) THEN 'charge_in_progress' ELSE 'close_first' END;
         charge := p_page;
     ELSE

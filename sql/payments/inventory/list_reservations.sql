@@ -2,8 +2,8 @@
 -- unresolved, or until the order's reserved_until. In both cases the reconciler has work scheduled, so the charge or
 -- the order has a due_at. The query starts from those rows, and so order_items needs no index by SKU.
 --
--- p_owner is not the first parameter, because Citus would then run the call on one worker. The orders that use the
--- shared stock are spread over all workers.
+-- Do not make p_owner the first parameter: Citus would then run the call on only one worker. Several merchants can
+-- share one stock, and their orders are spread over all workers.
 CREATE OR REPLACE FUNCTION payments.list_reservations(p_sku text, p_owner text, p_limit int)
 RETURNS jsonb
 LANGUAGE plpgsql

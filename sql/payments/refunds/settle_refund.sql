@@ -88,8 +88,8 @@ BEGIN
             PERFORM payments.open_refund_case(p_refund => p_refund, p_kind => 'refunded_twice');
         END IF;
     ELSIF p_before <> 'failed' AND p_refund.of_id IS DISTINCT FROM v_order.paid_charge_id THEN
-        -- The refund of an excess payment has failed, so a case opens for that payment. The shop gets no
-        -- refund_failed, because it would respond by refunding the order's own payment.
+        -- The refund of an excess payment has failed, so a case opens for that payment. No refund_failed event is sent,
+        -- because the shop would react by refunding the payment that paid the order.
         SELECT * INTO STRICT v_charge FROM payments.movements AS m WHERE m.merchant = p_refund.merchant AND m.movement_id = p_refund.of_id;
         PERFORM 1 FROM payments.cases AS c
           WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id AND c.resolved_at IS NULL
@@ -101,8 +101,8 @@ BEGIN
                                                p_event_key => payments.derive_case_key(p_attempt => p_refund, p_kind => v_kind));
         END IF;
     ELSIF p_before <> 'failed' AND (p_refund.failure_kind <> 'unsent' OR v_unseen) THEN
-        -- Tell the shop that the refund has failed. The condition above makes one exception: the provider never
-        -- applied the refund (unsent), and the client is still waiting. That client gets 502 or 503 and retries.
+        -- Tell the shop that the refund has failed. The condition above skips this if the provider never applied the
+        -- refund (unsent) and the client is still waiting, because that client gets 502 or 503 and retries.
         IF v_unseen THEN
             -- This attempt may have failed before and been reopened by a retry. emit_event would then drop the new
             -- refund_failed as a duplicate, although the client may learn of this failure in no other way. So withdraw

@@ -20,7 +20,7 @@ BEGIN
         THEN
             RETURN 'refund_failed';
         END IF;
-        -- A reversal is expected, and so is no discrepancy, in three situations:
+        -- In three situations, a reversal is expected and does not count as a discrepancy:
         --   - The attempt has failed.
         --   - The charge is waiting for its buyer, who can pay again on the same payment page after a failed debit.
         --   - A later line moves the money again.

@@ -155,8 +155,8 @@ class AtomicTransaction(Transaction):
                 await link.commit_with(close, "COMMIT")  # Django then finds nothing left to commit, and runs the on_commit hooks
             elif close:
                 await self._fetch(close)
-        # REPORTED makes the guard confirm the commit on another connection. Inside an outer transaction that would block, because
-        # the outer transaction keeps the key's row locked.
+        # REPORTED makes the guard confirm the commit on another connection. An outer transaction would block that check, because it keeps
+        # the key's row locked.
         return Ending.REPORTED if warnings and not self._is_nested else Ending.CONFIRMED
 
     async def rollback(self) -> None:
