@@ -342,8 +342,8 @@ public class IdempotencyGuard implements Filter {
         private boolean unused;
 
         /**
-         * Identifies a request. If the route has a custom fingerprint, previousHash is the hash of the raw body, so that keys stored before the
-         * fingerprint was set still replay.
+         * Identifies a request. If the route has a custom fingerprint, {@code previousHash} is the hash of the raw body. A key that was stored before
+         * the route got its fingerprint has that hash, so its retries still get a replay.
          */
         record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash) { }
 
@@ -428,7 +428,7 @@ public class IdempotencyGuard implements Filter {
 
         /** Begins the transaction and runs {@code first} in it. If this method throws, no transaction is open. */
         final Row beginTransaction(Guard.Call first) throws SQLException {
-            // Retry, because after a database restart the pool may hand out each of its dead connections once.
+            // After a database restart, the pool may hand out several dead connections in a row, so retry.
             for (Backoff backoff = new Backoff();;) {
                 try {
                     connection = transaction.begin(claim);
@@ -486,8 +486,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Records whether the handler has used the transaction, because that cannot be seen after a rollback. A {@link StandInAttempt} has no route and
-         * stores no key, so it records nothing.
+         * Remembers whether the handler has used the transaction. Call it before a rollback, which erases that information. It does nothing without a
+         * route, as in a test's {@link StandInAttempt}.
          */
         final void noteUse() {
             if (connection != null && route != null) {
@@ -1121,11 +1121,15 @@ public class IdempotencyGuard implements Filter {
     /**
      * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
      *
-     * <p>Normally the claim is a committed row. If no statement has run in the route's transaction yet, the guard writes the row on that connection.
-     * Otherwise it uses its own pool. With the option recovers or durableClaim, it always uses its own pool.
+     * <p>With the option recovers or durableClaim, the guard commits the claim on its own pool before the transaction begins. Otherwise it depends on
+     * the route's transaction:
      *
-     * <p>Above READ COMMITTED, a transaction that has run a statement would never see the new row, so the guard restarts it. If it cannot be restarted,
-     * the guard claims the key with a {@link KeyLock} instead. With recovers or durableClaim this cannot happen, because the claim comes first.
+     * <ul>
+     * <li>If no statement has run in it, the guard commits the claim on the same connection.
+     * <li>If a statement has run under READ COMMITTED, the guard commits the claim on its own pool.
+     * <li>If a statement has run at a higher level, the transaction's snapshot would hide the claim. The guard claims on its own pool and restarts the
+     * transaction. If a restart is impossible, it holds a {@link KeyLock} instead of committing a claim.
+     * </ul>
      */
     private static final class DatabaseAttempt extends Attempt {
         /**
@@ -1135,7 +1139,7 @@ public class IdempotencyGuard implements Filter {
             + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
             + Contract.OPEN_HERE.substring("SELECT".length()) + "; COMMIT";
         private static final String CLAIM_AND_SEAL = CLAIM_HERE + "; BEGIN; " + Contract.SEAL;
-        /** Cancels the first backend's statement if it waits for a lock of the second backend, directly or through other backends. */
+        /** Takes two backend PIDs, A and B. Cancels A's statement if it waits for a lock that B holds, directly or through other backends. */
         private static final String END_SELF_WAIT = "WITH RECURSIVE waits (waiter, pid) AS (SELECT p, p FROM (SELECT ?::int) AS first (p)"
             + " UNION SELECT waiter, pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) FROM waits)"
             + " SELECT pg_catalog.pg_cancel_backend(waiter) AS ok FROM waits WHERE pid = ? AND pid <> waiter";
@@ -1149,15 +1153,16 @@ public class IdempotencyGuard implements Filter {
         private static final SecureRandom RANDOM = new SecureRandom();
         private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
         /**
-         * Whether the previous request had to postpone the seal, the statement that keeps a handler from committing (see {@link HandlerConnection}). The
-         * guard assumes that the next request will be the same. A wrong guess costs only a round trip.
+         * An optimization. The guard normally sends the statement that blocks the handler's COMMIT together with the claim. Some database settings
+         * require sending it later (see {@link HandlerConnection}). This flag is true if the previous request found such settings, and the next request
+         * then assumes the same. A wrong guess costs only a round trip.
          */
         private static volatile boolean sealedLate;
 
         static {
             TIMERS.setRemoveOnCancelPolicy(true);
-            // An optimization. The executor wakes a thread whenever a new task is due before all others. This empty task is always due within 5 seconds,
-            // and a lease extension typically after 20. Scheduling an extension therefore wakes no thread.
+            // An optimization. Scheduling a task wakes a thread of the executor only if that task is due before all others. This empty task is always
+            // due within 5 seconds, and a lease extension is typically due in 20 seconds. Scheduling an extension therefore wakes no thread.
             TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
         }
 
@@ -1697,8 +1702,8 @@ public class IdempotencyGuard implements Filter {
         static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
         private static final long BUSY_TIMEOUT_MS = 10_000;
         /**
-         * How many of the guard's statements are running. It explains a timeout while getting a connection. If statements are running, the pool may be
-         * full. If none are, the database is unreachable.
+         * The number of the guard's statements that are running. The guard reads it when a wait for a connection times out. If statements are running,
+         * the pool may be full. If none are, the guard assumes that the database is unreachable.
          */
         private static final AtomicInteger RUNNING = new AtomicInteger();
 
@@ -2142,8 +2147,9 @@ public class IdempotencyGuard implements Filter {
             "(?is)(?:\\s|/\\*.*?\\*/|--[^\\n]*)*+(?:lock|set|show)\\b(?!.*\\b(?:commit|end|rollback|abort|savepoint)\\b)");
         private static final Pattern SET_ISOLATION = Pattern.compile("(?is)\\s*set\\s+transaction\\s.*\\bisolation\\b");
         /**
-         * Before these methods run, the guard must seal the transaction, which makes any COMMIT fail. The first three let the handler commit without the
-         * proxy seeing it. After setSavepoint, a rollback to the savepoint would remove a seal that was placed later.
+         * Before the handler calls one of these methods, the guard must "seal" the transaction, which makes any COMMIT fail. With unwrap, getConnection
+         * or setAutoCommit, the handler could commit without this proxy noticing. For setSavepoint the order matters: if the seal came after the
+         * savepoint, a rollback to the savepoint would undo it.
          */
         private static final Set<String> NEED_SEAL = Set.of("unwrap", "getConnection", "setAutoCommit", "setSavepoint");
         /** The interfaces that a proxy must implement, because a handler may cast a connection or a statement to an interface of its driver. */
@@ -2159,7 +2165,7 @@ public class IdempotencyGuard implements Filter {
         private final Connection target;
         private final DatabaseAttempt attempt;
         private boolean awaitsSeal;
-        /** True if nothing but the seal has run in the transaction, so that it can safely be restarted. */
+        /** True if the transaction can safely be restarted, because its only statement so far is the one with which the guard blocks COMMIT. */
         private boolean isFresh;
         private boolean rolledBack;
 
@@ -2174,9 +2180,13 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Seals the transaction, so that the handler cannot commit, and returns false. If the seal must wait for the handler's first statement, it
-         * returns true instead. wasIdle means that only the guard has used the transaction so far. isSealed means that the guard has already sent the
-         * seal.
+         * Seals the transaction, so that the handler cannot commit. Above READ COMMITTED or with an idle timeout, sealing is postponed until the
+         * handler's first statement, provided that the handler's statements go through this wrapper.
+         *
+         * @param settings the transaction's isolation level and idle timeout
+         * @param wasIdle whether only the guard has used the transaction so far
+         * @param isSealed whether the guard has already sealed the transaction
+         * @return whether sealing was postponed
          */
         boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {
             boolean isWatched = attempt.transaction.lend(proxy);
@@ -2202,8 +2212,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Returns the SQL that removes the seal, the statement that keeps the handler from committing. That SQL fails if the handler has ended the
-         * transaction. The transaction is not sealed again after this call.
+         * Returns the SQL that allows COMMIT again, or "" if the guard has not blocked COMMIT yet. That SQL fails if the handler has ended the
+         * transaction. After this call, the guard does not block COMMIT again.
          */
         String formatUnseal() {
             String sql = awaitsSeal ? "" : Contract.UNSEAL + "; ";
@@ -2211,7 +2221,7 @@ public class IdempotencyGuard implements Filter {
             return sql;
         }
 
-        /** Wraps a JDBC object in a proxy. For a prepared statement, prepared is its SQL; otherwise it is null. */
+        /** Wraps a JDBC object in a proxy. The argument {@code prepared} is the SQL of a prepared statement, or null for other objects. */
         private Object wrap(Object inner, String prepared) {
             InvocationHandler handler = (self, method, arguments) -> {
                 if (method.getName().equals("equals")) {
@@ -2394,8 +2404,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * A test's DataSource may intercept commit() to roll everything back later, and a COMMIT statement would bypass that. Such a DataSource hands out
-         * connections with auto-commit off, so this method returns false for those.
+         * Returns false if the connection came with auto-commit off. Such a connection may come from a test's DataSource, which intercepts commit() so
+         * that it can roll everything back later. A COMMIT statement would bypass that, and really commit.
          */
         @Override
         public boolean allowsCommitStatement() {
@@ -2851,7 +2861,7 @@ public class IdempotencyGuard implements Filter {
                 if (e instanceof InterruptedException) {
                     Thread.currentThread().interrupt();
                 }
-                // If the connection arrived right at the deadline, cancel returns false. The caller then gets the connection, which would otherwise leak.
+                // A connection may arrive just after the timeout, and cancel then returns false. Return that connection to the caller, or it would leak.
                 if (result.cancel(false) || result.isCompletedExceptionally()) {
                     worker.cancel(true);
                     throw new SQLException("got no database connection in time", e);
@@ -3048,7 +3058,10 @@ public class IdempotencyGuard implements Filter {
         UNKNOWN
     }
 
-    /** The work is done, but its result was too large or could not be encoded or decoded. Acknowledge the message. */
+    /**
+     * The work is done, but its result was too large or could not be encoded or decoded. Do not retry. If the job came from a queue, acknowledge its
+     * message.
+     */
     public static final class ResultNotStoredException extends RunException {
         private static final long serialVersionUID = 1;
 
@@ -3073,7 +3086,7 @@ public class IdempotencyGuard implements Filter {
             this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
         }
 
-        /** Returns this route with the option durableClaim. */
+        /** Returns a copy of this route that commits its claim on the guard's pool before the transaction begins. */
         public Route withDurableClaim() {
             return new Route(recovers, optional, lease, ttl, limit, store, classify, store408);
         }
@@ -3291,7 +3304,10 @@ public class IdempotencyGuard implements Filter {
         default void attach(Claim claim) {
         }
 
-        /** Returns whether statements have already run in the transaction. If so, the claim cannot be committed on its connection. */
+        /**
+         * Returns whether statements have already run in the transaction. If so, the guard must claim the key on another connection, because committing
+         * the claim on this one would commit those statements too.
+         */
         default boolean hasEarlierWork(Connection connection) throws SQLException {
             return !PgDriver.readTransactionState(connection).equals("IDLE");
         }
@@ -3339,7 +3355,10 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** The database did not respond, or did not confirm the stored result or the commit. Retry later with the same key. */
+    /**
+     * No database connection was free, the database did not respond, or it did not confirm the stored result or the commit.
+     * Retry later with the same key.
+     */
     public static final class UnavailableException extends RunException {
         private static final long serialVersionUID = 1;
 

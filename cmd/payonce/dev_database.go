@@ -15,8 +15,8 @@ const (
 )
 
 const (
-	// listDataTablesSQL lists the tables in which any row counts as data, including an application's own
-	// tables. It leaves out system tables, extension tables and payonce's bookkeeping tables.
+	// listDataTablesSQL lists the tables that payonce dev checks for real data before it uses a database, including an
+	// application's own tables. It leaves out system tables, extension tables and payonce's bookkeeping tables.
 	listDataTablesSQL = `
 SELECT pg_catalog.format('%I.%I', n.nspname, c.relname)
   FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace

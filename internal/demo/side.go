@@ -57,7 +57,7 @@ const (
 	settleWithin = 30 * time.Second
 )
 
-// trial is the run of one side, with its test environment and customers.
+// trial is one run of the demo, with or without the guard. It holds that run's test environment and customers.
 type trial struct {
 	side
 	*Demo

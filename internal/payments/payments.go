@@ -152,7 +152,8 @@ func (s *Service) Halted() context.Context { return s.halted }
 // Policy returns the settings in force.
 func (s *Service) Policy() Policy { return s.config.Policy }
 
-// Ready checks that the database can serve a charge. It calls a guard function, because plain SQL may work where PL/pgSQL does not.
+// Ready checks that the database can serve a charge. It calls a guard function, because a broken installation
+// may run plain SQL but not PL/pgSQL.
 func (s *Service) Ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()

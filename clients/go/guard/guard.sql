@@ -1841,7 +1841,7 @@ COMMENT ON FUNCTION guard.mark_loss(timestamptz) IS
 -- keep purge, stats and operator_list fast in a large table.
 --
 -- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
--- builds them only if the table is small. Otherwise `payonce migrate` or an operator builds them.
+-- builds these indexes only if the table is small. Otherwise `payonce migrate` or an operator builds them.
 --
 -- A lookup of one key must use the primary key, so these indexes are deliberately unusable for it. The two partial
 -- indexes have a condition on response_status, whereas key lookups test completed_at. The other index has the scope in
@@ -1897,8 +1897,8 @@ BEGIN
     IF v_claim.outcome = 'replay' THEN
         RETURN false;
     END IF;
-    -- The key is in use by something other than once. Raise an error, because returning false would make the caller
-    -- drop a message that was never processed.
+    -- The key was not claimed by guard.once, but by other work such as a request. Raise an error, because returning
+    -- false would make the caller drop a message that was never processed.
     IF v_claim.outcome <> 'claimed' OR v_claim.recovered THEN
         RAISE EXCEPTION 'this key belongs to a request: give once a scope of its own' USING ERRCODE = 'IK015';
     END IF;
@@ -2052,8 +2052,8 @@ BEGIN
         v_where := v_where || format($$ AND starts_with(k.key || '', %L)$$, p_prefix);
     END IF;
     IF guard.is_distributed() THEN
-        -- Citus cannot run the recursive query below across shards. Compare the scope once more, without COLLATE, so
-        -- that Citus reads only that scope's shard.
+        -- Skip the recursive query below, which Citus cannot run across shards. If a scope is given, repeat its
+        -- condition without COLLATE, so that Citus reads only that scope's shard.
         v_where := v_where || coalesce(' AND k.scope = ' || quote_literal(p_scope), '');
     ELSIF p_scope IS NOT NULL OR p_prefix <> '' THEN
         -- The primary key is (scope, key), so keys with the same prefix are adjacent only within a scope. Search the
@@ -2649,9 +2649,8 @@ BEGIN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- Claim the key only if the dry run (preview_claim) succeeded. The row belongs to another attempt, and holds that
-    -- attempt's claim token. A real call of claim_request would erase that token even if it then refused this request
-    -- as in_doubt.
+    -- The row holds another attempt's claim token. claim_request would erase that token even if it refused this
+    -- request as in_doubt. So call claim_request only if the dry run (preview_claim) succeeded.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
@@ -3599,8 +3598,8 @@ BEGIN
     IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN
-        -- This attempt has failed, but a retry now holds the key and may still succeed. The failure is therefore stored
-        -- only if this attempt has already written the key's row.
+        -- This attempt has failed, but a retry now holds the key and may still succeed. So do not claim the key to
+        -- store the failure. Store it only if this attempt has already written the key's row.
         v_token := decode(left(p_ticket, 32), 'hex');
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k

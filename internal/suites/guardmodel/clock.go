@@ -19,7 +19,7 @@ CREATE FUNCTION proof.now() RETURNS timestamptz LANGUAGE plpgsql VOLATILE AS $$
 BEGIN
     RETURN timestamptz '2030-01-01 00:00:00Z' + nextval('proof.microseconds') * interval '1 microsecond';
 END $$;
--- From the next reading on it is at least this hour, to the microsecond.
+-- Advances the simulated clock to the given number of hours after its start, unless it is already past that time.
 CREATE FUNCTION proof.pass_time(hour int) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
     IF (SELECT last_value FROM proof.microseconds) < hour * 3600000000 THEN

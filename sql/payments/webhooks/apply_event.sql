@@ -60,7 +60,8 @@ BEGIN
         v_payment.refunded_total := coalesce(p_evidence.refunded_total, p_evidence.refund_amount);
     END IF;
     v_payment.code := coalesce(p_evidence.code, p_event);
-    -- A webhook with a refunded total may end in a conflict and be delivered again. It gets only one journal entry.
+    -- If a webhook's refunded total cannot be applied yet, the outcome is 'conflict' and the provider sends it again.
+    -- Write its journal entry only once.
     IF p_evidence.refunded_total IS NOT NULL THEN
         PERFORM 1 FROM payments.journal AS j
           WHERE j.merchant = v_charge.merchant AND j.order_id = v_charge.order_id AND j.event = 'notified' AND j.detail ->> 'key' = p_event_key;

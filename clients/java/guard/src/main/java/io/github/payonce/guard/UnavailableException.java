@@ -2,7 +2,10 @@ package io.github.payonce.guard;
 
 import java.time.Duration;
 
-/** The database did not respond, or did not confirm the stored result or the commit. Retry later with the same key. */
+/**
+ * No database connection was free, the database did not respond, or it did not confirm the stored result or the commit.
+ * Retry later with the same key.
+ */
 public final class UnavailableException extends RunException {
     private static final long serialVersionUID = 1;
 
