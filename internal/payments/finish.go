@@ -51,10 +51,10 @@ func (a *attempt) finish(ctx context.Context, r *report) Result {
 	a.log.ErrorContext(ctx, "could not store a payment's outcome; will keep trying", "error", err)
 	result = Result{Outcome: LeftInDoubt, Movement: a.movement, RetryAfter: time.Second}
 	if a.movement.Kind == Refund && r != nil && !a.inFlight && (r.Verdict == psp.Transient || r.Verdict == psp.Terminal) {
-		// The refund failed at the provider, and we cannot tell whether the database stored the failure. If the
-		// failure was stored, the SQL assumed that our response would report it, so it opened no case and may send no
-		// merchant webhook. After a 504, the client might then wait forever for a webhook. So return an error, which
-		// makes the client retry.
+		// The refund failed at the provider, and the database may or may not have stored that. When it stores such a
+		// failure, it expects the waiting client to learn of it from our response. It therefore opens no case, and may
+		// send no merchant webhook. If we responded 504, the client might wait forever for a webhook. So return an
+		// error, which makes the client retry.
 		result.err = err
 	} else {
 		later.unattended = true

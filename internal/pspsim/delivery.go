@@ -58,8 +58,9 @@ func (s *Simulator) writeResponse(w http.ResponseWriter, r *http.Request, respon
 	if r.Context().Err() == nil {
 		s.unseen = slices.DeleteFunc(s.unseen, func(u undeliveredCode) bool { return !u.trade.payable() })
 		for _, u := range slices.Clone(s.unseen) {
-			// A code whose own response was lost can still appear in a list. If its order already has another
-			// delivered code, the shop has no reason to show the lost one to the buyer, so it stays undelivered.
+			// The response that first carried a QR code or link may have been lost. The shop can still see that code
+			// when it lists payments. A list does not count as a delivery if the order already has another usable
+			// code, because the shop then has no reason to show the lost code to the buyer.
 			if bytes.Contains(response.body, u.code) && s.isUnseen(u.trade) && (!response.isList || !s.isReplaced(u.trade)) {
 				s.forgetCodes(u.trade)
 				s.offerTo(u.buyer, u.trade)

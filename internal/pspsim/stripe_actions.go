@@ -17,7 +17,7 @@ const (
 // eventNeedsFunds reports a voucher or a bank transfer that waits for its buyer's money.
 const eventNeedsFunds = "needs_funds"
 
-// act implements ownActions. Besides the buyer's actions, it has those of the banks and of Stripe itself.
+// act implements ownActions. It performs an action of the buyer, of a bank or of Stripe itself.
 func (a *stripeAPI) act(t *trade, name string) (kind string, ok bool) {
 	i := a.intents[t.number]
 	switch name {

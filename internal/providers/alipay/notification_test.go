@@ -112,7 +112,7 @@ func TestForgedNotifications(t *testing.T) {
 	require.ErrorContains(t, err, "for app")
 }
 
-// publishedKey and published are a real Alipay webhook and the key that verifies it,
+// published is a real Alipay webhook, and publishedKey verifies it. Both come
 // from the tests of Alipay's own SDK: alipay/alipay-sdk-nodejs-all 4.14.0,
 // test/alipay.test.ts, "with sign_type arguments verify success".
 const publishedKey = "MIIBIjANBgkqhkiG9w0BAQEFAAOCAQ8AMIIBCgKCAQEAqObrdC7hrgAVM98tK0nv3hSQRGGKT4lBsQjHiGjeYZjOPIPHR5kn" +

@@ -37,8 +37,8 @@ func (s setup) withFailovers(seed uint64) setup {
 	return s
 }
 
-// failover is the promotion of a synchronous standby. It loses no commits, so the checker excuses no violation because
-// of it (see exemptions.go).
+// failover is the promotion of a synchronous standby. It loses no commits, so the checker does not accept it as an
+// excuse for a violation (see exemptions.go).
 type failover struct {
 	at, endedAt time.Time
 	// ended means that the operator has run `recover --end`. harmless means that payonce has concluded that nothing was
@@ -72,7 +72,8 @@ func (w *world) hasOpenWindow(in *installation) bool {
 	return queryAll[bool](in.db, "SELECT EXISTS (SELECT FROM payments.recoveries WHERE ended_at IS NULL)")[0]
 }
 
-// canEndRecovery reports whether a recovery window is open after a failover that the operator knows lost no commits.
+// canEndRecovery reports whether the operator may run `recover --end`. A recovery window must be open, and the latest
+// failure must be a failover that lost no commits.
 func (w *world) canEndRecovery() bool {
 	return !w.failover.at.IsZero() && !w.failover.ended && w.lostAt.Before(w.failover.at) && w.hasOpenWindow(w.installations[0])
 }
@@ -88,8 +89,8 @@ func (w *world) endRecovery() {
 	w.count("verdict after a harmless failover:", string(verdict))
 	w.failover.ended, w.failover.endedAt, w.failover.harmless = true, clock.Now(), verdict == operator.Harmless
 	// If staff made a refund in the provider's dashboard, recovery may mistake it for a refund whose record payonce
-	// has lost. Recovery then wrongly concludes that commits were lost. The simulation tolerates that conclusion, with
-	// one exception: the refund's webhook arrived before the period that recovery checks.
+	// has lost. Recovery then wrongly concludes that commits were lost. The simulation tolerates that mistake only if
+	// payonce may have missed a webhook about the payment, or received one in the period that recovery checks.
 	looksLost := verdict == operator.Adopted && slices.ContainsFunc(w.trades, func(t *trade) bool {
 		return t.staffRefunded && t.order.shop.installation == in && (!w.isReported(t) || !t.reportedAt.Before(since))
 	})

@@ -2,8 +2,8 @@
 -- a provider to charge until this function returns claimed. For a new key and a new order, which is the common
 -- situation, it calls no other function, because a call costs more than writing a row.
 --
--- Locks: the key, the order, its movements and its stock rows, in that order. Every function of this schema follows
--- that order, except claim_due_movement, which locks the key last but never waits for a lock. If the outcome is a
+-- Locks: the key, the order, its movements and its stock rows, in that sequence. Every function of this schema follows
+-- that sequence, except claim_due_movement, which locks the key last but never waits for a lock. If the outcome is a
 -- replay, a conflict or a mismatch, nothing is locked or written.
 CREATE OR REPLACE FUNCTION payments.start_charge(
     p_merchant     text,

@@ -1,7 +1,8 @@
 -- Reports whether the buyer may have been paid twice for the same thing: once by a refund, and once by a manual
 -- repayment. A manual repayment is one that an operator made outside the provider and then recorded. The provider does
 -- not know of it and cannot prevent the duplicate, so payonce must open a case. p_refund has just succeeded, and may
--- be either the refund or the repayment.
+-- be either the refund or the repayment. A repayment replaces a failed refund if it was recorded as a retry of that
+-- refund (retry_of).
 --
 -- If p_refund is a refund through the provider, it may duplicate:
 --   - a repayment of the same amount;
@@ -13,7 +14,8 @@
 --     operator's transfer and its recording.
 --   - If the repayment replaces a failed refund, only a refund that is newer than the failed one counts.
 --
--- If a repayment was reversed and then retried as a refund, the retry counts as that repayment.
+-- An operator can also reverse a repayment, and retry it as a refund through the provider. That retry may duplicate
+-- another refund that was in progress when the repayment was recorded.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.may_repeat_repayment(p_refund payments.movements)

@@ -50,8 +50,9 @@ class _ProvidedLayer(Provided, Watcher):
         watch(self._connection, None)
 
     def note_statement(self, connection: Any, statement: str) -> None:
-        # Pass the handler's first statements to Opening, which may resend them in a restarted transaction. Stop at the first statement that
-        # takes a snapshot. Also stop at one that may have parameters ("%"), because Opening resends only the text.
+        # A statement such as LOCK must run before the transaction takes its snapshot, so Opening may restart the transaction and resend the
+        # handler's first statements. Record them until one takes a snapshot. Also stop recording at a statement that may have parameters
+        # ("%"), because Opening resends only the SQL text.
         if not self._opening or takes_snapshot(statement) or "%" in statement:
             self.recall()
         else:
