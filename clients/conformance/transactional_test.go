@@ -147,9 +147,9 @@ func checkFrozenHolder(t *testing.T, s, peer *target) {
 		return len(retried) > 0 || s.count(t,
 			"pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid' AND query ILIKE '%users%'") > 0
 	})
-	// Normally the retry has taken the key over, so the retry wins and the frozen first attempt loses. But a retry that
-	// claims with a lock (see claimsWithLock) has committed no takeover. If it is still blocked, the first attempt
-	// commits first and wins.
+	// Normally the retry wins, because it commits its claim before its handler runs. But if claimsWithLock is true, the
+	// retry commits nothing until its handler ends. If that handler is still waiting for the locked row, the first
+	// attempt commits first and wins.
 	winner, loser := retried, first
 	if len(retried) == 0 && peer.claimsWithLock() {
 		winner, loser = first, retried

@@ -43,8 +43,8 @@ SELECT d.first IS NOT NULL
 	servedSinceSQL = `SELECT EXISTS (SELECT FROM payments.installation AS i WHERE to_jsonb(i) #>> '{policy,simulated}' = 'false')`
 )
 
-// refuseRealData returns an error if the database has data that payonce dev did not create. Otherwise
-// payonce dev would migrate a real database, send its merchant webhooks to the simulator, and add a
+// refuseRealData returns an error if the database has data that payonce dev did not create. Without this
+// check, payonce dev would migrate a real database, send its merchant webhooks to the simulator, and add a
 // publicly known API key to it.
 func (s *settings) refuseRealData(ctx context.Context, url string) error {
 	var table string

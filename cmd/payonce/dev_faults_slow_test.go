@@ -68,7 +68,7 @@ func startDev(t *testing.T) devServer {
 	return devServer{t, "http://" + api, "http://" + simulator, database}
 }
 
-// signalWriter is an io.Writer that passes everything written to its function.
+// signalWriter turns a function into an io.Writer. Each Write calls the function with the text.
 type signalWriter func(text string)
 
 func (signal signalWriter) Write(text []byte) (int, error) {

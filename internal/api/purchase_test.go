@@ -223,8 +223,8 @@ func (p *purchase) expectEvents(kind string, count int) {
 
 func (p *purchase) calls(op string) int { return p.simulator.Requests()[p.provider+"/"+op] }
 
-// intercepted wraps a provider so that a test can act between a refund or close call and payonce's handling of the
-// result. At that point it runs the function in `then`, if any, and clears it.
+// intercepted wraps a provider so that a test can act before payonce handles a call's result. When a refund or close
+// call returns, intercepted runs the function in `then`, if any, and clears it.
 type intercepted struct {
 	psp.Provider
 	then *atomic.Pointer[func()]

@@ -84,8 +84,8 @@ post('/capture', capture)
 post('/unscoped', capture, { scope: () => null })
 post('/undefined', capture, { scope: (req) => req.account?.id })
 
-// These routes have no guard middleware. /unguarded and /own-transaction are baselines for /capture and
-// /one-transaction.
+// These routes have no guard middleware. /unguarded is the baseline for /capture, and /own-transaction is the baseline
+// for /one-transaction.
 const postUnguarded = (path, handler) => app.post(path, authenticate, lookUp, express.json(), forwardErrors(handler))
 async function insertInTransaction (req, res) {
   const client = await shop.connect()

@@ -17,8 +17,8 @@ import (
 
 const recordingKey = "payonce.recording"
 
-// recording is what Record leaves in the Gin context. Middleware puts its final step in the field end, and Record runs
-// that step after the error middleware has written its response.
+// recording is what Record leaves in the Gin context. The function Middleware stores the guard's final step in the
+// field end. Record calls end after the application's error middleware has written its response.
 type recording struct {
 	writer gin.ResponseWriter
 	end    func()

@@ -155,7 +155,7 @@ async function withConnection (source, timeout, use, patience = timeout, held = 
       connecting.then((late) => late.release(), () => {})
       if (!isTransient(error) || isKeyLocked(error) || error instanceof UnconfirmedError || source.isClosed()) throw error
       if (!source.isFull()) startTimeout()
-      // Check isFull here too, because the pool's own timeout may fire just before the deadline.
+      // The pool's own timeout may fire just before our deadline. If the pool is full, that is a PoolFullError too.
       if (performance.now() + pause >= deadline) throw !connection && source.isFull() ? new PoolFullError() : error
       await sleep(pause)
     }

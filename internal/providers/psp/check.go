@@ -32,7 +32,7 @@ type Trouble struct {
 	Kind TroubleKind
 	// What is a description of the problem, with the provider's error code if there is one.
 	What string
-	// Do is the advice on how to fix the problem, and where in the provider's console. If it is empty, the default
+	// Do says how to fix the problem, and where to do that in the provider's console. If Do is empty, the default
 	// advice for Kind is shown.
 	Do string
 	// Affects names the Function that the problem breaks, such as Charging. It is zero if the problem breaks

@@ -106,9 +106,9 @@ func (w *world) crashHarmlessly(r *rand.Rand) {
 	}
 }
 
-// importAfterLoss keeps a jump in simulated time from skipping a deadline: payonce searches statements for lost
-// payments only for 35 days after a loss of commits. If the jump would pass day 34, importAfterLoss advances the clock
-// to that day and imports the statements. It returns how far it has advanced the clock.
+// importAfterLoss runs before the simulated clock jumps forward by wait. payonce searches statements for lost payments
+// only for 35 days after a loss of commits. So if the jump would pass day 34, importAfterLoss advances the clock to
+// that day and imports the statements. It returns how far it has advanced the clock.
 func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	start, in := clock.Now(), w.installations[0]
 	for _, p := range w.lost {

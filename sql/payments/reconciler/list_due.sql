@@ -22,8 +22,8 @@
 -- A recheck is a query of an attempt that already has a final status. A query that fails does not use up a recheck,
 -- but the remaining rechecks are dropped after 30 days of failed queries (decide_check).
 --
--- For an attempt that is not in doubt, a failed query may be repeated sooner than the table says. The wait then equals
--- the time for which queries have been failing, and is at least 1 minute.
+-- For an attempt that is not in doubt, a failed query may be repeated sooner than the table above says. The wait then
+-- equals the time for which queries have been failing, and is at least 1 minute.
 --
 -- A provider's Retry-After postpones the next planned query (apply_evidence). The following functions make an attempt
 -- due immediately, even during a Retry-After:
@@ -31,12 +31,13 @@
 --   - cancel_order and credit_payment, for an order's pending charges;
 --   - operator_ask, for an attempt that has a query planned.
 --
--- claim_due_movement postpones an attempt whose key is still leased. After lost commits, it also postpones a pending
--- attempt until its order has been looked up at the providers. Otherwise it decides whether to query the attempt, close
--- it, or send it if it is a refund.
+-- For each listed attempt, claim_due_movement chooses the task: query the provider, close the charge or send the
+-- refund. It postpones the attempt if its key is still leased, or if it is a queued refund whose turn has not come.
+-- After lost commits, it also postpones a pending attempt until the order has been looked up at the providers.
 --
 -- At a peak, more attempts are due than a provider's rate limit allows. Attempts whose money may be moving therefore go
--- first. Expired charges come next, because they hold stock. Charges that only wait for their buyer come last.
+-- first. Expired charges come next, because they keep inventory reserved. Charges that only wait for their buyer come
+-- last.
 CREATE OR REPLACE FUNCTION payments.list_due(
     p_providers   text[],
     p_movement_id text DEFAULT NULL,

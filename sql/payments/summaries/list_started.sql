@@ -1,8 +1,9 @@
 -- Reads the next batch of orders, charges and refunds in the order of their creation, for background work.
 --
 -- No index covers all rows by time. Charges are found by the time in their ID, and refunds through the index
--- movements_apart. Orders that are refunded or off the fast path are found through the index orders_exceptions. The
--- other orders need not be read: each was created together with its only charge, which has the same metadata.
+-- movements_apart. The index orders_exceptions finds the orders that have a refunded amount, or whose column fast_path
+-- is false. Every other order was created together with its only charge, and has the same metadata as that charge. So
+-- it is enough to read the charge.
 CREATE OR REPLACE FUNCTION payments.list_started(p_from timestamptz, p_until timestamptz, p_batch int)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -53,7 +53,7 @@ class Claim:
         self.abandoned = True
 
     async def hold(self, tx: Any) -> None:
-        """Protects your own transaction: raises LeaseLostError if another attempt has the key, or else blocks takeovers until tx ends."""
+        """Keeps other attempts from taking the key over until your transaction tx ends. Raises LeaseLostError if one already has."""
         self._require(not self._hold or await check(tx, *self._hold))
 
     def hold_sync(self, tx: Any) -> None:

@@ -53,7 +53,7 @@ class Transaction(ABC):
         return False
 
     def reserve_for_job(self, is_async: bool) -> None:  # noqa: B027
-        """Raises TypeError if a job cannot use this transaction. After a successful call, call end_job when the job has ended."""
+        """Raises TypeError if a job cannot use this transaction. If this does not raise, call end_job when the job has ended."""
 
     def end_job(self) -> None: ...  # noqa: B027
 

@@ -59,9 +59,9 @@ BEGIN
                            WHERE r.detected_at >= coalesce(p_confirmed_at, v_row.beat_at) AND r.verdict IS DISTINCT FROM 'harmless')
         THEN
             -- This server has found a loss of commits that the database did not notice, or that an operator ruled out.
-            -- Open a recovery window for it. A window normally covers the time since installation.heartbeat_at. But
-            -- heartbeats have continued since the loss, so that could miss the lost commits. Cover at least the time
-            -- since the last check-in before the loss.
+            -- Open a recovery window for it. The window must reach back at least to the last check-in before the
+            -- loss. The usual starting point, installation.heartbeat_at, may be too late here, because heartbeats have
+            -- kept moving it forward since the loss.
             SELECT max(s.beat_at) INTO v_since FROM payments.servers AS s WHERE s.server_id > '' AND s.started_at <> v_started;
             SELECT least(i.heartbeat_at, coalesce(v_row.beat_at, v_since), p_confirmed_at, v_now) INTO v_since
               FROM payments.installation AS i WHERE i.only_row;

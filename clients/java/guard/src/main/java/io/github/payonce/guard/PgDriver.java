@@ -31,8 +31,10 @@ final class PgDriver {
 
     /**
      * Tells the driver to use a server-side prepared statement from the first execution, but only on a direct connection. A connection pooler may run
-     * the next execution on another backend. Detecting a pooler needs one query per connection, and a query takes the transaction's snapshot. If
-     * mayQuery is false, an unchecked connection is therefore treated as pooled.
+     * the next execution on another backend.
+     *
+     * <p>Detecting a pooler needs one query per connection. Pass false for mayQuery if the transaction must not take its snapshot yet, because that
+     * query would take it. A connection that has not been checked is then treated as pooled.
      */
     static void prepareIfDirect(Connection db, Statement statement, boolean mayQuery) throws SQLException {
         requireDriver();
