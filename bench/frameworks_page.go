@@ -77,8 +77,8 @@ func (p page) JudgeTime(f framework, m mode, at pace) goal {
 	return p.judge("", "<", limit, "frameworks", report.AddedName(f.compare(m.Route).operation, 50), at.Name)
 }
 
-// JudgeFloor checks that the guard adds at most goalPerFloor times as much to the p50 as the floor does. The floor is
-// the same handler with only one INSERT and one UPDATE in place of the guard.
+// JudgeFloor compares the guard with the floor: the same handler with only one INSERT and one UPDATE in place of the
+// guard. The guard's added p50, divided by the floor's added p50, must be at most goalPerFloor.
 func (p page) JudgeFloor(f framework, m mode, at pace) goal {
 	return p.judgeRatio(f, m.Route, m.Route+floorSuffix, "≤", goalPerFloor, at)
 }

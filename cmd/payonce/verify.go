@@ -159,7 +159,7 @@ func printPayment(out io.Writer, link string, isQRCode bool) {
 }
 
 // drawQRCode draws a QR code with block characters, two rows of squares per line of text. The characters form the
-// light squares, so the background must be dark. If colours are on, it sets a black background itself.
+// light squares, so the background must be dark. If colours are on, drawQRCode makes the background black.
 func drawQRCode(content string, p painter) string {
 	code, err := qr.Encode(content, qr.M, qr.Auto)
 	if err != nil {

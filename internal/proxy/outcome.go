@@ -36,16 +36,16 @@ const (
 	timeout = "timeout"
 )
 
-// end is one row of the table of upstream results.
+// end pairs a kind of upstream response, such as 429 or 5xx, with the default action for its key.
 type end struct {
 	name    string
 	matches func(status int, header http.Header) bool
 	action  Action
 }
 
-// ends lists the default action for each upstream status, and the first match applies. Some statuses come before their
-// class because they say something else about the work. For example, 429 means that it was not done, and 408 that it
-// may have been.
+// ends lists the default action for each upstream status, and the first match applies. A status is listed before its
+// class if it needs a different action. For example, a 4xx response is normally stored. But 429 means that the work
+// was not done, and 408 means that it may have been done.
 var ends = []end{
 	{"307", is(http.StatusTemporaryRedirect), Release},
 	{"308", is(http.StatusPermanentRedirect), Release},

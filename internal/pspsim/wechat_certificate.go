@@ -19,7 +19,8 @@ import (
 )
 
 // WeChatCertificates are WeChat Pay's platform certificates. Some merchants verify signatures with them instead of
-// with WeChat Pay's public key, and a merchant that is migrating uses both (page 4012154180).
+// with WeChat Pay's public key, and a merchant that is migrating from the certificates to that key uses both
+// (pay.weixin.qq.com/doc/v3/merchant/4012154180).
 type WeChatCertificates struct {
 	// PublicKeyPercent is the percentage of webhooks that must be verified with the public
 	// key during the merchant's migration. WeChat Pay chooses the key for each webhook.

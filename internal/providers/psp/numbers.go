@@ -21,7 +21,7 @@ type Numbers struct {
 	DerivedDebits bool
 }
 
-// suffixLength is how many characters the SQL function payments.derive_reference appends to a reference's stem.
+// suffixLength is how many characters the SQL function payments.derive_reference appends to make a derived reference.
 const suffixLength = 6
 
 // For returns two values from which an order's references are made. `first` is the reference for the order's first
@@ -38,8 +38,8 @@ func (n Numbers) For(prefix, orderID, chargeID string) (first, stem string) {
 	return first, stem[:min(len(stem), n.Max-len(n.Separator)-suffixLength)] + n.Separator
 }
 
-// GuessOrderID extracts the order ID from a derived reference. The result differs from the real order ID if For
-// removed characters or truncated it. It is empty if the reference is not a derived one.
+// GuessOrderID extracts the order ID from a derived reference. The guess is wrong if Numbers.For had to shorten
+// the order ID or remove characters from it. The result is empty if the reference is not a derived one.
 func (n Numbers) GuessOrderID(prefix, reference string) string {
 	stem, hasPrefix := strings.CutPrefix(reference[:max(len(reference)-suffixLength, 0)], prefix)
 	if orderID, hasSeparator := strings.CutSuffix(stem, n.Separator); hasPrefix && hasSeparator {

@@ -22,8 +22,9 @@ import (
 )
 
 // WeChat Pay's signatures are verified either with its public key or with one of its platform certificates. While a
-// merchant migrates from certificates to the public key, each webhook may use either (page 4012154180). The
-// certificates are downloaded when a signature names an unknown one.
+// merchant migrates from certificates to the public key, each webhook may use either
+// (pay.weixin.qq.com/doc/v3/merchant/4012154180). The certificates are downloaded when a signature names an unknown
+// certificate.
 
 const (
 	// renewAfter is the maximum age of the certificate list. A new certificate is listed a day before it is

@@ -3,7 +3,7 @@
 package simulation
 
 // checkAdoptions checks the payments that recovery restored after lost commits. Each must belong to the shop that it
-// was restored for (invariant 3).
+// was restored for (invariant 3 in docs/simulation.md).
 func (w *world) checkAdoptions(in *installation) {
 	for _, row := range queryAll[[]string](in.db, `
 		SELECT ARRAY[merchant, trade_no]::text[] FROM payments.movements WHERE origin = 'adopted' AND trade_no IS NOT NULL`) {

@@ -32,7 +32,7 @@ func TestWorkInDoubt(t *testing.T) {
 			// never records one as failed.
 			if late := "late" + provider; release.Schema < 12 && (provider != "2c2p" || release.Schema > 3) {
 				failed[late] = s.leaveFailedRefund(provider)
-				if provider == "2c2p" { // 2C2P learns the refund's reference only from the request itself, so resend that
+				if provider == "2c2p" { // 2C2P learns the refund's reference only from the request, so resend the request
 					resend()
 				} else {
 					require.NoError(t, r.simulator.GiveBack(pspsim.Refund{Provider: provider, OutTradeNo: late, RefundNo: late + "1", Amount: 300}))

@@ -24,7 +24,8 @@ type Evidence struct {
 	// Wavered has the orders whose buyer changed the payment method or left. In these orders, a charge that got 201
 	// may never have been paid.
 	Wavered map[string]bool
-	// Outages are the crashes and failovers that the run caused. Exposed has the orders that may have lost commits.
+	// Outages are the crashes and failovers that the run caused. Exposed has the orders that were active while the
+	// database lost commits (see FindExposed).
 	Outages []Period
 	Exposed map[string]bool
 	Panics  []string

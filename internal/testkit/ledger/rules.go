@@ -21,9 +21,9 @@ type Case struct {
 		TradeNo  string `json:"trade_no"`
 		Amount   int64  `json:"amount"`
 		Excess   int64  `json:"excess"`
-		// Announced is set only in a refunded_twice case. It says whether the shop can see the second payout in its
-		// refund webhooks. It is false if both payouts had the same refund_id, because a shop records one amount per
-		// refund_id.
+		// Announced is set only in a refunded_twice case. It says whether the shop can see in its refund webhooks that
+		// the buyer was repaid twice. It is false if the same refund_id was paid out twice, because a shop records one
+		// amount per refund_id.
 		Announced *bool `json:"announced"`
 	} `json:"detail"`
 	// Charge is the attempt that the case refers to, if any.
@@ -46,8 +46,8 @@ func (c Case) IsOpen(kinds ...string) bool {
 	return c.ResolvedAt == nil && slices.Contains(kinds, c.Kind)
 }
 
-// Rules describe the features that a test run uses. These decide which kinds of open case are accepted as the
-// explanation of an excess payment. The zero value accepts the fewest kinds.
+// Rules describe the features that a test run uses. The features decide which kinds of open case are accepted as
+// the explanation of an excess payment. The zero value accepts the fewest kinds.
 type Rules struct {
 	// Statements means that the run imports the providers' statements.
 	Statements bool
@@ -89,7 +89,8 @@ func (o Order) HasOpenCase(kinds ...string) bool {
 	return slices.ContainsFunc(o.Cases, func(c Case) bool { return c.IsOpen(kinds...) })
 }
 
-// Compare reports each difference between an order and the ledger that no open case explains.
+// Compare reports each difference between payonce's and the providers' records of an order, unless an open case
+// explains the difference.
 func (r Rules) Compare(o Order, report func(signature, format string, args ...any)) {
 	for _, p := range o.Payments {
 		if p != o.Paying && p.Kept() > 0 && !slices.ContainsFunc(o.Cases, func(c Case) bool { return r.ReportsExcess(c, p) }) {

@@ -38,8 +38,8 @@ BEGIN
         WHEN v_state ->> 'extra' <> 'refundable' THEN v_state ->> 'extra'
         WHEN (v_state ->> 'returned')::bigint IS DISTINCT FROM p_returned THEN 'changed'
         -- Lost commits may have included a refund of either of the order's two payments, so refuse the request during
-        -- the recovery window. A window that outlasts its minimum length is limited to what is still unchecked
-        -- (narrowed_at). From then on, refuse only if this order still needs a look-up at the providers.
+        -- the recovery window. If checks are still unfinished after the window's minimum length, the window stays
+        -- open and narrowed_at is set. From then on, refuse only if this order still needs a look-up at the providers.
         WHEN v_charge.created_at < (payments.get_recovery()).detected_at
              AND ((payments.get_recovery()).narrowed_at IS NULL
                   OR payments.needs_lookup(p_merchant => p_merchant, p_order_id => v_case.order_id, p_provider => '*')) THEN 'recovering'
@@ -52,7 +52,7 @@ BEGIN
     SELECT * INTO v_refund FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_id AND m.of_id = v_charge.movement_id;
     IF FOUND THEN
         -- This refund failed earlier. The reconciler will resend it under the same reference. If an earlier request may
-        -- still be in flight, it queries the provider first.
+        -- still be in flight, the reconciler queries the provider first.
         v_request.token := '';
         v_refund := payments.resume_movement(p_attempt => v_refund, p_fence => v_refund.fence, p_lease => interval '0', p_request => v_request);
         UPDATE payments.movements AS m

@@ -17,7 +17,7 @@ import (
 const selfWaitMessage = "waits for a lock of its own request"
 
 // listOutsideCalls returns functions that each run a statement outside the route's transaction in a different way. Each
-// name in calls starts with "pgx" or "GORM". That word selects the entry of layers that the route must use.
+// name in calls starts with "pgx" or "GORM". The route must use the matching layer, such as layers["pgx"].
 func listOutsideCalls(f *fixture) (calls map[string]func(context.Context, string) error, layers map[string]layer) {
 	pool := f.openPool("2")
 	store, joined := guard.WrapPool(pool), newPgxLayer(pool)
