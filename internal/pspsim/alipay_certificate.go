@@ -20,7 +20,7 @@ import (
 // AlipayCertificates are the certificate files that Alipay issues to an application that uses certificates instead
 // of a plain key pair. They certify the Alipay keys in Keys.
 type AlipayCertificates struct {
-	// App is the content of appCertPublicKey_….crt, Alipay of alipayCertPublicKey_RSA2.crt, and Root of
+	// App holds the file appCertPublicKey_….crt, Alipay holds alipayCertPublicKey_RSA2.crt, and Root holds
 	// alipayRootCert.crt.
 	App, Alipay, Root string
 

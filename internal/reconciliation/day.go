@@ -27,8 +27,8 @@ type Day struct {
 	Coupons int64
 	// Converted is the amount that currency conversion moved into or out of this currency.
 	Converted int64
-	// Fees is the total that the provider kept for our lines. It includes Tax, the tax on the provider's fees, and is
-	// reduced by Withheld, the withholding tax. The fees of other programs' lines are left out.
+	// Fees is the total that the provider kept as fees on our statement lines. It includes Tax, the tax on those fees,
+	// and is reduced by Withheld, the withholding tax. Lines of other programs on the same account do not count.
 	Fees, Tax, Withheld statements.Amount
 	// OthersNet is the net change of the balance from other programs' lines, and Net is the change from all lines.
 	OthersNet, Net statements.Amount

@@ -20,8 +20,8 @@ type EventLister interface {
 // PaymentIntent, and the second moves the money. Closing the object stops a debit whose second call is still in
 // flight.
 type DebitLister interface {
-	// ListDebits returns the direct debits created since a time, oldest first. It includes only those that have
-	// passback metadata and are paid or can still be paid. Unlike the event list, this list must not lag.
+	// ListDebits returns the direct debits created since a time, oldest first. It includes only those that carry
+	// payonce's Mark and are paid or can still be paid. Unlike the event list, this list must not lag.
 	ListDebits(ctx context.Context, since time.Time) ([]Trade, error)
 }
 

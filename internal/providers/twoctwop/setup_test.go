@@ -148,7 +148,7 @@ func speakingSealed(
 
 func sgd(cents int64) money.Money { return money.Money{Amount: cents, Currency: "SGD"} }
 
-// ours is the passback metadata of every charge in these tests.
+// ours is the mark of every charge in these tests.
 var ours = psp.Mark{ChargeID: "ch_0123456789abcdef0123456789abcdef", OrderID: "order 1"}
 
 func order(id string, cents int64) psp.ChargeRequest {

@@ -40,7 +40,7 @@ func TestPublishedSignature(t *testing.T) {
 	require.Error(t, verifier.Verify(t.Context(), publishedKeyID, publishedMessage, probeSignature+publishedSignature))
 }
 
-// This is a ciphertext with its key, from the same SDK's utils/aes_test.go.
+// The ciphertext and its key come from utils/aes_test.go in WeChat Pay's SDK, wechatpay-go.
 func TestPublishedSealedText(t *testing.T) {
 	t.Parallel()
 	sealed, err := base64.StdEncoding.DecodeString("FsdXzxryWfKwvLJKf8LG/ToRPTRh8RN9wROC")

@@ -72,8 +72,8 @@ func (w *world) transfer(t *trade, amount int64, i *intent) {
 	t.transferred += amount
 	t.repayments = append(t.repayments, amount)
 	if i != nil {
-		// If this history can lose commits, payonce may forget the transfer, and a retry of the refund would repay the
-		// buyer again. Setting handedOver stops the shop from retrying.
+		// If the simulated database can lose commits, payonce may forget the transfer. A retry of the refund would then
+		// repay the buyer again. Setting handedOver stops the shop from retrying.
 		i.movedOn = append(i.movedOn, t)
 		i.moved, i.transferred, i.handedOver = i.moved+1, true, i.handedOver || w.losses > 0 || w.isSeparateRefund(i, result.RefundID)
 	}

@@ -22,8 +22,8 @@ BEGIN
     THEN
         v_evidence.result := 'unknown';
     ELSIF p_evidence.result = 'not_applied' AND p_attempt.status = 'processing' AND (p_evidence.resending OR p_attempt.origin = 'automatic') THEN
-        -- The provider did not apply this refund, and no client is waiting to retry it. While the reconciler may still
-        -- resend the refund, it stays in doubt. Otherwise it fails, which opens a case.
+        -- The provider did not apply this refund, and no client is waiting to retry it. The refund stays in doubt
+        -- as long as the reconciler may resend it. Otherwise the refund fails, which opens a case.
         v_evidence.result := CASE WHEN p_evidence.resending THEN 'unknown' ELSE 'declined' END;
         v_evidence.conclusive := true;
     ELSIF p_evidence.result = 'returned' AND p_attempt.kind = 'charge' AND p_attempt.status = 'succeeded' THEN

@@ -275,8 +275,8 @@ class PgSession {
   }
 
   /**
-   * Called when the application sends COMMIT or ROLLBACK for the guard's transaction itself. Rolls its writes back, and rejects its
-   * later statements.
+   * Called when the application tries to end the guard's transaction with its own COMMIT or ROLLBACK. Rolls back the application's
+   * writes, and rejects its later statements.
    */
   forfeit () {
     return this.#enqueue(async () => {

@@ -8,7 +8,7 @@ from typing import Any
 
 is_on = was_announced = False
 tx: Any = None
-"""Under the stand-in, the value of claim.tx for routes with transaction=True."""
+"""The value of claim.tx for routes with transaction=True, while a test's fake guard (the stand-in) is on."""
 note_claim: Callable[[object, object], object] = lambda scope, key: None  # noqa: E731
 
 HINT = "in a test, turn on payonce.testing.stand_in()"

@@ -138,10 +138,10 @@ class ManagedTransaction(Transaction):
         return link.is_idle() or self._is_trusted or provided.is_own_transaction
 
     async def _commit_call(self, call: Call, deadline: Deadline) -> Row:
-        """Commits a call on a connection from the function that the application passed as transaction=.
+        """Runs and commits one of the guard's SQL calls, on a connection from the application's transaction= function.
 
-        That function may have begun a transaction and run SET LOCAL. Committing the call would discard those settings before the handler
-        runs. So if a transaction was open, this gives the connection back, and the handler gets a new one from the function.
+        That function may have begun a transaction and run SET LOCAL. The commit discards those settings, which the handler still needs.
+        So if a transaction was already open, this method gives the connection back, and the function is called again for the handler.
         """
         provided = await self._open(deadline)
         link = provided.link

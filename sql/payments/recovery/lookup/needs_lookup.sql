@@ -23,8 +23,9 @@ BEGIN
     END IF;
     SELECT * INTO v_row FROM payments.order_lookups AS l WHERE l.merchant = p_merchant AND l.order_id = p_order_id;
 
-    -- A recovery window that outlasts its minimum length gets narrowed_at. It then delays only the orders that are
-    -- still unchecked, and the provider accounts whose event list is unread.
+    -- narrowed_at is set when a recovery window has passed its minimum length but still has work left. From then on,
+    -- an order needs a look-up only if it is still queued for one (due_at), or if recovery has not yet read a required
+    -- event list of the provider account.
     -- max() picks the merchant's own account if there is one, because the shared account's name is empty.
     IF v_window.narrowed_at IS NOT NULL AND v_row.due_at IS NULL THEN
         SELECT max(l.account) INTO v_account FROM payments.recovery_lists AS l WHERE l.detected_at = v_window.detected_at AND l.account IN ('', p_merchant);

@@ -18,7 +18,8 @@ AS $function$
 DECLARE
     v_due_at timestamptz := CASE WHEN p_unchecked <> '{}' THEN payments.rank_lookup(p_reason => 'named') END;
 BEGIN
-    -- Ignore a look-up that began before another loss of commits, because it proves nothing about the newer loss.
+    -- The database may have lost commits again since this look-up began. Ignore the look-up in that case, because it
+    -- proves nothing about the newer loss.
     IF (payments.get_recovery()).detected_at IS DISTINCT FROM p_detected_at THEN
         RETURN false;
     END IF;

@@ -18,7 +18,7 @@ record KeyLock(Attempt attempt, Connection holder, Row row) {
             Row row = guard.beginReadCommitted(holder, guard.claimTimeoutMs, Contract.ENTER_IN_SCHEMA, id.scope(), id.key(), id.target(), id.hash(),
                 id.previousHash(), Guard.toSeconds(attempt.route.lease()), Guard.toSeconds(attempt.route.ttl()), schema);
             if (!row.outcome().equals("claimed")) {
-                // Commit rather than roll back. Before a replay, the commit waits until the synchronous standby has the stored response.
+                // Commit rather than roll back. For a replay, the commit waits until the synchronous standby has the stored response.
                 guard.queryWithTimeout(holder, guard.claimTimeoutMs, "COMMIT");
                 holder.close();
             }
