@@ -34,8 +34,8 @@ type usage struct {
 	Name string
 	// Goal limits the p50 latency that this usage adds, as a multiple of what routeFloor adds. Zero means no goal.
 	Goal float64
-	// A usage without a floor route of its own borrows that of the usage named in floorOf. A usage without an
-	// unguarded route borrows that of the usage named in baselineOf.
+	// Some usages do not serve routeFloor or routeUnguarded, and are compared with another usage's measurements.
+	// floorOf names the usage that supplies routeFloor. baselineOf names the usage that supplies routeUnguarded.
 	floorOf, baselineOf string
 }
 

@@ -204,7 +204,7 @@ func TestDashboardIsWhole(t *testing.T) {
 	}
 }
 
-// exposition serves payonce's real /metrics endpoint. Its method count gives every metric a value.
+// exposition serves payonce's real /metrics endpoint. Call count to give every metric a value.
 type exposition struct {
 	t       *testing.T
 	pool    *pgxpool.Pool

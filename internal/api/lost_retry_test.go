@@ -195,9 +195,10 @@ func TestHeldRefundListsOnceAndSaysWhenToRetry(t *testing.T) {
 	})
 }
 
-// The buyer pays an order twice, with payments A and B. A pays the order, and the shop refunds 300 of it. The database
-// then loses all of this. The recovery lets B pay the order, so A becomes the extra payment, which has to be returned
-// in full. The lost refund now counts as part of returning A. So the shop's retry of that refund must take 300 from B.
+// The buyer pays an order twice, with payments A and B. payonce credits A to the order, and the shop refunds 300 of A.
+// The database then loses all of this. The recovery credits B to the order, so A becomes the extra payment. The buyer
+// is owed all of A anyway, so the 300 already repaid from A is not a refund of the order. When the shop retries its
+// refund, payonce must therefore take 300 from B.
 func TestLostRefundOfAnOrderPaidTwiceGoesToTheOtherPayment(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)
@@ -214,8 +215,8 @@ func TestLostRefundOfAnOrderPaidTwiceGoesToTheOtherPayment(t *testing.T) {
 
 	p.exec("TRUNCATE payments.orders, payments.movements, payments.outbox, payments.cases, guard.idempotency_keys CASCADE")
 	p.execOnEachNode("SELECT guard.mark_loss(now() - interval '1 minute')")
-	// The first retry gets 503 and refunds nothing, because the refund of A has already used the reference. The second
-	// retry refunds B.
+	// The first retry gets 503 and refunds nothing, because its refund reference is already taken by the lost refund of
+	// payment A. The second retry refunds payment B.
 	p.expect(p.refund("k1", "R1"), http.StatusServiceUnavailable)
 	p.expect(p.refund("k1", "R1"), http.StatusCreated)
 	p.deliver(p.takeWebhooks())

@@ -46,9 +46,9 @@ func (o *orderSearch) run(ctx context.Context, installation string) {
 		lost := lost
 		lost.Provider = name
 		group.Go(func() error {
-			// If a request or the reconciler is waiting for this look-up, skip a provider whose calls have been timing
-			// out, and record it as unchecked. This applies only to an order's first look-up, because the purpose of
-			// later look-ups is to query the unchecked providers.
+			// A provider whose calls have been timing out would delay a request or reconciler that waits for this
+			// search. So the order's first search skips that provider if anyone is waiting, and lists it in
+			// Unchecked. Later searches do not skip it, because their purpose is to query the unchecked providers.
 			skipped := name == o.except || o.isAwaited() && o.plan.Unchecked == nil && o.pacerOf(account, name).isHanging()
 			if skipped || !allHold(func() bool { return o.queryKnown(ctx, name) }, func() bool { return o.searchLost(ctx, installation, lost) }) ||
 				o.mayLag(lost, began) {

@@ -69,11 +69,11 @@ type RefundedPayment struct {
 // payment.
 type Assumption struct {
 	Name, Claim string
-	// Do is the advice to show if the assumption turns out to be false and a setting can be the cause.
+	// Do says which setting to change if the assumption proves false. It is empty if no setting can be the cause.
 	Do string
-	// Test checks the claim without moving money. It also returns the response on which its result is based.
+	// Test checks the assumption without moving money. It also returns the response on which its result is based.
 	Test func(context.Context, Provider, RefundedPayment) (seen Result, holds bool)
-	// Inconclusive maps each response code that neither confirms nor refutes the claim to an explanation.
+	// Inconclusive maps each response code that neither confirms nor refutes the assumption to an explanation.
 	Inconclusive map[string]string
 }
 

@@ -10,8 +10,9 @@ import (
 
 const cancelled = "the payment intent was cancelled unpaid"
 
-// Close implements psp.Provider. It reads the payment's state before it cancels anything. The buyer may already have
-// submitted a bank debit, which a cancel would stop (docs.stripe.com/payments/paymentintents/lifecycle).
+// Close implements psp.Provider. It reads the payment's state before it cancels anything, so that it does not cancel a
+// bank debit that the buyer has already submitted. Stripe would allow that cancel
+// (docs.stripe.com/payments/paymentintents/lifecycle).
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	current := p.Query(ctx, trade)
 	switch {

@@ -288,10 +288,11 @@ func TestRefundedPaymentWasPaid(t *testing.T) {
 	require.Equal(t, sgd(1000), asked.Paid)
 }
 
-// Some codes say that the buyer paid, but not as requested: too little, for example. Such a payment must open a case,
-// and the caller opens one if the paid amount differs from the order's. So the adapter reports an amount of zero if
-// 2C2P's amount is unreadable or equals the order's. A late payment (5017) counts as a normal payment (FF-51 in
-// docs/reference/fault-patterns.md).
+// Some codes say that the buyer paid, but not as requested: too little, for example. Such a payment must open a case.
+// The caller opens one when the paid amount differs from the order's amount. If 2C2P reports the order's amount with
+// such a code, the adapter reports zero, to force that difference. It also reports zero for an unreadable amount.
+//
+// A late payment (5017) counts as a normal payment (FF-51 in docs/reference/fault-patterns.md).
 func TestQueryOfAPaymentThatIsNotAsAsked(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

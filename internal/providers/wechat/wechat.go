@@ -58,8 +58,8 @@ type Config struct {
 	// no WeChat Pay public key yet. It must not be set together with PublicKey. If PublicKey is set, the adapter
 	// accepts both that key and platform certificates.
 	CertificatesOnly bool
-	// RefundFrom is the account that refunds are paid from. AVAILABLE means the available balance. If it is empty,
-	// WeChat Pay chooses.
+	// RefundFrom is the account that refunds are paid from. AVAILABLE means the available balance. If RefundFrom is
+	// empty, WeChat Pay chooses.
 	RefundFrom string
 	// BaseURL defaults to WeChat Pay's own server. If it has a path, that path is put before each API path, but is
 	// left out of the request's signature.

@@ -332,8 +332,9 @@ func (s *schedule) record(client int, started int64, done transaction, answers [
 
 // judge reads the key's final row, and checks that the model allows the whole history.
 func (s *schedule) judge(ctx context.Context) error {
-	// Decide whether the lease and the TTL have ended as of one second after the current simulated hour. That is later
-	// than any time the guard has seen, because each reading of the fake clock advances it by only a microsecond.
+	// readRow needs the current time, to tell whether the lease and the TTL have ended. The fake clock was last moved
+	// to s.hour, and each reading since then has added a microsecond. Adding a whole second gives a time later than
+	// all of those readings.
 	now := epoch.Add(time.Duration(s.hour)*time.Hour + time.Second)
 	left, err := readRow(ctx, s.observer, 0, &now)
 	if err != nil {

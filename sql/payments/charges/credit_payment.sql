@@ -2,13 +2,14 @@
 -- not pay its order is called an excess. The first rule that applies decides:
 --   1. The order is already paid. The payment is an excess, unless both charges are the same payment at the provider.
 --   2. The order is cancelled, and the payment was made after the cancel or at an unknown time. The payment is an
---      excess. If its time is unknown, it is never refunded automatically. A time counts as unknown if it is missing,
---      falls in the same second as the cancel, or is more than ten minutes before the charge was created. When the
---      provider gives no time for an unresolved direct debit, apply_charge_effects passes the time at which the charge
---      was created.
---   3. The order has closed without a cancel, and p_auto_refund is true. The payment is an excess.
+--      excess. If its time is unknown, it is never refunded automatically.
+--   3. The order has closed without a cancel (it expired), and p_auto_refund is true. The payment is an excess.
 --   4. Otherwise the payment pays the order, even a cancelled one. If the order had closed, a paid_after_close case
 --      opens. Stock that the cancel has released is taken again, and a shortage opens an oversold case.
+--
+-- A payment's time counts as unknown if it is missing, falls in the same second as the cancel, or is more than ten
+-- minutes before the charge was created. A direct debit that had no result until this report always has a time: if the
+-- provider gives none, the caller (apply_charge_effects) fills in the time at which the charge was created.
 --
 -- handle_excess_payment decides whether an excess is refunded automatically or opens a case. It refunds only if
 -- p_auto_refund is true, which comes from `--second-payment refund` and is not the default.
@@ -62,8 +63,8 @@ BEGIN
     UPDATE payments.orders AS o
        SET status = 'paid', paid_charge_id = p_charge.movement_id, open_charge_id = NULL, fast_path = false, due_at = NULL, updated_at = v_now
      WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
-    -- Tell the shop to deliver, unless the provider reports a full refund of the payment, or a refund without its
-    -- amount.
+    -- Tell the shop to deliver, unless the provider reports that the payment was refunded in full. If the provider
+    -- reports a refund but not how much, open a case instead of telling the shop.
     IF p_evidence.refunded IS NOT TRUE OR p_evidence.refunded_total < p_charge.amount THEN
         PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'order_confirmation');
     ELSIF p_evidence.refunded_total IS NULL THEN

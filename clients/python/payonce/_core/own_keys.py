@@ -18,8 +18,8 @@ from .errors import log
 from .threads import drive
 
 _started_at, _numbers = monotonic(), itertools.count(1)
-# maxlen limits memory use in production. Tracking can be on there by accident, if an application imports all of its modules,
-# including its tests.
+# An application that imports all of its modules, including its tests, turns on the tracking of claims in production by accident.
+# maxlen limits the memory that this costs.
 _claims: deque[tuple[int, object, object]] = deque(maxlen=100_000)
 _deleted_until: dict[tuple[Database, str], int] = {}  # keyed by the Database and the database's name
 

@@ -3,8 +3,9 @@
 -- server has checked in after the operator's commit, a crash that loses the commit also loses that check-in, and the
 -- server notices.
 --
--- The result is also true if no server can prove that its commits survived (can_prove), because every crash then opens
--- a recovery window.
+-- A server whose commits are not durable, as with synchronous_commit = off, cannot prove that a crash lost nothing
+-- (can_prove is false). If no server can prove that, every crash opens a recovery window. A loss is then always
+-- noticed, so is_witnessed is true without a check-in.
 CREATE OR REPLACE FUNCTION payments.check_witness(p_since timestamptz, OUT since timestamptz, OUT is_witnessed boolean)
 LANGUAGE plpgsql
 VOLATILE
