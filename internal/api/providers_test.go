@@ -448,8 +448,8 @@ func (c providerCase) neverCame(t *testing.T, provider string) {
 	require.Equal(t, 1, h.charges("order1"))
 }
 
-// refundLate is like lateAfterAll, but for a refund. The retry uses the same reference as the delayed request, so the
-// provider makes one refund.
+// refundLate checks a refund request that is delayed beyond its in-flight window. payonce releases the key, and the
+// client retries. The retry uses the same reference as the delayed request, so the provider makes one refund.
 func (c providerCase) refundLate(t *testing.T, provider string) {
 	h := setup(t, withLimits(shortLease))
 	c.paid(t, h, provider, "order1", 1000)

@@ -128,8 +128,8 @@ func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	require.Equal(t, []string{"claimed", "55P03"}, r.runAttempts(newAttempt("a"), newAttempt("open")))
 	require.EqualValues(t, 1, r.Stats().RolledBack)
 
-	// The only lane is busy, so an ordinary call would queue for the next batch. The retry must run alone without
-	// waiting for that lane.
+	// This Batcher normally runs one transaction at a time. Keep that transaction busy, so that an ordinary call would
+	// queue for the next batch. The retry must run alone, without queueing.
 	paused := make(pausedScan)
 	go func() { _ = r.queue.QueryRow(t.Context(), "SELECT 1").Scan(paused) }()
 	<-paused
@@ -138,9 +138,10 @@ func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	require.Equal(t, "55P03", guard.SQLState(err), err)
 }
 
-// This test is mainly for the race detector. The SetStatement skips every call with an odd argument, so those calls
-// are queued again. To queue a call, the Batcher inspects any running lane (transaction) with the same subject. That
-// read must not race with the start of the lane's goroutine.
+// This test is mainly for the race detector. Many calls share a few subjects (the key or order that a call locks). The
+// batch's statement skips every call with an odd argument, so those calls are queued again. When the Batcher queues a
+// call, it reads the state of the transaction that is running another call for that subject. That read must not race
+// with the start of the transaction's goroutine.
 func TestCallsForFewSubjectsKeepTheirResults(t *testing.T) {
 	t.Parallel()
 	queue := postgres.NewBatcher(newBatchRig(t, pgtest.New(t)).pool, 0).Queue(postgres.Finishing, time.Minute)

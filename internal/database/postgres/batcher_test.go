@@ -56,8 +56,8 @@ func (p pausedScan) Scan(any) error {
 	return nil
 }
 
-// start makes the calls run as one batch. It keeps the only lane busy until all of them have queued in order, and then
-// frees the lane.
+// start makes the calls run as one batch. It keeps the Batcher's only transaction (lane) busy until all the calls have
+// queued in order, and then lets that transaction finish.
 func (r *batchRig) start(calls ...func()) (wait func()) {
 	var running sync.WaitGroup
 	paused := make(pausedScan)

@@ -5,7 +5,8 @@
 // It is written as carefully as a handler without idempotency keys can be: the
 // order is stored before the provider is called and the result after, both
 // durably. But each request creates a new order, so a retry charges the buyer
-// again. Retrofit is the same handler with the guard in its two statements.
+// again. Retrofit returns the same handler, with guard calls added to its two
+// SQL statements.
 package unguarded
 
 import (

@@ -22,8 +22,8 @@ const (
 	silenceLimit = 2 * time.Second
 )
 
-// backupURL returns the backup address, or "" if there is none. WeChat Pay's backup domain is the default only if
-// BaseURL is WeChat Pay's own server. Requests meant for a proxy or a test server must not end up at WeChat Pay.
+// backupURL returns the backup address, or "" if there is none. It defaults to WeChat Pay's backup domain. If BaseURL
+// points to a proxy or a test server, there is no default, because those requests must not end up at WeChat Pay.
 func (c Config) backupURL() string {
 	if c.BaseURL == "" || strings.TrimSuffix(c.BaseURL, "/") == consts.WechatPayAPIServer {
 		return cmp.Or(c.BackupURL, consts.WechatPayAPIServerBackup)

@@ -10,9 +10,9 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// The SQL statements of an attempt, for each pair of functions. They share one set of named arguments. The argument
-// @handle identifies the claim. For lockPair, it is the ticket that enter_request returned. For the other pairs, it is
-// the fencing token.
+// The SQL statements of an attempt, by pair: the two SQL functions that begin and end the attempt. The statements share
+// one set of named arguments. The argument @handle identifies the claim. For lockPair, it is the ticket that
+// enter_request returned. For the other pairs, it is the fencing token.
 var (
 	claimStatements = map[pair]string{
 		rowPair: `SELECT outcome, recovered, status, headers::jsonb, body, fence, downstream_key
@@ -58,8 +58,8 @@ func (a *attemptCalls) query(ctx context.Context, statements map[pair]string, e 
 	})
 }
 
-// claim claims the key and commits, except with lockPair. That pair claims a key by taking a lock instead of writing a
-// row, and a commit would release the lock.
+// claim claims the key and then commits. It skips the commit if the route uses enter_request (lockPair). That function
+// holds the key with a lock instead of a row, and a commit would release the lock.
 func (a *attemptCalls) claim(ctx context.Context) error {
 	var stored guard.Response
 	err := a.query(ctx, claimStatements, ending{}).

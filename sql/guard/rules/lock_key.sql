@@ -76,9 +76,10 @@ BEGIN
     -- Usually no other session holds the presence lock. Getting the lock exclusively proves that, and saves reading
     -- pg_locks. A single expression takes and releases the lock, so a cancelled query cannot leave it held.
     ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
-        -- Return false if another session has the presence lock and its lease has not expired. If that session has no
-        -- deadline lock, it is writing the key's row. In that case return false only for the action 'take', because
-        -- its caller would not see the uncommitted row.
+        -- Look at the other sessions that have the presence lock. There are two kinds:
+        --   - A session that also has a deadline lock holds the key. Return false unless its lease has expired.
+        --   - A session without a deadline lock is writing the key's row. Return false only if p_action is 'take',
+        --     because enter_request, which uses that action, would not see the uncommitted row.
         v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
         v_locked := NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database

@@ -28,10 +28,10 @@ BEGIN
                 'state', payments.describe_open_case(p_merchant => p_event.merchant, p_case_id => (v_payload ->> 'case_id')::bigint));
         END IF;
         IF v_payload ->> 'kind' = 'refunded_at_provider' AND v_status = 'paid' THEN
-            -- This event carries the order status "paid", because the refund was not stored when the event was
-            -- created. Before a loss of commits, the shop may already have been told that the order is refunded. This
-            -- event must not make the shop change the order back to "paid". Give this event the lowest possible
-            -- sequence number (as_of), so that the shop treats its order status as outdated.
+            -- The case says that the provider refunded the payment. But the event was created before that refund was
+            -- stored, so it still shows the order as "paid". The shop may know better: it may have been told
+            -- "refunded" before the database lost commits. This event must not change the shop's order back to "paid".
+            -- So give it the lowest possible sequence number (as_of), which marks the status "paid" as outdated.
             SELECT least(v_as_of, greatest(max(e.created_at) + interval '1 microsecond', (
                        SELECT m.created_at FROM payments.movements AS m WHERE m.merchant = p_event.merchant AND m.movement_id = v_order.paid_charge_id)))
               INTO v_as_of

@@ -1,6 +1,6 @@
 -- Reads a merchant's event feed.
 --
--- Writers give an event no position in the feed, because their transactions commit in any order. Instead, readers
+-- A new event has no position in the feed yet, because transactions commit in any order. Instead, the feed's readers
 -- number the committed events, one reader at a time. An event that commits late therefore gets a position after every
 -- cursor issued so far. Positions come from the clock and not from a sequence or transaction ID, so they are not reused
 -- after the database is restored or moved.

@@ -15,9 +15,10 @@ BEGIN
         IF p_before.status = 'failed' AND p_after.status <> 'failed' AND p_before.origin IN ('client', 'automatic')
             AND p_before.request_state = 'settled'
         THEN
-            -- The refund had failed with no request in flight, and yet the provider reports it as pending or
-            -- succeeded. If commits were lost after the failure, the cause is a retry whose record was lost. Then
-            -- treat the report as the ordinary result of that retry, and not as a late success.
+            -- Our record says that the refund failed and that no request is in flight. Yet the provider reports the
+            -- refund as pending or succeeded. If the database has lost commits since the failure, assume that the
+            -- refund was retried and that the record of the retry was lost. In that case, handle the report as the
+            -- normal result of a refund that was 'processing', and not as the late success of a failed refund.
             v_before := CASE WHEN (payments.weigh_loss(p_charge => NULL, p_refund => p_before)).lost_at > p_before.updated_at
                              THEN 'processing' ELSE 'failed' END;
         END IF;

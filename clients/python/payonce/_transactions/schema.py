@@ -15,7 +15,7 @@ _PATH_ENTRY = re.compile(r'"((?:[^"]|"")*)"|([^\s,]+)')
 
 
 async def read_surroundings(key: Key, fetch: Fetch, suffix: str, may_query: bool) -> bool:
-    """Copies a transaction's schema and role to key, and reports whether its isolation level is above READ COMMITTED.
+    """Stores a transaction's schema and role in `key`, and reports whether the transaction runs above READ COMMITTED.
 
     If may_query is false, it runs only SHOW in that transaction. A SELECT would take the transaction's snapshot, and the handler could then
     no longer change the isolation level.
