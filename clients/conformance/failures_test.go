@@ -14,8 +14,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// sendFifty sends fifty copies of a request in parallel, spread over s and its peers. It returns how many responses
-// had each summary.
+// sendFifty sends fifty copies of a request in parallel, spread over s and its peers. It counts the responses by
+// their summary, such as "201 replay".
 func sendFifty(t *testing.T, s *target, r request, peers ...*target) map[string]int {
 	instances := append(peers, s)
 	results, counts := make(chan response), map[string]int{}
@@ -194,7 +194,8 @@ func checkStandby(t *testing.T, s *target) {
 
 func checkStallAndKill(t *testing.T, s, victim *target) {
 	// stall sends r to victim, suspends that process during the provider call, and expires the lease. A retry on s must
-	// then get the summary in `retry`. Finally, stall resumes victim and returns its response.
+	// then get the response that `retry` describes, such as "409 outcome_unknown". Finally, stall resumes victim and
+	// returns victim's response.
 	stall := func(r request, retry string) response {
 		finish := victim.sendPaused(t.Context(), t, r)
 		thaw := victim.freeze(t)

@@ -177,8 +177,8 @@ func TestFailingEventHoldsBackItsOrderForAMinute(t *testing.T) {
 	}
 }
 
-// The endpoint hangs on more events than there are workers, until the test ends. Other orders' events must still
-// arrive.
+// For some events, the endpoint does not respond until the test ends. There are more of these events than workers.
+// Other orders' events must still arrive.
 func TestHangingEndpointDelaysNoOtherOrder(t *testing.T) {
 	t.Parallel()
 	s := newShops(t)

@@ -59,7 +59,7 @@ func Fingerprint(describe func(r *http.Request, body []byte) string) Option {
 // gets a Claim and the route's transaction.
 func Optional() Option { return func(r *Route) { r.optional = true } }
 
-// AllowEmpty declares that a handler which writes nothing has succeeded with status 200.
+// AllowEmpty declares that a handler which writes no response has succeeded with status 200.
 func AllowEmpty() Option { return func(r *Route) { r.allowEmpty = true } }
 
 // Result tells the guard whether to store a response, and whether to commit the handler's writes.

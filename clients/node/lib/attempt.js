@@ -238,7 +238,7 @@ class Attempt {
 
   /**
    * When a response is stored without committing the handler's writes, this tells the guard's SQL what became of those writes.
-   * - 'ended': the handler used the guard's transaction, which is over, or this attempt has lost its key.
+   * - 'ended': the handler used the guard's transaction, so its writes roll back. An attempt that has lost its key also reports 'ended'.
    * - 'none': the handler did not use the guard's transaction, so it may have committed writes on another connection.
    */
   get #state () {

@@ -25,8 +25,8 @@ type lane struct {
 	// calls must not be modified, because the lane's goroutine reads it without holding the Batcher's mutex.
 	calls    []*call
 	openedAt time.Time
-	// failedAt is set when a batch fails. It is the subject of the first call that got no result row, which is
-	// probably the call that failed. It stays empty if that call used a SetStatement.
+	// failedAt names the key or order (the "subject") on which a batch probably failed. It is taken from the first
+	// call that got no result row. It stays empty if that call ran in a SetStatement, which serves many calls at once.
 	failedAt string
 }
 
@@ -133,8 +133,8 @@ func (b *Batcher) isStalled(l *lane, now time.Time) bool {
 	return now.Sub(l.openedAt) >= b.stallAfter*time.Duration(min(len(l.calls), maxStallFactor))
 }
 
-// hasRoomToWait reports whether one more call may wait for a lock in the database. Such calls may use half of the
-// connections, but at least two. The other connections are kept for calls whose rows are not locked.
+// hasRoomToWait reports whether one more call may wait for a lock in the database. The limit for such calls is half
+// of the connections, and never less than two. The other connections are kept for calls whose rows are not locked.
 func (b *Batcher) hasRoomToWait(now time.Time) bool {
 	waiting := 0
 	for _, l := range b.lanes {
@@ -150,8 +150,8 @@ func (b *Batcher) hasRoomToWait(now time.Time) bool {
 func (b *Batcher) takeCalls(now time.Time) []*call {
 	size, lanes := b.pace.at(now)
 	hasRoom := b.hasRoomToWait(now)
-	// mayGoAndWait reports whether c may be sent although it will probably wait for a lock. Only one call per subject
-	// may wait in the database, and only if a connection can be spared for it.
+	// mayGoAndWait reports whether c may be sent although it will probably wait for a lock. Only one call per key or
+	// order may wait in the database, and only if a connection can be spared for it.
 	mayGoAndWait := func(c *call) bool {
 		holder := b.subjects[c.subject]
 		return hasRoom && (holder == nil || !holder.calls[0].mayWait)
@@ -203,7 +203,7 @@ func (b *Batcher) closeLane(closed *lane, err error) {
 		if b.subjects[c.subject] == closed {
 			delete(b.subjects, c.subject)
 		}
-		// A call that ran alone and succeeded shows that the lock on its subject is gone.
+		// A call that ran alone and succeeded shows that its key or order is no longer locked.
 		if i := slices.Index(b.blocked[:], c.subject); i >= 0 && err == nil && c.priority == alone {
 			b.blocked[i] = ""
 		}
@@ -237,8 +237,8 @@ func (b *Batcher) closeLane(closed *lane, err error) {
 	b.dispatch(now)
 }
 
-// markBlocked makes later calls for this subject run alone, until one of them succeeds or newer subjects push this one
-// out of b.blocked.
+// markBlocked keeps later calls for this key or order out of batches. That lasts until one of those calls succeeds, or
+// until newer entries push this one out of b.blocked.
 func (b *Batcher) markBlocked(subject string) {
 	if !slices.Contains(b.blocked[:], subject) {
 		copy(b.blocked[1:], b.blocked[:])

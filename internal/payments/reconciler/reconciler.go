@@ -35,8 +35,8 @@ type Reconciler struct {
 	log     *slog.Logger
 }
 
-// New creates a Reconciler. The function "respond" builds the responses that the API would have stored. The argument
-// "lost" runs the recovery from lost commits. A CLI command passes nil for it, and so leaves recovery to the servers.
+// New creates a Reconciler. `respond` builds the responses that the API would have stored. `lost` recovers payments
+// whose commits the database has lost. A CLI command passes nil as `lost`, and so leaves that recovery to the servers.
 func New(service *payments.Service, lost *recovery.Recovery, respond payments.Respond, log *slog.Logger) *Reconciler {
 	return &Reconciler{service: service, lost: lost, respond: respond, log: log}
 }

@@ -53,10 +53,10 @@ const repeatTime = time.Hour
 
 // createOrFind creates the intent or Checkout Session that the buyer pays on a page.
 //
-// An idempotency key is unusable if Stripe has stored a 500 for it, if it was used with other parameters, or if a
-// hanging request holds it. In each case an earlier request may have created the object. So createOrFind searches for
-// the object before it tries the charge's next key. A duplicate is still possible, but does no harm: the buyer is
-// given only one of the two objects to pay.
+// A charge has a numbered series of idempotency keys. A key is unusable if Stripe has stored a 500 for it, if it was
+// used with other parameters, or if a hanging request holds it. In each case an earlier request may have created the
+// object. So createOrFind searches for the object before it tries the next key. A duplicate is still possible, but
+// does no harm: the buyer is given only one of the two objects to pay.
 func (p *Provider) createOrFind(
 	ctx context.Context, request psp.ChargeRequest, create func(key *string) (psp.Result, error),
 ) psp.Result {
@@ -199,7 +199,8 @@ func markRetryable(result psp.Result) psp.Result {
 	return result
 }
 
-// spent is the result for a charge whose idempotency keys are all used up. A retry needs a new charge.
+// spent is the result for a charge that has tried the maximum number of Stripe idempotency keys (maxGenerations), and
+// found each one unusable. A retry needs a new charge.
 func spent() psp.Result {
 	return psp.Result{Verdict: psp.Terminal, Code: codeSpent, Message: errSpent.Error()}
 }

@@ -20,8 +20,8 @@ const timeLayout = "20060102150405"
 const unclearLimit = time.Hour
 
 // inquire queries a payment. A response that reports the payment's state must be signed and name our invoice. A "not
-// found" is accepted without either, because 2C2P leaves its invoiceNo null. That is safe, because payonce never
-// treats "not found" alone as proof.
+// found" needs neither a signature nor our invoice number, because 2C2P leaves its invoiceNo null. That is safe,
+// because payonce never treats "not found" alone as proof.
 func (p *Provider) inquire(ctx context.Context, invoiceNo string) (message, error) {
 	response, err := p.call(ctx, p.inquiryURL, jwt.MapClaims{"merchantID": p.merchantID, "invoiceNo": invoiceNo, "locale": "en"})
 	if unsigned := (*errUnsigned)(nil); errors.As(err, &unsigned) && unsigned.code == codeNotFound {
@@ -58,10 +58,10 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 		result.Verdict, result.TradeNo = psp.Pending, "" // the next card gets another tranRef
 	case payment.RespCode == codePending:
 		// If a payment is still pending after its page has expired, the buyer chose to pay elsewhere, such as at a
-		// counter. The charge then counts as submitted.
+		// counter. Submitted tells the caller that the money may still arrive.
 		//
-		// Storing it as submitted clears its ExpiresAt, and later queries must still give the same result. So the
-		// second call checks that the page also counts as expired without ExpiresAt.
+		// The caller then clears the charge's ExpiresAt, and later queries must still report Submitted. So pageExpired
+		// must be true both with and without ExpiresAt.
 		result.Submitted = pageExpired(trade) && pageExpired(psp.Trade{StartedAt: trade.StartedAt, SentAt: trade.SentAt})
 	}
 	return result

@@ -43,10 +43,11 @@ type trouble struct {
 	fault string
 	// The fault leaves the first `skip` calls alone, and then hits the next `times` calls.
 	skip, times int
-	// aimed matters only for faults that pspsim injects. If it is true, the fields skip and times count all provider
-	// calls together. If it is false, the fault hits the next calls of each operation, and none is skipped.
+	// aimed makes a pspsim fault hit particular provider calls. For example, with skip = 2 and times = 1, it hits only
+	// the step's third provider call, whatever its operation. Without aimed, a pspsim fault ignores skip, and hits the
+	// next calls of each operation. Other faults ignore aimed.
 	aimed bool
-	// holds allows webhooks to be delayed.
+	// holds is true if the simulated network may delay webhooks during this step.
 	holds bool
 	// lateness says how late the provider applies a postponed request, in units of the request's in-flight window. For
 	// example, 0.5 is halfway through the window, and 2 is long after its end.

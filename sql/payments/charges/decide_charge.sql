@@ -11,10 +11,11 @@
 --      - An order with another amount or currency gives charge_in_progress while money is on its way, and otherwise
 --        order_mismatch.
 --   2. The request repeats the pending open charge, or a debit is in progress.
---      - The outcome is query_first, unless p_checked is set or the charge was queried in the last three seconds.
---      - Otherwise a repeated request gets charge_open.
---      A request repeats a charge if it has the same parameters. It is no repeat if it asks to replace that charge, or
---      if the charge's link is about to expire (leaves_time_to_pay).
+--      - If the caller has checked no charge, and this charge was not queried in the last three seconds, the outcome
+--        is query_first.
+--      - Otherwise a repeat gets charge_open, and any other request goes on to rule 3.
+--      A repeat is a request with the charge's provider, method and parameters. A request is not a repeat if it asks
+--      to replace that charge, or if the charge's link is about to expire (leaves_time_to_pay).
 --   3. The outcome is charge_in_progress in each of these situations:
 --      - Another charge may be moving money (blocks_order).
 --      - The open charge's first request is still running. This delays a request for another provider by at most five
@@ -82,9 +83,10 @@ BEGIN
         -- refused only until that first request has run for c_patience.
         OR p_current.status = 'processing' AND p_current.earlier_sent_at IS NULL
            AND (p_current.provider = p_request.provider OR p_current.sent_at > p_now - c_patience)
-        -- The caller has queried or tried to close a charge, but the open charge is still pending. A card that was
-        -- awaiting authentication may have been debited, or may be debited later, until the provider confirms the
-        -- close.
+        -- The caller has queried or tried to close the charges in p_checked, and the open charge is still pending.
+        -- Refuse this request if the open charge is not among them, or if it is a direct debit. Until the provider
+        -- confirms that a direct debit is closed, a card that was awaiting authentication may have been debited, or
+        -- may be debited later.
         OR p_current.status = 'pending' AND p_checked IS NOT NULL AND (p_current.direct OR p_current.movement_id <> ALL (p_checked))
         OR p_off_session AND p_current.status = 'pending'
            AND (p_current.submitted OR least(p_current.created_at + c_visit, p_current.payable_until) > p_now)
@@ -93,7 +95,7 @@ BEGIN
     ELSIF p_current.status = 'pending' AND p_checked IS NULL THEN
         outcome := 'close_first';
     ELSIF p_page.movement_id IS NOT NULL THEN
-        -- The buyer may have started a bank debit on that payment page, and its webhook may be lost. Only the
+        -- The buyer may have started a bank debit on the page p_page, and the debit's webhook may be lost. Only the
         -- provider's confirmation that the page is closed rules out such a debit.
         outcome := CASE WHEN p_page.movement_id = ANY (p_checked) THEN 'charge_in_progress' ELSE 'close_first' END;
         charge := p_page;

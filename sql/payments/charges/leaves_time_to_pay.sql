@@ -16,8 +16,8 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     c_enough CONSTANT interval := interval '1 minute';
-    -- v_expiry is when the order would expire if a new charge started. Unless the client set the order's expiry, that
-    -- is the new charge's expiry.
+    -- v_expiry is when the order would expire if a new charge started. An expiry that the client set stays as it
+    -- is. Any other order would expire together with the new charge.
     v_expiry timestamptz := CASE WHEN p_order.explicit_expiry THEN p_order.expires_at ELSE p_request.payable_until END;
     v_needed interval := CASE WHEN p_charge.direct OR p_charge.debiting THEN interval '0' ELSE least(c_enough, (v_expiry - p_now) / 2) END;
 BEGIN
