@@ -20,7 +20,7 @@ const (
 	formatCSV  = "csv"
 )
 
-// aliasFlag is the key in flag.Annotations that marks the flags --format, --json and --csv. Its value names the
+// aliasFlag is the key in flag.Annotations that marks the flags --format, --json and --csv. The annotation names the
 // environment variable that can set the flag, such as PAYONCE_JSON. It is empty if no variable can.
 const aliasFlag = "alias"
 

@@ -27,8 +27,8 @@ func checkCertificates(providers []psp.Provider, now time.Time) []Finding {
 	return found
 }
 
-// WatchCertificates logs a warning for each expiring certificate, now and then daily,
-// until ctx ends.
+// WatchCertificates logs a warning for each expiring certificate. It checks immediately, and then once a day until ctx
+// ends.
 func WatchCertificates(ctx context.Context, providers []psp.Provider, log *slog.Logger) {
 	for {
 		for _, finding := range checkCertificates(providers, time.Now()) {

@@ -8,9 +8,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// readySQL calls a guard function, because a broken installation may run plain SQL but not PL/pgSQL. On Citus it calls
-// only is_distributed. is_held would read from one worker, and if that worker were down, every payonce server would
-// report that it is not ready.
+// readySQL calls a guard function, because a broken installation may run plain SQL but not PL/pgSQL. On Citus the
+// query skips is_held, which reads from one worker. If that worker were down, every payonce server would report that
+// it is not ready.
 const readySQL = `
 SELECT guard.is_distributed() OR guard.is_held(p_scope => 'readyz', p_key => 'readyz'),
        pg_catalog.current_setting('transaction_read_only') = 'on',

@@ -8,7 +8,7 @@ import (
 const findMerchantSQL = `SELECT coalesce(payments.find_merchant(p_evidence => $1::jsonb, p_prefix => $2::text), '')`
 
 // routeEvidence returns the merchant whose Citus worker must apply a provider's report. It returns "" if the database
-// is not distributed, and for a payment on the shared account that belongs to no merchant.
+// is not distributed, or if the payment is on the shared provider account and matches no merchant.
 func (s *Service) routeEvidence(ctx context.Context, account, evidence string) (string, error) {
 	if distributed, err := s.layout.IsByMerchant(ctx); !distributed {
 		return "", err

@@ -48,9 +48,9 @@ func capture(body io.Reader, expected, limit int64) (read []byte, whole bool, er
 	return buffer.Bytes(), int64(buffer.Len()) <= limit, nil
 }
 
-// isTruncated reports whether a response was cut off. A response with neither a length nor chunks ends when its
-// connection closes, so a broken connection looks like a normal end. isTruncated checks only such responses, and can
-// tell only if the content is JSON or compressed.
+// isTruncated reports whether a response was cut off. It checks only responses with neither a length nor chunks. Such
+// a response ends when its connection closes, so a broken connection looks like a normal end. The cut can be detected
+// only in JSON or compressed content.
 func isTruncated(response *http.Response, body []byte) bool {
 	if response.ContentLength >= 0 || len(response.TransferEncoding) > 0 || len(body) == 0 {
 		return false
@@ -67,7 +67,7 @@ func isTruncated(response *http.Response, body []byte) bool {
 	return errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// restoreBody puts the bytes that capture has read back into the response, so that the client gets the whole body.
+// restoreBody refills the response's body with the bytes that capture consumed, so that the client gets the whole body.
 func restoreBody(response *http.Response, read []byte, whole bool) {
 	rest := response.Body
 	if !whole {

@@ -28,8 +28,10 @@ type request struct {
 	key, target string
 	body        []byte
 	// hash identifies the body. It leaves out what may change on a retry, such as a multipart boundary.
-	// rawHash is normally the hash of the body's exact bytes. A retry is accepted if either hash equals the stored
-	// one. So a key that was stored before the route got a Fingerprint option still matches its retry.
+	//
+	// A retry also matches if the stored hash equals rawHash, which is normally the hash of the body's exact bytes.
+	// With the Fingerprint option, rawHash is the value that hash would have without the option. Keys that were stored
+	// before the option was added therefore still match their retries.
 	hash, rawHash [sha256.Size]byte
 }
 

@@ -172,8 +172,9 @@ func (r *router) findJoined(ctx context.Context) *guard.SQLTx {
 	return nil
 }
 
-// choose returns the transaction, connection or pool on which a call should run. Call end right after the call. It does
-// not block: the connection is released in the background, once its rows are closed or its transaction has ended.
+// choose returns the transaction, connection or pool on which a database call should run. Run the returned function,
+// end, right after that call. end does not block: it releases the connection in the background, once the call's rows
+// are closed or its transaction has ended.
 func (r *router) choose(ctx context.Context) (target gorm.ConnPool, end func()) {
 	if tx := r.findJoined(ctx); tx != nil {
 		return tx, func() {}

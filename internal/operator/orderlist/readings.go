@@ -18,7 +18,7 @@ func isOrderID(text string) bool {
 func isForeign(r rune) bool { return r < ' ' || r > '~' }
 
 var (
-	// formattedNumber matches a whole number that may have thousands separators or zero decimals, such as 100,200.00.
+	// formattedNumber matches a whole number that may have thousands separators or end in ".00", such as 100,200.00.
 	formattedNumber = regexp.MustCompile(`^(?:(\d{1,3}(?:(?:[,.' ]\d{2})*[,.' ]\d{3})+)|(\d+))(?:[.,]0{1,2})?$`)
 	spacedNumber    = regexp.MustCompile(`\b\d{1,3}( \d{3})+\b`)
 	notDigit        = regexp.MustCompile(`\D`)

@@ -75,8 +75,8 @@ func (o *orderSearch) mayHaveLostResend(m payments.Movement) bool {
 	return !o.dryRun && lostAt != nil && !m.CreatedAt.After(*lostAt) && m.Trade().Direct && m.Status != payments.Pending
 }
 
-// stopLostResend handles a direct debit that payonce may have resent, if the lost commits could include the record of
-// that resend. It returns true when no such resend can still take effect.
+// stopLostResend guards against a resend of the direct debit m. payonce may have sent m again, and then lost the
+// record of that resend with the lost commits. stopLostResend returns true once no such resend can take effect.
 //
 // A charge that is stored as failed is closed at the provider.
 //

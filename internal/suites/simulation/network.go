@@ -46,8 +46,8 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 		in.stop()
 		in.halt()
 	}
-	// Record the call under the placeholder name "list". If it is an operation into which pspsim can inject a fault,
-	// Observe replaces the placeholder with the real provider and operation.
+	// Record the call with placeholders for its provider and name. pspsim calls Observe for the operations that
+	// support injected faults, and Observe then fills in the real values. Other calls keep the name "list".
 	w.recordCall(call{provider: "provider", name: "list", isAboutOrder: true})
 	w.calling = r.URL.Path
 	defer func() { w.calling = "" }()
@@ -57,7 +57,7 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 	if w.strikes(unavailable) {
 		return servertest.Serve(http.HandlerFunc(respondUnavailable), r)
 	}
-	// Simulate no crashes after a loss of commits or a failover. Recovery then calls providers from its own
+	// After a loss of commits or a failover, do not simulate crashes. Recovery then calls providers from its own
 	// goroutines, and a simulated crash freezes only the request's goroutine.
 	canCrash := w.cause.request != nil && !w.hasRecovered()
 	if canCrash && w.strikes(crashBefore) {

@@ -51,8 +51,9 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 			k.trade = o.view.payment
 		}
 	}
-	// Two other kinds of advice can also mean "repay this failed refund": RepayOutside if nothing is disputed, and
-	// CheckTransfers if no transfer's record was lost. Treat both as RefundAgain.
+	// Treat two other kinds of advice as RefundAgain, because they also ask the operator to repay a failed refund:
+	//   - RepayOutside, in a refund_failed case with no disputed amount.
+	//   - CheckTransfers, if the database has lost no record of a bank transfer for this payment.
 	k.isFinal = k.action == casetext.RepayOutside && k.Kind == "refund_failed" && k.State.Disputed == 0
 	if k.isFinal || k.action == casetext.CheckTransfers && (k.trade == nil || len(w.listLostTransfers(k.trade)) == 0) {
 		k.action = casetext.RefundAgain
@@ -139,12 +140,13 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 	}
 }
 
-// isSeparateRefund is called after the operator has repaid a buyer by bank transfer. It reports whether payonce had no
-// way to link that transfer to refund i. If so, payonce would be right to pay out a retry of i, and the shop must stop
-// retrying. replacedID is the refund that payonce did link the transfer to.
+// isSeparateRefund reports whether the shop must stop retrying refund i, which the operator has just replaced with a
+// bank transfer. replacedID is the refund that payonce linked to the transfer. The shop must stop if payonce had no
+// way to link i, for example because the shop has resent i as a new refund. payonce would then be right to pay out a
+// retry.
 //
-// If payonce records the refund as failed, it should have made the link. The shop then keeps retrying, so that a
-// missing link shows up as a second payout.
+// If payonce has i stored as failed, it should have linked i. The shop then keeps retrying, so that a missing link
+// shows up as a second payout.
 func (w *world) isSeparateRefund(i *intent, replacedID string) bool {
 	id, hasID := i.body["refund_id"].(string)
 	return i.startedOver || hasID && id != replacedID && w.get(i.order.shop, "refunds", id).Status != "failed"

@@ -48,9 +48,8 @@ BEGIN
             PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id = p_charge_id;
             CONTINUE WHEN FOUND;
         ELSIF v_case.kind = 'refunded_at_provider' AND v_sums.refunded = 0 THEN
-            -- The case says that the provider refunded the payment, but the refunded sum is zero. If that refund is
-            -- stored, it must have failed, or it would be in the sum. The failure has a separate case, so resolve the
-            -- refunded_at_provider case.
+            -- The case reports a refund at the provider, yet the refunded sum is zero. So either that refund is not
+            -- stored yet, or it has failed. If it has failed, resolve this case: the failure has its own case.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
                 AND (m.kind = 'refund' AND m.origin = 'external') IS TRUE;
@@ -66,11 +65,12 @@ BEGIN
         END IF;
 
         IF v_case.resolved_at IS NULL AND v_is_gone THEN
-            -- The buyer has been repaid, so resolve the case. Also store repaid_by in the case's detail, which lets
-            -- this function reopen the case if the repayment is later undone. Two groups of cases get no repaid_by:
-            --   - Cases with the trait ends_for_good, which never reopen.
-            --   - Cases that were resolved by refunds alone, except refund_failed cases. If such a refund fails,
-            --     settle_refund opens a new case.
+            -- The buyer has been repaid, so resolve the case. If the repayment is undone later, this function reopens
+            -- only the cases that have repaid_by in their detail. The first rule that applies decides:
+            --   - A case with the trait ends_for_good never reopens, so it gets no repaid_by.
+            --   - If a lost dispute repaid any of the money, repaid_by is 'dispute'.
+            --   - For a refund_failed case, repaid_by is 'refunds'.
+            --   - Any other case needs no repaid_by. If its refund fails, settle_refund opens a new case.
             v_repaid := jsonb_strip_nulls(jsonb_build_object('repaid_by', CASE
                 WHEN v_case.kind = ANY (payments.list_case_kinds(p_trait => 'ends_for_good')) THEN NULL
                 WHEN v_sums.lost > 0 THEN 'dispute' WHEN v_case.kind = 'refund_failed' THEN 'refunds' END));

@@ -1,6 +1,7 @@
 -- Finds the orders that have reserved units of a SKU. A reservation lasts only while one of the order's charges is
 -- unresolved, or until the order's reserved_until. In both cases the reconciler has work scheduled, so the charge or
--- the order has a due_at. The query starts from those rows, and so order_items needs no index by SKU.
+-- the order has a due_at. The query therefore reads only the items of such orders, and order_items needs no index by
+-- SKU.
 --
 -- Do not make p_owner the first parameter: Citus would then run the call on only one worker. Several merchants can
 -- share one stock, and their orders are spread over all workers.

@@ -6,8 +6,8 @@
 // Matches a command that ends a transaction, at the start of the text or after a semicolon or a comment. A false match only costs
 // extra round trips.
 const ENDS = /(?:^|[;/\r\n])[^\S\r\n]*(?:commit|end|abort|prepare|rollback(?!\s+to\b))\b/i
-// Matches a SAVEPOINT command. The guard must seal the transaction before that command runs, because a rollback to the
-// savepoint would remove a seal that was set after it.
+// Matches a SAVEPOINT command. The seal, which makes a handler's COMMIT fail, must be set before the savepoint. If it were set
+// afterwards, a rollback to the savepoint would remove it.
 const SAVES = /(?:^|[;/\r\n])[^\S\r\n]*savepoint\b/i
 
 /** @type {(text: unknown) => boolean} */

@@ -20,7 +20,7 @@ from .pooled import PooledTransaction
 
 
 class _PlainTransaction(Transaction):
-    """The transaction that the stand-in uses. It only enters and exits a context manager that commits on exit."""
+    """The transaction for tests under payonce.testing.stand_in. It only enters and exits a context manager, which commits on exit."""
 
     def __init__(self, open_manager: Callable[[], Any]) -> None:
         self._open, self._exit = open_manager, AsyncExitStack()

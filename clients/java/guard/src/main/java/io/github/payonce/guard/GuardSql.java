@@ -35,8 +35,8 @@ public final class GuardSql {
     }
 
     /**
-     * Installs the SQL and commits, unless the installed version is already new enough. The script refuses to replace a newer version, so skipping it
-     * lets an older instance of the application start after an upgrade.
+     * Installs the SQL and commits, unless the installed version is already new enough. This check lets an older instance of the application start
+     * after an upgrade. Without it, the script would fail, because it refuses to replace a newer version.
      */
     public static void installIfOutdated(DataSource database, String schema) throws SQLException {
         try {
