@@ -165,8 +165,8 @@ func eventTime(event sdk.Event) time.Time {
 	return time.Unix(event.Created, 0)
 }
 
-// parseUnpaidIntent handles an event about an intent that has not been paid. The event may be out of date, so in
-// general it at most makes payonce query the charge.
+// parseUnpaidIntent handles an event about an intent that has not been paid. The event may be out of date, so
+// payonce normally does no more than query the charge.
 //
 // Only the status "canceled" is final. It closes the charge without a query, except in two cases:
 //   - The charge is from schema version 3, and so may have continued with another intent.

@@ -10,8 +10,9 @@
 --   3. The shop may have been told of a payment, in commits that were lost. Nothing is sent yet. This applies if:
 --      - the query shows a payment, and an earlier reversal began before the loss; or
 --      - the query shows no payment, but its result may be older than the loss.
---   4. Otherwise the reversal is sent, even if the query shows a payment. Without a confirmed reversal, the charge
---      would stay unresolved until no earlier reversal can arrive any more.
+--   4. Otherwise the reversal is sent. That includes a query that shows a payment while an earlier reversal can still
+--      arrive. Such a payment cannot be credited yet. Without a new reversal, the charge would stay unresolved until
+--      the earlier reversal's in-flight window ends.
 --
 -- Locks: the order, then the attempt.
 CREATE OR REPLACE FUNCTION payments.start_reversal(

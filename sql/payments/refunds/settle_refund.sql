@@ -69,8 +69,9 @@ BEGIN
            SET resolved_at = v_now
          WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.resolved_at IS NULL AND c.detail ->> 'refund_id' = v_id
            AND (c.kind = 'refund_failed' OR c.kind = 'refund_undelivered' AND p_refund.status = 'succeeded');
-        -- After a loss of commits, the refund_failed event of an earlier failure is held back in case the refund has a
-        -- lost retry (is_event_in_doubt). A retry is now known to exist, so withdraw that event.
+        -- If an earlier try of this refund failed, its refund_failed event may not have been sent yet. After a loss of
+        -- commits, is_event_in_doubt holds such an event back, because the refund may have been retried in the lost
+        -- commits. This pending attempt shows that there is a retry, so withdraw the event.
         IF p_refund.status = 'pending' AND (payments.weigh_loss(p_charge => NULL, p_refund => NULL)).lost_at IS NOT NULL THEN
             UPDATE payments.outbox AS e
                SET withdrawn_at = v_now

@@ -1,7 +1,7 @@
 -- Upgrades the statement lines that schema version 7 stored, for the days around a new import. It does two things:
---   - Those lines have no import_id, so it links them to their import.
---   - Those lines lack some of the IDs from which line_key is derived. If an old line and a new line are about the
---     same transaction, it gives the old line the new line's key. Otherwise the transaction would count twice.
+--   - It links the old lines to their import, because they have no import_id.
+--   - If an old line and a new line are about the same transaction, it copies the new line's line_key to the old line.
+--     Old lines lack some of the IDs from which that key is derived, so the transaction would otherwise count twice.
 CREATE OR REPLACE FUNCTION payments.statement_adopt(p_import payments.statement_imports)
 RETURNS void
 LANGUAGE plpgsql

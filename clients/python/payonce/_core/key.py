@@ -42,7 +42,7 @@ class Key:
         self.database = options.database
         """The guard's own pool, for calls that do not use the application's connection.
 
-        If the route's transaction is in another database, the transaction may replace this with a pool for that database.
+        If the route's transaction is in another database, this may be replaced with a pool for that database before the claim.
         """
         self.deadline = Deadline(options.database.claim_timeout)
         self.may_lock = not (options.recovers or options.durable_claim)
@@ -172,7 +172,7 @@ class Key:
         return row
 
     async def release(self) -> None:
-        """Returns the connection that lock_apart took, which releases its lock."""
+        """Releases the lock that lock_apart took, and puts its connection back in the pool."""
         if self._holder:
             (pool, link), self._holder = self._holder, None
             try:

@@ -32,9 +32,12 @@ BEGIN
       INTO ask_first, lost_at
       FROM payments.recoveries AS r
      WHERE r.detected_at > '-infinity';
-    -- A refund request whose record was lost may still be in flight, but only for a payment from before the loss. A
-    -- charge created soon after the loss can hold such a payment, if it reused a lost charge's reference. So that
-    -- charge must wait too, if the provider never reported our charge ID with its payment (unmarked).
+    -- A refund request whose record was lost may still be in flight. It can only be for a payment that was made before
+    -- the loss, so in_flight_until is set for two kinds of charge:
+    --   - A charge created before the loss.
+    --   - A charge created soon after the loss, if the provider never reported our charge ID with its payment
+    --     (unmarked). This charge may have reused a lost charge's reference, so its payment may really be the lost
+    --     charge's payment.
     in_flight_until := CASE WHEN p_charge.created_at < lost_at OR p_charge.unmarked AND p_charge.created_at < lost_at + c_wait
                             THEN lost_at + c_wait END;
     needs_client := (p_refund.origin = 'client' AND p_refund.created_at < lost_at) IS TRUE;

@@ -22,7 +22,8 @@ public record Waiting(Duration time, AtomicInteger waiters, int maxWaiters) {
     private static final long LONGEST_PAUSE_MS = 500;
 
     /**
-     * Retries the claim while another attempt has the key, and returns the last attempt. Between tries, it holds no connection or lock of the guard.
+     * Retries the claim while another attempt has the key, and returns the result of the last try.
+     * Between tries, it holds no connection or lock of the guard.
      */
     Attempt open(Supplier<Attempt> attempts) {
         Attempt attempt = attempts.get();
