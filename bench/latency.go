@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// perFloor is the name of the figure that divides the guard's added p50 by the floor's added p50.
+	// perFloor names a ratio: the p50 latency that the guard adds, divided by the p50 latency that the floor adds. The
+	// floor is the least database work that any durable guard must do (see routeFloor).
 	perFloor = "added p50 / floor"
 )
 

@@ -36,8 +36,8 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 			return claim, err
 		}
 		// The key may have been stored by an earlier version of the proxy, which hashed the body without decompressing
-		// it. So claim again with that hash. One call could try both hashes, but downstreamKey needs attempt.Hash to
-		// be the one that matched.
+		// it. So claim again with the hash of the compressed body. One call could try both hashes, but downstreamKey
+		// needs attempt.Hash to be the hash that matched.
 		attempt.Hash = rule.fingerprint(r, body)
 		return p.claim(bounded, attempt)
 	})

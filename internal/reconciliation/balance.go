@@ -42,7 +42,7 @@ type Transit struct {
 	// Arrived means that the provider booked the money in this period, but the payment or refund itself belongs to
 	// another period.
 	Arrived bool
-	// Amount is its effect on the balance, in minor units.
+	// Amount is how much the payment or refund changes the balance, in minor units.
 	Amount int64
 }
 

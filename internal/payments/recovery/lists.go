@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// listMargin is how far before the first possibly lost commit recovery starts reading a provider's event list. It
+	// Recovery reads a provider's event list from listMargin before the first commit that may be lost. The margin
 	// allows for clock skew. It also allows for late webhooks: an event may have happened before the lost period,
 	// while its webhook was stored during that period.
 	listMargin = 10 * time.Minute
@@ -210,8 +210,10 @@ func (r *Recovery) readList(ctx context.Context, list eventList, since time.Time
 // applyEvents applies a list's events in order, but leaves automatically refunded payments until the end.
 //
 // Suppose that payment A paid an order, and payonce refunded a second payment B. The first payment that is recorded
-// becomes the order's payment, so A must be looked up and recorded before B. Also, B's refund is applied just before B
-// itself. Otherwise B could trigger a merchant webhook that says that the order is paid.
+// becomes the order's payment, so A must be looked up and recorded before B.
+//
+// B's refund is applied just before B's payment. If the payment came first, it could trigger a merchant webhook that
+// says that the order is paid.
 func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp.Notification) error {
 	installation, err := r.service.InstallationID(ctx)
 	if err != nil {

@@ -173,8 +173,8 @@ func (p *Provider) refundOf(ctx context.Context, reported outcome, payment messa
 	return reported.RefundReferenceNo, nil
 }
 
-// Acknowledge implements psp.Provider. 2C2P does not document what the response to a webhook must contain. It records
-// a failed delivery as code 9999 (response-code-payment).
+// Acknowledge implements psp.Provider. 2C2P does not document what the response to a webhook must contain. 2C2P
+// records a failed delivery as code 9999 (response-code-payment).
 func (p *Provider) Acknowledge() psp.Acknowledgement {
 	return psp.Acknowledgement{Status: http.StatusOK, ContentType: "text/plain", Body: []byte("OK")}
 }

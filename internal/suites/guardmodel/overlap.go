@@ -77,7 +77,8 @@ func (o *overlap) explore(ctx context.Context, programs [][]verb) error {
 	}
 }
 
-// play runs one order of steps. A session's transaction begins with its first call, and its commit is a separate step.
+// play runs one interleaving of the sessions' steps. A session's transaction begins with its first call, and its commit
+// is a separate step.
 func (o *overlap) play(ctx context.Context, programs [][]verb, pick func(int) int) error {
 	o.rounds++
 	fences := make([]int64, len(programs))

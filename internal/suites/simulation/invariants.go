@@ -63,8 +63,8 @@ func (w *world) checkResponse(i *intent) {
 		for _, sent := range i.requests {
 			sent.denied = true
 		}
-		// The operator may have repaid the buyer by bank transfer. If that is the only money that moved, "no money
-		// moved" is still true: the response is about the request's own attempts, and may be older than the transfer.
+		// An operator's bank transfer to the buyer does not contradict a response that says "no money moved". That
+		// response describes only the request's own attempts, and may have been stored before the transfer was made.
 		onlyTransferred := i.transferred && i.moved == i.overdue+1
 		if i.moved > i.overdue && !onlyTransferred && !w.refundedOnlyExtraPayment(i) {
 			w.violateOrderf(i.order, "false_denial/"+i.op+"/"+i.provider(), "%s got %s after its money had moved", i.name, i.last)
@@ -185,8 +185,8 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	// normally refunded_at_provider. After lost commits it can be unverified_payment, if recovery first found another
 	// payment of the same order.
 	reported := final.HasOpenCase("refunded_at_provider") || !w.lostAt.IsZero() && final.HasOpenCase("unverified_payment")
-	// For a WeChat Pay payment code, such a case is not enough. WeChat Pay must also have applied the reversal late,
-	// or the database must have lost commits of this order.
+	// The rule is stricter if the buyer paid with a WeChat Pay payment code. The open case then excuses the refund only
+	// if WeChat Pay applied payonce's reversal after the in-flight window, or if commits of this order were lost.
 	reported = reported && (t.Provider != wechat || t.debit == nil || t.reversedLate || w.hasLostCommits(o))
 	if t.reversed && t.Refunded == t.Paid && o.view.confirmed && !returnedByStaff && !reported {
 		add("payment_returned/"+t.Provider, "payonce returned %s, which pays the order", t.name)
@@ -218,8 +218,9 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 
 // checkFinalState runs after the faults have stopped and all deadlines have passed.
 func (w *world) checkFinalState(in *installation) {
-	// payonce caps an order's refund total at the price. If more than the price was refunded, one refund can fail
-	// without changing that total. So if a shop has recorded that much in refunds, import the statements too.
+	// The statements are imported if findUnexplained finds a discrepancy, but that function can miss a failed refund.
+	// payonce caps an order's refund total at the price, so if the refunds add up to more, one can fail without
+	// changing the total. The statements are therefore also imported if a shop's refunds exceed an order's price.
 	overbooked := slices.ContainsFunc(w.orders, func(o *order) bool { return sum(o.view.refunds) > price })
 	imports := w.readStatements || overbooked || len(w.findUnexplained(in)) > 0
 	if imports {
@@ -305,9 +306,9 @@ func (w *world) checkBackoff() {
 		}
 		return false
 	}
-	// The check passes if some 10-second round has no provider call. But while recovery has not read a provider's list
-	// of payments, it tries again at least every 15 seconds. With several unread lists, every round may have a call.
-	// In that case, check again with shorter rounds.
+	// Each round waits 10 seconds, and the check passes at the first round without a provider call. But recovery
+	// retries each unread list of payments at least every 15 seconds. With several unread lists, these retries can put
+	// a call into every round, so the check is then repeated with shorter rounds.
 	unread := queryAll[int](w.installations[0].db, "SELECT count(*) FROM payments.recovery_lists WHERE required AND NOT is_read")[0]
 	if !rests(10*time.Second) && (unread < 2 || !rests(15*time.Second/time.Duration(unread+2))) {
 		w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds", rounds)

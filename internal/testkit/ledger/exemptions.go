@@ -33,8 +33,8 @@ const (
 	// ruleRefundFailed accepts the refund_failed webhooks of a refund in two situations:
 	//   - An attempt is recorded as failed, or the provider declined a refund of the order. Each attempt may then have
 	//     one webhook.
-	//   - A retry reopened the failed attempt, so it is no longer recorded as failed. Each webhook then needs a
-	//     refund_failed case, and a request that the client saw end without a final response.
+	//   - A retry reopened the failed attempt, so it is no longer recorded as failed. For each webhook, there must then
+	//     be one refund_failed case, and one refund request for which the client got no final response.
 	ruleRefundFailed = "webhook about a failed refund"
 	// rulePendingFailed accepts a refund that got 201 with the status pending, but was never paid. The merchant must
 	// have got its refund_failed webhook, and the failure must have one of these causes:

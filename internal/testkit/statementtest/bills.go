@@ -56,7 +56,7 @@ func TradeBill(provider string, lines ...Line) string {
 }
 
 // FundsReport writes the funds report of alipay or wechat, with its totals. As in real files, a refund line has only
-// the payment's reference at Alipay, and only the refund's reference at WeChat Pay.
+// one reference: Alipay gives the payment's reference, and WeChat Pay gives the refund's.
 func FundsReport(provider string, lines ...Line) string {
 	var rows strings.Builder
 	counts, sums := map[bool]int{}, map[bool]int64{}
@@ -91,8 +91,8 @@ func October() (trades, funds []Line) {
 	return trades, Book(1, 500_000, funds...)
 }
 
-// MidnightRefund returns the lines of a refund that is accepted in the last seconds of October. Its 49.70 leave the
-// balance only in November.
+// MidnightRefund returns the lines of a refund that is accepted in the last seconds of October. The provider takes the
+// 49.70 from the balance only in November.
 func MidnightRefund() (trade, funds Line) {
 	trade = Line{Kind: "refund", At: "2025-10-31 23:59:58", Reference: "till2", RefundReference: "back1", Amount: -5000, Fee: -30}
 	funds = trade

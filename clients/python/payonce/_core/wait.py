@@ -50,8 +50,8 @@ class Waiters:
         """Calls begin() repeatedly, until no other request holds the key or the time is up.
 
         If too many duplicates are already waiting, it returns the first result without waiting.
-        A waiting request may occupy a thread or a connection. count_places returns how many such requests may wait at the same time.
-        It returns None if this request occupies neither.
+        If this request would occupy a thread or a connection, count_places returns how many such requests may wait at once.
+        If it would occupy neither, count_places returns None.
         pause sleeps, and returns whether the client is still connected.
         """
         answer = await begin()

@@ -19,7 +19,7 @@ _CANCEL_BLOCKED = (
 
 
 def watch_own_waits(database: Database, own: Any) -> Callable[[], None]:
-    """Cancels a view's query on another connection if it waits for a lock that the view's own transaction holds.
+    """Cancels a query that a view runs on a second connection, if the view's own transaction holds a lock that the query needs.
 
     The query would wait forever, because PostgreSQL does not see this as a deadlock.
     Call this in the view's thread, and call the returned function when the transaction ends.
