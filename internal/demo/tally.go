@@ -51,14 +51,14 @@ func (t Tally) Broken() []string {
 	return broken
 }
 
-// order is a row of a side's orders table. Number is the order number that the provider sees, and Reference is the
-// customer's order ID.
+// order is an order in the database of one of the compared servers. Number is the order number that the provider sees,
+// and Reference is the customer's order ID.
 type order struct {
 	Number, Reference string
 	Paid              bool
 }
 
-// readOrders returns the side's orders, and the ledger of each customer.
+// readOrders returns the orders of this trial's server, and the providers' ledger grouped by customer.
 func (p *trial) readOrders(ctx context.Context) ([]order, map[string]ledger.Account, error) {
 	trades := p.Simulator.Trades()
 	rows, _ := p.db.Query(ctx, p.ordersSQL)
@@ -73,7 +73,7 @@ func (p *trial) readOrders(ctx context.Context) ([]order, map[string]ledger.Acco
 	return orders, ledger.Group(trades, func(t pspsim.Trade) string { return customers[t.OutTradeNo] }), nil
 }
 
-// count computes the side's current tally.
+// count computes the current tally of this trial's server.
 func (p *trial) count(ctx context.Context) (Tally, error) {
 	orders, accounts, err := p.readOrders(ctx)
 	if err != nil {

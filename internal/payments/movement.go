@@ -41,7 +41,7 @@ func (s Status) DisputeOutcome() string {
 // origin says who started a movement. Only the values that the Go code treats specially have constants:
 //   - automatic is payonce's own refund of an extra payment.
 //   - legacy is a row from before schema 9.
-//   - manual is a repayment that an operator recorded.
+//   - manual is a refund that was made outside the provider, and that an operator recorded.
 type origin string
 
 const (

@@ -7,9 +7,9 @@ type answer struct {
 	status int
 	header http.Header
 	body   []byte
-	// isList is true for a page of a list. Normally a buyer can pay once the payment's QR code or link has reached the
-	// shop in a response. A code in a list does not count if its order already has another delivered code, because the
-	// shop would not show it to the buyer.
+	// isList is true for a page of a list. Normally, any response that contains a QR code or link lets the buyer pay
+	// with it. A list does not if the shop has already received another usable code for the same order, because the
+	// shop would not show the listed code to the buyer.
 	isList bool
 }
 

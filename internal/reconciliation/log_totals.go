@@ -12,8 +12,8 @@ import (
 // logTotals sums log rows by account, provider, day, currency and kind.
 type logTotals map[[5]string]*logRow
 
-// add adds the amounts of m, multiplied by sign, to the totals of the given row type. A zero day means the totals
-// of the whole period.
+// add adds the amounts of m, multiplied by sign, to the totals of the given day. A zero day means the totals of the
+// whole period. Any row that add creates gets rowType as its Type.
 func (t logTotals) add(rowType string, day time.Time, m logRow, sign int64) {
 	find := func(currency string) *logRow {
 		key := [5]string{m.Account, m.Provider, day.Format(time.DateOnly), currency, m.Kind}

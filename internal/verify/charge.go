@@ -23,7 +23,7 @@ func (r *run) mark() map[string]string { return map[string]string{MetadataKey: r
 // openCharge creates an order that is marked as a verification, and charges it. The returned step describes a
 // failure, and is nil on success.
 func (r *run) openCharge(ctx context.Context, how psp.ChargeRequest, subject string, into *movement) (request, response, *Step) {
-	// The order ID has 20 letters and digits, which every provider accepts as a reference.
+	// With its prefix, the order ID has 20 letters and digits. Every provider accepts such an ID as a reference.
 	orderID, amount := OrderPrefix+strings.ToLower(rand.Text()[:7]), r.plan.Paid.Money
 	if _, err := r.server.call(ctx, newPost("/v1/orders", map[string]any{
 		"order_id": orderID, "amount": amount.Amount, "currency": amount.Currency, "metadata": r.mark(),

@@ -189,8 +189,8 @@ func classifyRejection(op operation, r refusal) psp.Result {
 	case refunding:
 		result.Verdict, result.Again = known.refund, known.again
 	case reversing:
-		// The map `codes` has no verdicts for reversals, so use the verdict for charges. Here it describes the
-		// reversal call, not the payment. InDoubt means that WeChat Pay may have applied the reversal. Any other
+		// The map `codes` has no verdicts for reversals, so use the verdict for charges. That verdict then describes
+		// the reversal call, not the payment. InDoubt means that WeChat Pay may have applied the reversal. Any other
 		// verdict means that WeChat Pay refused the reversal.
 		if result.Verdict = known.charge; r.code == codeOrderNotExist || r.code == codeOrderNotExistOld {
 			result.Verdict = psp.NotFound

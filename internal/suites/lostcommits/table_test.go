@@ -116,8 +116,8 @@ func (w *world) makeCells() []*cell {
 	return cells
 }
 
-// score counts the cells' outcomes. It fails the test if an order was refunded too much, or was paid twice without a
-// case that reports it.
+// score counts the outcomes of the test's orders (cells). It fails the test if an order was refunded too much, or was
+// paid twice without a case that reports it.
 func (w *world) score(cells []*cell) map[outcome]int {
 	w.t.Helper()
 	owner, score := w.db.Conn(w.t), map[outcome]int{}

@@ -19,7 +19,7 @@ import (
 // Adapter describes the adapter under test.
 type Adapter struct {
 	// Charge is a valid request for 10.00. The tests generate its merchant reference and
-	// passback metadata.
+	// its Mark.
 	Charge psp.ChargeRequest
 	// SameNumber applies when the provider rejects a refund because the merchant's balance is too low. If it is true,
 	// the refund must be resent under the same reference.

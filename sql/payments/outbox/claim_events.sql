@@ -13,9 +13,9 @@ SET jit = off
 AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
-    -- If event A of an order cannot be delivered, a later event B of that order waits until this long after A's first
-    -- try. Even with the polling interval added, that is less than a minute. From then on, B waits only while a retry
-    -- of A is due or running, so that a backlog is still sent in sequence.
+    -- c_hold is how long an undelivered event blocks the later events of its order, counted from its first try. Even
+    -- with the polling interval added, that is less than a minute. After c_hold, the event blocks them only while its
+    -- own retry is due or running, so that a backlog is still sent in sequence.
     c_hold  CONSTANT interval := interval '55 seconds';
     v_now    timestamptz := clock_timestamp();
     v_due_at timestamptz;

@@ -1,7 +1,7 @@
 -- Queues a refund that its provider would not accept yet. The refund becomes pending, and the reconciler sends it at
 -- the time p_turn.
 --
--- The caller has locked the order, and has sent nothing.
+-- The caller has locked the order, and has not sent the refund to the provider.
 CREATE OR REPLACE FUNCTION payments.queue_refund(p_refund payments.movements, p_turn timestamptz)
 RETURNS payments.movements
 LANGUAGE plpgsql

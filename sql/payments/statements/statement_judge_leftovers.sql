@@ -20,7 +20,7 @@ DECLARE
     -- report does.
     c_skew     CONSTANT interval := interval '1 hour';
     -- Some accounts have a leftover fee for every payment, which would be too many to check on every call. A leftover
-    -- fee is therefore checked again only if it lies between the first of p_days and this many days after the last.
+    -- fee is therefore checked again only if its day is between min(p_days) and max(p_days) + c_fee_days.
     c_fee_days CONSTANT int := 7;
     v_matched  date[];
     v_first    date;

@@ -3,7 +3,7 @@
 --   waiting  A request is blocked until the look-up is done.
 --   named    A request, an operator or the reconciler has asked about the order.
 --   swept    The sweep of track_recovery found the order. The most recently used of these orders come first.
--- Repeated look-ups have a real time as their due_at, so they come last.
+-- When a look-up is repeated, its due_at is the actual time at which it is due, so it comes after all first look-ups.
 CREATE OR REPLACE FUNCTION payments.rank_lookup(p_reason text, p_idle interval DEFAULT '0')
 RETURNS timestamptz
 LANGUAGE plpgsql
