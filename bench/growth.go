@@ -138,7 +138,7 @@ func grow(ctx context.Context, l *benchdb.Server, keys int64) (*grown, error) {
 	return t, nil
 }
 
-// choose samples keys from across the table, to be replayed.
+// choose picks the keys to replay, as a sample from across the table.
 func (t *grown) choose(ctx context.Context) error {
 	hash := sha256.Sum256([]byte("bench"))
 	part := min(100, 100*float64(sampled)/float64(t.keys))

@@ -37,8 +37,8 @@ func TestNoRowParameterHasADefault(t *testing.T) {
 	require.Equal(t, []string{"payments.planted"}, listTexts(t, conn, listDefaults))
 }
 
-// Change data capture and upgrades by logical replication publish all tables. PostgreSQL refuses to update a published
-// table that has no replica identity, so every table needs one.
+// A database may publish all its tables, for change data capture or for an upgrade by logical replication. PostgreSQL
+// refuses to update a published table that has no replica identity, so every table needs one.
 func TestMigrateUnderAPublicationOfAllTables(t *testing.T) {
 	t.Parallel()
 	for _, release := range append([]upgrade.Release{{}}, upgrade.Releases...) {

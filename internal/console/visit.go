@@ -49,14 +49,14 @@ type visit struct {
 	// person is the user's name, which is empty before login. canWrite means that the user may refund and resolve.
 	person   string
 	canWrite bool
-	// login is the session store of the password that the user logged in with. It is nil if a reverse proxy named the
-	// user.
+	// login issues and verifies the session tokens for the password that the user logged in with. It is nil if a
+	// reverse proxy authenticated the user.
 	login   *sessions
 	session session
 	// formToken is the value of formCookie, which every form must repeat.
 	formToken string
 	form      url.Values
-	// upload has the fields of a statement upload that follow the form token.
+	// upload reads the rest of a statement upload. parseForm has already read its first field, the form token.
 	upload *multipart.Reader
 	// repayment is the form to show again after it was refused.
 	repayment repaymentForm

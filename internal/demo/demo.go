@@ -34,8 +34,8 @@ type Options struct {
 	Seed uint64
 	// Progress gets a line for each customer.
 	Progress io.Writer
-	// tamper is SQL that corrupts the guarded side's database, so that a test can
-	// confirm that the checker notices.
+	// tamper is SQL that breaks payonce's database before the run with the guard, so that a test can confirm that the
+	// checker notices.
 	tamper string
 }
 

@@ -93,9 +93,9 @@ func SearchAttempts(
 ) (refunds []psp.Notification, responded bool) {
 	m, charge := refund, refund.Parent
 	m.TradeNo = ""
-	// A refund gets a new attempt only after the provider has stopped accepting the previous attempt's reference. The
-	// variable spent says whether that happened; if not, the search ends. It starts as true for an attempt that is in
-	// the database, because a status query may not reveal that its reference is used up.
+	// A refund gets a new attempt only after the previous attempt's reference is spent, which means that the provider
+	// no longer accepts it. So the search ends at the first attempt whose reference is not spent. The exception is the
+	// stored attempt, refund.Number. A status query may not reveal that its reference is spent, so assume that it is.
 	spent := refund.Number != ""
 	if spent {
 		attempts = append([][]string{{refund.Number}}, attempts...)

@@ -59,9 +59,9 @@ func (s *Service) reverseCharge(ctx context.Context, m Movement, status psp.Resu
 		unapplied = result.ReversalRefused
 	}
 	if unapplied {
-		// The reversal was refused or never sent, so remove the record that it was sent. If this removal fails,
-		// payonce may later reverse a payment that the merchant could have kept. That is tolerable, because the buyer
-		// loses no money.
+		// start_reversal has recorded the reversal as sent, but it was refused or never sent. Remove that record. If
+		// the removal fails, payonce still expects the reversal to arrive. If the buyer then pays, payonce may reverse
+		// the payment instead of crediting it. That is tolerable, because the buyer loses no money.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTime)
 		defer cancel()
 		err := s.finishing(m.OrderID, busyWait).QueryRow(ctx, withdrawReversalSQL, m.Merchant, m.OrderID, m.attemptID, sentAt, earlierSentAt).Scan(new(bool))

@@ -55,9 +55,9 @@ func (p *Pool) choose(ctx context.Context) (target pgxTarget, end func()) {
 	return p.borrow(ctx)
 }
 
-// borrow returns where to run a call that is outside the route's transaction. Usually that is the pool itself. But if a
-// handler makes the call, it could wait forever for a lock that the handler's own transaction holds. In that case
-// borrow returns a single connection, and the guard watches it for that deadlock until end is called.
+// borrow returns where to run a call that is outside the route's transaction. Usually that is the pool itself. But a
+// call from a handler's goroutine could wait forever for a lock that the handler's own transaction holds. For such a
+// call, borrow returns a single connection, and the guard watches it for that deadlock until end is called.
 func (p *Pool) borrow(ctx context.Context) (target outsideTarget, end func()) {
 	holders := listHolders()
 	if len(holders) == 0 {

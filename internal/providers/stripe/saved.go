@@ -78,10 +78,11 @@ func isPassingError(problem *sdk.Error) bool {
 
 // explainRefusal adds Stripe's advice or the invalid request field to the result of a failed confirm call.
 //
-// Stripe rejects some requests without naming a code or a parameter. Such a rejection does not come from a bank. If the
-// buyer is present, the result therefore reports a request field as invalid. If the error message mentions
-// setup_future_usage, that field is reported. This happens when Stripe Elements made the token with another
-// setupFutureUsage. For any other message, the token or the payment method is reported.
+// Stripe itself rejects some requests as invalid, without naming a code or a parameter. No bank has declined such a
+// request. So if the buyer is present, explainRefusal chooses a request field to report as invalid:
+//   - setup_future_usage, if the error message mentions it. This happens when Stripe Elements made the token with a
+//     different setupFutureUsage.
+//   - Otherwise the token, or the payment method if the request has no token.
 func explainRefusal(result psp.Result, err error, fields map[string]string) psp.Result {
 	var problem *sdk.Error
 	if !errors.As(err, &problem) {

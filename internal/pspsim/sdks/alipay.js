@@ -15,7 +15,7 @@ const sdk = new AlipaySdk({
 const held = what => console.log(what)
 const buyer = '2088102146225135'
 
-// always lists the response fields that opendocs.alipay.com marks as mandatory.
+// The response fields that opendocs.alipay.com marks as mandatory, by API method.
 const always = {
   'alipay.trade.create': ['outTradeNo', 'tradeNo'],
   'alipay.trade.precreate': ['outTradeNo', 'qrCode'],

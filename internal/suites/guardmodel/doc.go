@@ -3,8 +3,9 @@
 // that the model allows the results that they saw.
 //
 //   - Interleavings: every order of the steps of two and of three sessions, in
-//     explicit transactions. Two sessions start from every state of a key, and
-//     three from four of those states. The test sets the clock to the microsecond.
+//     explicit transactions. Two sessions start from every state of a key.
+//     Three sessions start from only four of those states.
+//     The test sets the clock to the microsecond.
 //     A step is over when its call has returned or waits for a lock; nothing sleeps.
 //   - Histories: sessions that run freely, with the real times of each call and
 //     return, checked for linearizability with porcupine.

@@ -69,7 +69,7 @@ func (r requestDB) QueryRowInSet(ctx context.Context, set *postgres.SetStatement
 	if batcher, ok := r.DB.(guard.SetQuerier); ok {
 		return batcher.QueryRowInSet(ctx, set, sql, args...)
 	}
-	// There is no batcher, so build a batch here. Put the same call in it twice, to check that at most one of the two
+	// There is no batcher, so build a batch here. The batch holds two copies of the call, to check that at most one copy
 	// writes the key.
 	return scanFunc(func(into ...any) error {
 		arrays := make([]any, set.Arguments)

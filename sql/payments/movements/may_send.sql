@@ -12,7 +12,7 @@
 --   - A dispute or a dashboard refund in the meantime does not prevent the resend, because the client asked for it.
 --
 -- 2. The reconciler sends an unresolved or queued refund (claim_due_movement).
---   - Both may_resend_refund and mayResend must allow it. The reference must not be used up.
+--   - Both may_resend_refund and mayResend must allow it. The provider must still accept the reference (NOT spent).
 --   - The reconciler stops sending after it has claimed the refund 36 times. Claims that sent nothing count too.
 --   - It also stops sending a client's refund after a dispute, a dashboard refund or a loss of commits (weigh_loss).
 --   - After it has stopped, the refund fails once the provider proves, or an operator declares, that the refund was
@@ -29,7 +29,7 @@
 --     Otherwise it stores a new attempt under a new reference.
 --
 -- 4. An operator requests the refund of an excess payment again, after it failed as unsent or refused
---    (operator_refund_extra). The reconciler sends the same reference, which must not be used up.
+--    (operator_refund_extra). The reconciler sends the same reference, if the provider still accepts it (NOT spent).
 --
 -- A refund that the provider has accepted is sent again only if it fails later (situation 3). Once a completed key has
 -- expired, a request with that key and no refund ID counts as a new refund.
@@ -46,8 +46,8 @@ BEGIN
     ELSIF payments.closes_at(p_order => p_order, p_charge => p_attempt) <= clock_timestamp() THEN
         RETURN false;
     END IF;
-    -- In the meantime, the buyer may have started a bank debit on an earlier payment page. A resend would then charge
-    -- the buyer twice.
+    -- Since this attempt was created, the buyer may have started a bank debit on an earlier payment page. Resending
+    -- this attempt would then charge the buyer twice.
     PERFORM 1 FROM payments.movements AS m
       WHERE m.merchant = p_attempt.merchant AND m.order_id = p_attempt.order_id AND m.status = 'pending' AND m.debiting;
     RETURN NOT FOUND;

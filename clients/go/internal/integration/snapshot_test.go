@@ -86,9 +86,10 @@ func TestLockComesBeforeTheSnapshot(t *testing.T) {
 }
 
 // Eight REPEATABLE READ requests all start, and then update the same row one after another. Each must take its
-// snapshot only at its UPDATE. With an earlier snapshot, all but the first would get a serialization failure. The test
-// has two rounds, to cover both ways of claiming. In the first, a request sends BEGIN with its claim, finds that this
-// is too early, and sets beginsLate. In the second, requests send no BEGIN with their claim.
+// snapshot only at its UPDATE. With an earlier snapshot, all but the first would get a serialization failure.
+//
+// The test has two rounds. In the first, the guard does not know the isolation level yet, and sends BEGIN with a claim.
+// It then rolls back and sets beginsLate. In the second round, BEGIN always waits for the handler's first statement.
 func TestEightBuyersPayOnce(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		db, stock := open(8, isolation, "repeatable read"), f.addLedger("public", "16")

@@ -62,7 +62,7 @@ class Request:
 
     target: str
     hashes: tuple[bytes, bytes | None]
-    """The hash of the body, and a second hash for keys that were stored before the route got its fingerprint option."""
+    """The hash to store, and a second hash that the guard also accepts from an existing key (see hash_body)."""
     accept_encoding: str
 
 

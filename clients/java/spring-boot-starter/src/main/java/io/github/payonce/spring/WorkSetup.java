@@ -48,7 +48,7 @@ final class WorkSetup {
      * <p>With open-in-view, the request may already have loaded JPA entities. If the transaction began first and the claim then failed, the rollback
      * would detach them. That matters only if the request continues after a failed claim.
      *
-     * @param goesOn whether the request continues after a failed claim, as it does when it waits for the key or has called a job
+     * @param goesOn whether the request continues after a failed claim. This is true for a route that waits for a busy key, and for every job.
      */
     boolean needsDurableClaim(boolean goesOn) {
         return isInTest() || hasTransaction() && goesOn && SpringTransaction.hasSession();
@@ -64,7 +64,7 @@ final class WorkSetup {
         return template.newGuard(isInTest() ? NestedTestTransaction.lendConnection(dataSource) : pool);
     }
 
-    /** Creates the transaction for one call. Under the stand-in, pool is null. */
+    /** Creates the transaction for one call. pool is null if a test has replaced the guard with its fake, the stand-in. */
     SpringTransaction newTransaction(DataSource pool) {
         if (manager == null) {
             return null;
