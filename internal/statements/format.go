@@ -115,7 +115,7 @@ type header struct {
 	format *Format
 	// at has the column index of each field, or -1 if the file has no such column.
 	at [fields]int
-	// titles are the cells of the header row, and names their normalized forms.
+	// titles has the cells of the header row. names has the same cells in normalized form.
 	titles, names []string
 }
 

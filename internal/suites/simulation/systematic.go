@@ -172,8 +172,8 @@ func countCalls(calls []call, matches func(call) bool) (n int) {
 	return n
 }
 
-// fact describes the state of one order, movement or trade. describeSituation includes detail only for a call to this
-// fact's provider.
+// fact describes the state of one order, movement or trade. For a database call, describeSituation uses the text field
+// of every fact. For a provider call, it uses only that provider's facts, with both their text and their detail.
 type fact struct{ provider, text, detail string }
 
 const factsSQL = `

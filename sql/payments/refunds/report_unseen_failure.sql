@@ -11,8 +11,10 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    -- If the refund's fencing token is 0, its response is stored and the client can see the failure. If the refund was
-    -- in flight or the reconciler has queried it, settle_refund has already opened the case. Skip both.
+    -- Among failed refunds, these need no new case:
+    --   - fence = 0: the response is stored, so the client can see the failure.
+    --   - in_flight, or inquiries > 0 (the reconciler has queried the refund): settle_refund already treated the
+    --     failure as unseen, and opened the case.
     IF (p_refund.kind = 'refund' AND p_refund.status = 'failed' AND p_refund.failure_kind <> 'unsent' AND p_refund.fence <> 0
         AND NOT p_refund.superseded AND p_refund.request_state <> 'in_flight' AND p_refund.inquiries = 0) IS NOT TRUE
     THEN

@@ -94,7 +94,8 @@ function joinTypeOrm (dataSource) {
     async join (session) {
       const transaction = new Transaction(session, findMaster(dataSource))
       // A test may have opened a transaction on this query runner. The handler's statements then bypass the pool, so the guard never sees
-      // them. In that case, mark the transaction as used. If it counted as unused, any failure of the handler would leave the key in doubt.
+      // them. In that case, mark the transaction as used. When a handler fails with an unused transaction, the guard assumes that the
+      // handler may have committed writes on another connection, and leaves the key in doubt.
       transaction.used = runners.get(/** @type {any} */ (session).client).isTransactionActive
       transaction.tx = createManager(dataSource, transaction)
       return transaction

@@ -37,8 +37,9 @@ BEGIN
           FROM payments.movements AS m
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'refund'
            AND m.origin = 'external' AND m.amount = p_request.amount AND m.status <> 'failed'
-           -- An external refund may already have the ID that the client chose. Take that refund over only if the
-           -- database may have lost rows. If it has lost none, the request gets refund_exists.
+           -- If the external refund has the same ID as the client's request, take it over only if the database may
+           -- have lost this payment's refunds. Without such a loss, the request is not a retry of a lost refund, and
+           -- it gets refund_exists.
            AND (v_may_be_lost OR m.movement_id IS DISTINCT FROM p_request.movement_id)
            -- A row normally matches by its reference. But if the provider reported only that the payment is fully
            -- refunded, payonce made up the row's reference (rf_...). During a recovery window, such a row matches too.
@@ -57,7 +58,8 @@ BEGIN
     END IF;
 
     IF v_row.trade_no IS NULL AND v_row.number <> ALL (v_references) THEN
-        -- The row's reference was made up. Replace it with the one that the lost request used, so that later reports match the row.
+        -- The provider reported no reference for this refund, so payonce made one up. Replace it with the reference
+        -- that the lost request used, so that later reports match the row.
         PERFORM 1 FROM payments.movements AS m
           WHERE (v_row.account = '' OR m.merchant = v_row.merchant)
             AND m.number = v_references[1] AND m.provider = v_row.provider AND m.account = v_row.account AND m.kind <> 'charge';

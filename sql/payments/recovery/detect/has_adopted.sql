@@ -21,8 +21,8 @@ BEGIN
     IF FOUND THEN
         RETURN true;
     END IF;
-    -- An adopted refund's origin changes from external to client when a client's retry takes it over. The origin
-    -- therefore cannot identify it, but the journal can: an adopted refund has no refund_started entry.
+    -- Recognize an adopted refund by its journal, which has no refund_started entry. The origin column is not enough,
+    -- because it changes from external to client when a client's retry takes the refund over.
     PERFORM 1 FROM payments.movements AS m
       WHERE m.created_at >= p_since AND m.kind = 'refund' AND m.origin IN ('external', 'client')
         AND NOT EXISTS (SELECT 1 FROM payments.journal AS j
