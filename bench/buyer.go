@@ -113,8 +113,8 @@ func (w *sale) charge(ctx context.Context, t *trial, b buyer, orderID string, ar
 	return first, err
 }
 
-// recordRefusal handles a request that did not succeed. If overload can explain that, it counts the buyer as rejected
-// or failed. Otherwise it returns an error.
+// recordRefusal handles a request that did not succeed. If overload could be the cause, the buyer counts as rejected
+// or failed. Any other failure is returned as an error.
 func (t *trial) recordRefusal(got answer, err error, arrival, expiry time.Time) error {
 	switch {
 	case errors.Is(err, errRetryDiffers):

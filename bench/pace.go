@@ -48,8 +48,9 @@ func (p pace) recordAdded(s *suite.Suite, experiment string, c comparison) {
 	}
 }
 
-// recordRatio compares how much two operations add to the median latency of their baselines. It records the increase
-// for "of" divided by the increase for "to". It does nothing if "to" was not measured.
+// recordRatio records how much latency one operation adds, relative to another. An operation's added latency is its
+// median minus its baseline's median. If "of" adds 3 ms and "to" adds 2 ms, the ratio is 1.5. Nothing is recorded if
+// "to" was not measured.
 func (p pace) recordRatio(s *suite.Suite, experiment, name string, of, to comparison) {
 	find := func(operation string) *report.Series { return s.Result.Lookup(p.condition(experiment), operation) }
 	if find(to.operation) == nil {

@@ -13,7 +13,7 @@ type UnreportedChange struct {
 	check i18n.Text
 }
 
-// UnreportedChanges lists these changes in the order in which a person should repeat them.
+// UnreportedChanges lists every UnreportedChange, in the order in which a person should repeat them.
 var UnreportedChanges = []UnreportedChange{
 	{What: "API key revocations, because a revoked key works again, and new API keys (payonce apikey list)"},
 	{

@@ -26,8 +26,8 @@ type orderBody struct {
 	Open     []openWork
 	// Refund is the refund form. It is nil if nothing is refundable or the user may not refund.
 	Refund *refundForm
-	// Repayment is the form that records a repayment. It is nil if the order is unpaid or fully refunded,
-	// or if the user is read-only.
+	// Repayment is the form that records money returned in another way, such as by bank transfer. It is nil if the
+	// order is unpaid or fully refunded, or if the user is read-only.
 	Repayment *repaymentForm
 	Days      []day
 	Events    []outbox.Delivery

@@ -85,7 +85,7 @@ func sleep(ctx context.Context, d time.Duration) {
 // workers counts the requests in flight to one merchant's endpoint, and adapts their limit to the endpoint's speed.
 type workers struct {
 	busy, limit int
-	// backlog means that the latest claim found an event for every free worker, so more events are probably waiting.
+	// backlog means that the latest query found an event for every free worker, so more events are probably waiting.
 	backlog bool
 }
 
@@ -100,7 +100,7 @@ func (w *workers) release(keptUp bool) {
 	}
 }
 
-// drain keeps a merchant's workers busy until nothing is due. It returns false if nothing was due at all.
+// drain keeps a merchant's workers busy until nothing is due. It returns false if nothing was due when it started.
 func (s *Sender) drain(ctx context.Context, merchant string, due signal, running *sync.WaitGroup) (found bool) {
 	released := make(chan bool, maxWorkers)
 	for w := (workers{limit: minWorkers}); ; found = true {

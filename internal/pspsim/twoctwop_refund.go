@@ -18,7 +18,7 @@ type twoctwopRefund struct {
 	status string
 }
 
-// The statuses of a refund (response-code-payment-maintenance-status-code).
+// The statuses of a refund (2C2P's page response-code-payment-maintenance-status-code).
 const (
 	twoctwopRefundPending = "RP"
 	twoctwopRefunded      = "RF"
@@ -26,22 +26,22 @@ const (
 )
 
 // twoctwopRefundTime is how long an asynchronous refund takes. Refunds of wallet, transfer
-// and QR code payments are asynchronous (payment-maintenance-refund).
+// and QR code payments are asynchronous (2C2P's page payment-maintenance-refund).
 const twoctwopRefundTime = 500 * time.Millisecond
 
-// twoctwopActionAmount matches an amount of 2C2P's type N 13. It has two decimals, even if the currency has none
-// (payment-maintenance-refund). That page says nothing about currencies with three decimals, so three are accepted
-// too.
+// twoctwopActionAmount matches an amount in the format that 2C2P calls "N 13". The amount has two decimals, even if
+// the currency has none (developer.2c2p.com/docs/payment-maintenance-refund). That page says nothing about currencies
+// with three decimals, so the simulator accepts three too.
 var twoctwopActionAmount = regexp.MustCompile(`^[0-9]{1,10}\.[0-9]{2,3}$`)
 
-// twoctwopMaxNotifyURL is the length limit of a refund's notifyURL (api-parameters-2).
+// twoctwopMaxNotifyURL is the length limit of a refund's notifyURL (2C2P's page api-parameters-2).
 const twoctwopMaxNotifyURL = 250
 
 // twoctwopRetryVersion is the first version of the payment maintenance API whose requests have an idempotencyID. The
 // documentation of earlier versions has no such field.
 const twoctwopRetryVersion = 4.3
 
-// maintained executes a payment maintenance request. The codes are those of
+// maintained executes a payment maintenance request. Its result codes are listed on 2C2P's page
 // reference-codes-payment-action-result-code.
 func (a *twoctwopAPI) maintained(action twoctwopAction) answer {
 	t := a.byNumber[tradeKey{twoctwopName, action.InvoiceNo}]
@@ -62,7 +62,7 @@ func (a *twoctwopAPI) maintained(action twoctwopAction) answer {
 	amount, err := twoctwopAmount(action.ActionAmount, t.currency)
 	wrong := err != nil || !twoctwopActionAmount.MatchString(action.ActionAmount)
 	// Every request except a refund must give the payment's amount
-	// (payment-maintenance-refund-status-inquiry).
+	// (2C2P's page payment-maintenance-refund-status-inquiry).
 	if wrong || (action.ProcessType != twoctwopRefunding && amount.Amount != t.amount) {
 		return refuse("18", "Invalid Action Amount.")
 	}
@@ -78,7 +78,7 @@ func (a *twoctwopAPI) maintained(action twoctwopAction) answer {
 	}
 }
 
-// status returns a transaction's status code (response-code-payment-maintenance-status-code).
+// status returns a transaction's status code (2C2P's page response-code-payment-maintenance-status-code).
 func (a *twoctwopAPI) status(t *trade) string {
 	invoice := a.invoices[t]
 	switch {

@@ -84,7 +84,7 @@ func (t Terms) computeFee(e statements.Entry, country string, unit statements.Am
 			const million = 1_000_000
 			// The quotient and remainder are multiplied separately to avoid overflow.
 			part := e.Amount/million*statements.Amount(agreed.part) + e.Amount%million*statements.Amount(agreed.part)/million
-			// The term does not apply if its fixed fee has more decimals than the currency, such as 0.30 for yen.
+			// Return false if the fixed fee has more decimals than the currency, such as 0.30 for yen.
 			return part + agreed.fixed, agreed.fixed%unit == 0
 		}
 	}

@@ -25,7 +25,7 @@ const (
 	maxColumns = 16384
 	// maxToken bounds one tag or text of a workbook, in bytes.
 	maxToken = 1 << 18
-	// stringOverhead is what a shared string costs beside its text, in bytes.
+	// stringOverhead is the memory that a shared string needs in addition to its text, in bytes.
 	stringOverhead = 16
 )
 

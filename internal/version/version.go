@@ -19,7 +19,8 @@ var stamp string
 //go:embed VERSION
 var next string
 
-// Next returns the version of the next release, such as 1.2.3. The client packages and `make dist` take it from the same file.
+// Next returns the version of the next release, such as 1.2.3, from the file VERSION. The client packages and
+// `make dist` use that file too.
 func Next() string { return strings.TrimSpace(next) }
 
 // Info says what the running program was built from.

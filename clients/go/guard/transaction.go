@@ -107,8 +107,8 @@ func (t *transaction) listCall(queries ...statement) (batch []statement) {
 }
 
 // prepareFor runs before each statement of the handler. It begins the transaction if necessary, and runs seal, which
-// blocks COMMIT. seal also takes the transaction's snapshot. prepareFor therefore postpones it while the
-// handler runs only LOCK, SET or SHOW. This lets the handler lock tables and set the isolation level first.
+// blocks COMMIT. Because seal also takes the transaction's snapshot, seal is postponed while the handler runs only
+// LOCK, SET or SHOW. This lets the handler lock tables and set the isolation level first.
 func (t *transaction) prepareFor(ctx context.Context, text string) error {
 	if t.isSealed && t.hasWork {
 		return nil
@@ -187,7 +187,7 @@ func (t *transaction) closeResults() {
 	t.closers = nil
 }
 
-// commit runs the statements in last and then commits. If a statement fails, nothing is committed.
+// commit runs the given statements and then commits. If a statement fails, nothing is committed.
 func (t *transaction) commit(ctx context.Context, last ...statement) error {
 	if t.rolledBack || t.isUndone {
 		return pgx.ErrTxCommitRollback

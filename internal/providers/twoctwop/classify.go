@@ -23,7 +23,7 @@ const (
 	codeRefunded = "4120"
 	// codeWrongExpiry rejects the requested expiry of a payment page.
 	codeWrongExpiry = "9008"
-	// These codes report a chargeback, or one that was rejected or failed.
+	// These codes report a chargeback, a rejected chargeback and a failed chargeback.
 	codeChargeback         = "4130"
 	codeChargebackRejected = "4131"
 	codeChargebackFailed   = "4132"

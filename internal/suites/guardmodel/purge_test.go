@@ -32,7 +32,7 @@ const layExpiredSQL = `INSERT INTO guard.idempotency_keys (scope, key, request_p
 const countDueSQL = `SELECT count(*) FROM guard.idempotency_keys WHERE expires_at <= clock_timestamp() AND completed_at IS NOT NULL`
 
 // TestFF29_PurgeWithTraffic purges many keys, as the role payonce_app, while other sessions claim and complete new keys
-// and the very keys that are being purged (FF-29).
+// and the very keys that are being purged (fault pattern FF-29).
 func TestFF29_PurgeWithTraffic(t *testing.T) {
 	t.Parallel()
 	rows := purgeRows
@@ -201,7 +201,7 @@ func TestPurgeCommitsBatches(t *testing.T) {
 
 // A purge pauses after each batch, for a multiple of the time that the batch took. A batch can take very long, for
 // example if it waits for a table lock or the machine sleeps. The pause must still be short, because VACUUM cannot
-// remove newly dead rows anywhere in the database while it lasts.
+// remove newly dead rows anywhere in the database during the pause.
 func TestPurgeDoesNotRestForWhatItWaited(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))

@@ -60,8 +60,9 @@ BEGIN
     IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN
-        -- This attempt has failed, but a retry now holds the key and may still succeed. So do not claim the key to
-        -- store the failure. Store it only if this attempt has already written the key's row.
+        -- This attempt has failed, but a retry holds the key's lock and may still succeed. So do not claim the key to
+        -- store the failure. The failure can be stored only in a row that this attempt wrote earlier. Look for such a
+        -- row by this attempt's claim token.
         v_token := decode(left(p_ticket, 32), 'hex');
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k

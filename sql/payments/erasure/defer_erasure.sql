@@ -27,8 +27,9 @@ BEGIN
             AFTER UPDATE OF metadata ON payments.orders
             FOR EACH ROW WHEN (new.metadata IS NOT NULL) EXECUTE FUNCTION payments.defer_erasure();
     END IF;
-    -- For an attempt that a client started, the trigger ignores writes in the first five minutes, such as storing the
-    -- payment link. To keep that data for the whole retention period, erase_old_orders waits five minutes longer.
+    -- If a client started the attempt, writes in its first five minutes, such as storing the payment link, do not
+    -- queue the order. That data is still kept for the whole retention period, because erase_old_orders visits an
+    -- attempt five minutes after the period has passed.
     --
     -- The trigger also compares the column token, which changes when a request reopens the attempt. Reopening restarts
     -- the retention period even if the request stored the same data again.

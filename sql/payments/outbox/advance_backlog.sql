@@ -17,8 +17,9 @@ AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
     v_now      timestamptz := clock_timestamp();
-    -- Skip events that are due within c_lease anyway. An event whose first delivery is running is one of those. So
-    -- while the merchant's endpoint is healthy, the query below reads no rows.
+    -- Skip events that are due within c_lease anyway. That includes an event that is being sent for the first time,
+    -- because claim_events makes it due again after c_lease. A healthy endpoint accepts every event on the first try,
+    -- so the query below then reads no rows.
     v_after    timestamptz := greatest(p_after, v_now + c_lease);
     v_orders   text[];
     v_last     timestamptz;

@@ -36,17 +36,18 @@ BEGIN
         RETURN true;
     END IF;
 
-    -- The unknown refund may be payonce's own. For example, a payment arrived for a cancelled order and was refunded
-    -- automatically, and then a failover lost both the cancel and the refund. The order now looks paid, so a case
-    -- opens below. It opens even while the refund is pending, because the shop must not deliver the order.
+    -- The unknown refund may be an automatic refund that payonce itself made. Example: a payment for a cancelled order
+    -- was refunded automatically, and then a failover lost both the cancellation and the refund. The order looks paid,
+    -- although the buyer gets the money back. A case opens below to stop the shop from delivering, even if the refund
+    -- is still pending.
     v_returned := v_match.outcome = 'unknown_refund' AND v_evidence.result IN ('pending', 'succeeded')
                   AND v_name = payments.derive_automatic_refund_id(p_charge => p_charge);
     IF p_event = 'refund_full' AND v_refund.movement_id IS NULL AND p_charge.rechecks > 0
         AND p_charge.provider = ANY (payments.list_providers(p_trait => 'reports_cancel_refunds'))
     THEN
-        -- This provider reports a cancelled payment as a full refund. The charge is still being rechecked (see
-        -- needs_rechecks), so a late cancel request may have reversed it. If the charge has no known refund that
-        -- explains the event, assume that a cancel has returned the payment.
+        -- A late cancel request can still reverse this payment, which is why the charge is being rechecked (see
+        -- needs_rechecks). This provider reports such a reversal as a full refund. So if the charge has no known
+        -- refund that explains the event, assume that a cancel reversed the payment.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
             AND m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual';
@@ -87,8 +88,8 @@ BEGIN
         RETURNING m.* INTO v_refund;
         IF NOT FOUND AND v_evidence.result IN ('pending', 'succeeded') THEN
             -- A row that was made from the provider's refunded total can combine several refunds. Such a row already
-            -- includes this refund in two situations: the row is larger and was stored after this refund was made, or
-            -- the whole payment is recorded as refunded. Ignore the event then, so that it does not count twice.
+            -- includes this refund in two situations: it has a larger amount and was stored after this refund was made,
+            -- or the whole payment is recorded as refunded. Ignore the event then, so that it does not count twice.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
                 AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual'
@@ -121,8 +122,8 @@ BEGIN
     ELSIF v_evidence.result <> 'succeeded' AND EXISTS (
         SELECT 1 FROM payments.orders AS o WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id AND o.paid_charge_id = p_charge.movement_id)
     THEN
-        -- The event has no amount, so the refund cannot be stored, and only a case is opened. The condition above
-        -- skips an excess payment, because it already has a case.
+        -- The event has no amount, so the refund cannot be stored, and only a case is opened. The EXISTS above limits
+        -- this to the charge that paid the order, because an extra payment already has a case.
         PERFORM payments.open_case(
             p_merchant => p_charge.merchant, p_kind => p_event, p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
             p_event_key => v_name, p_detail => jsonb_strip_nulls(jsonb_build_object('refund_id', v_name, 'failure_code', p_evidence.code)));

@@ -147,8 +147,8 @@ function lendClient (transaction, forOrm = false) {
 async function borrowClient (transaction) {
   const client = lendClient(transaction)
   const connecting = /** @type {PgSession} */ (transaction.session).connect()
-  // When a handler fails and `used` is false, the guard assumes that the handler wrote on another connection, and leaves the key in doubt.
-  // But a handler that could not even connect has written nothing. So set `used` if connecting fails. The key is then released for a retry.
+  // A handler that cannot connect has written nothing, so its key should be released for a retry. Setting `used` achieves that. If `used`
+  // stayed false, the guard would assume that the failed handler wrote on another connection, and would leave the key in doubt.
   transaction.connecting = connecting.catch(() => { transaction.used = true })
   await connecting
   return client

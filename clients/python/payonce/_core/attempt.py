@@ -92,7 +92,7 @@ class Attempt:
     async def begin(self, parts: Sequence[str], name: str, request: Request) -> Response | None:
         """Claims the key, or returns what to send instead of running the handler.
 
-        parts are the parts of the scope, and name is the key. A duplicate that waits calls this method repeatedly.
+        `parts` make up the scope, and `name` is the key. A duplicate that waits calls this method repeatedly.
         """
         claim, transaction, self._accept_encoding = self.claim, self.transaction, request.accept_encoding
         key = Key(self._options, scope := join_scope(parts), name, request, bool(transaction))

@@ -47,8 +47,9 @@ BEGIN
     IF p_outcome = 'reading' THEN
         v_due_at := v_now + p_wait;
     ELSIF p_outcome = 'failed' THEN
-        -- Card payments are blocked while a required list is unread, so such a list backs off for at most 15 seconds,
-        -- unless the provider's Retry-After is longer.
+        -- Try again after a growing pause. A list is "required" if it is the only way to find the account's lost
+        -- payments. The account's debits and refunds wait until such a list is read, so its pause is at most 15
+        -- seconds, unless the provider's Retry-After is longer.
         v_due_at := v_now + greatest(least(p_wait, interval '1 hour'), least(interval '1 second' * (pow(2, least(v_failures, 12)) - 1),
                                          CASE WHEN v_required THEN interval '15 seconds' ELSE interval '1 hour' END));
         v_failures := v_failures + 1;

@@ -17,7 +17,7 @@ import org.springframework.web.bind.annotation.ResponseStatus;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.bind.annotation.RestControllerAdvice;
 
-/** The app for twin_test.go. It serves each of the {@link Patterns} with and without the guard. */
+/** The app for twin_test.go. It serves each handler in {@link Patterns} with and without the guard. */
 @SpringBootApplication
 public class TwinApplication {
     private static final String SCOPE = "getHeader('Authorization')";
@@ -46,7 +46,8 @@ public class TwinApplication {
         @PostMapping("/drain")
         @ResponseStatus(HttpStatus.NO_CONTENT)
         public void drain() {
-            // Nothing to do, because every pattern waits for its own background work.
+            // twin_test.go calls this route to wait for background work. Every handler in Patterns waits for its own
+            // background work, so nothing is left to wait for.
         }
 
         @PostMapping("/plain/{name:(?!controller|session|upload).*}")
