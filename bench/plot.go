@@ -49,8 +49,8 @@ func (p page) plot(s statistic, left int) panel {
 	}
 	low, high := 0.0, budget*1.1
 	visit(func(_, _ int, f report.Figure) { low, high = min(low, f.Interval[0]), max(high, f.Interval[1]) })
-	// The axis is linear near zero and logarithmic beyond the budget, so that one large value does not flatten the
-	// others.
+	// The axis is linear near zero and logarithmic beyond the latency budget, so that one large value does not
+	// flatten the others.
 	scale := func(millis float64) float64 { return math.Asinh(millis / budget) }
 	y := func(millis float64) int {
 		return 10 + int((panelHeight-20)*(scale(high)-scale(millis))/(scale(high)-scale(low)))

@@ -50,8 +50,8 @@ func (s *target) nameStandby(t *testing.T, name string) {
 	s.exec(t, "CHECKPOINT") // Commits wait only after the checkpointer has read the setting.
 }
 
-// cancelStandbyWaits calls the send function. While that function runs, it cancels every wait of a commit for the
-// standby.
+// cancelStandbyWaits calls the send function. Until that function returns, every commit that waits for the standby has
+// its wait cancelled.
 func (s *target) cancelStandbyWaits(t *testing.T, send func() response) response {
 	result := make(chan response, 1)
 	go func() { result <- send() }()

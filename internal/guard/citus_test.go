@@ -29,7 +29,7 @@ var (
 	variable    = regexp.MustCompile(`(?m)^\s*([vc]_\w+)\s+(?:CONSTANT\s+)?([\w.]+(?:\[\])?)\s*(?::=[^;]*)?;`)
 )
 
-// writingStatements extracts the SQL statements that write from a PL/pgSQL body. It removes the PL/pgSQL around them,
+// writingStatements takes a PL/pgSQL body and returns its SQL statements that write. It removes the code around them,
 // such as a leading IF condition or an INTO clause for variables. It assumes that no string literal contains ";" or
 // "--".
 func writingStatements(body string) []string {

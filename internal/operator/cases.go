@@ -25,8 +25,8 @@ type Case struct {
 	Provider string `json:"provider,omitempty"`
 	// RespondBy is the deadline, such as that of a dispute, or nil.
 	RespondBy *time.Time `json:"due_at"`
-	// ResolvedAt is nil while the case is open. So are ResolvedBy and Reason, which also stay nil if a refund resolved
-	// the case.
+	// ResolvedAt, ResolvedBy and Reason are nil while the case is open. If a refund resolved the case, only ResolvedAt
+	// is set.
 	ResolvedAt *time.Time `json:"resolved_at"`
 	ResolvedBy *string    `json:"resolved_by"`
 	Reason     *string    `json:"reason"`

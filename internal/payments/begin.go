@@ -27,8 +27,8 @@ const (
 )
 
 // begin makes the database call that claims the key and starts an attempt. If the database's response is lost, this
-// server may hold the key without knowing it, so begin repeats the call. For the same reason, a client's disconnect
-// does not cancel the call.
+// server may hold the key without knowing it, so begin repeats the call. A client's disconnect does not cancel the
+// call, because that could also leave the key held without this server knowing it.
 //
 // The return value "busy" is true if the order is locked and nothing was started.
 func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx context.Context, db guard.DB, again bool) pgx.Row) (row resultRow, busy bool, err error) {
@@ -51,8 +51,8 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 	// The first call may have claimed the key although its response was lost. That claim would block the key until its
 	// lease ends. So undo it in the background in these situations:
 	//   - The retries failed too.
-	//   - A retry found the key held. The claim may still be ours: if our first call took over an existing attempt,
-	//     SQL cannot recognize that claim as ours.
+	//   - A retry found the key held, possibly by our first call. SQL normally recognizes our claim by the token that
+	//     the first call stored in the attempt. But a call that only resumes an existing attempt stores no token.
 	if postgres.IsRetryable(err) || err == nil && row.guard.Result().Outcome == guard.Conflict {
 		s.withdrawLater(claim)
 	}

@@ -104,7 +104,7 @@ func TestNothingIsSentTwiceOnAKeptConnection(t *testing.T) {
 }
 
 // Some services, such as gunicorn, close an idle connection after 2 seconds. The proxy must close it first,
-// because a request that is sent at that moment would have an unknown result.
+// because a request that is sent just as the service closes the connection would have an unknown result.
 func TestIdleConnectionsEndBeforeTheServiceEndsThem(t *testing.T) {
 	t.Parallel()
 	s := newService(t)

@@ -21,8 +21,8 @@ import (
 // for warnings, because the error is a converted warning.
 const unreplicated = "01000"
 
-// cancelledWaits lists the C functions from which PostgreSQL's warning about a cancelled wait for the standby can
-// come. SyncRepWaitForLSN raises that warning. On Citus, DefaultCitusNoticeReceiver forwards it from a worker.
+// cancelledWaits lists the C functions in PostgreSQL that can warn that a wait for the standby was cancelled.
+// SyncRepWaitForLSN raises that warning. On Citus, DefaultCitusNoticeReceiver forwards it from a worker.
 var cancelledWaits = map[string]bool{"SyncRepWaitForLSN": true, "DefaultCitusNoticeReceiver": true}
 
 // messages reads PostgreSQL's protocol messages, and turns the warning about a cancelled wait into an error. Each

@@ -22,7 +22,7 @@ const (
 
 // pacer keeps look-ups fast when a client is waiting for them. There is one pacer per provider account. It gives those
 // look-ups their own rate limit, so that they never queue behind background work. It also records when a call to the
-// provider timed out, so that they can skip that provider.
+// provider timed out, so that those look-ups can skip the provider for a while.
 type pacer struct {
 	requests *rate.Limiter
 	hungAt   atomic.Pointer[time.Time]
@@ -45,7 +45,8 @@ func (p *pacer) isHanging() bool {
 }
 
 // observe records whether the provider hangs, given the result of a call and the time at which it began. The provider
-// counts as hanging if the call timed out after waiting more than half of payments.LookupTime. Any response ends that.
+// counts as hanging if the call timed out after waiting more than half of payments.LookupTime. It stops counting as
+// hanging as soon as it responds to any call.
 func (p *pacer) observe(ctx context.Context, began time.Time, responded bool) {
 	if responded {
 		p.hungAt.Store(nil)

@@ -141,8 +141,8 @@ func TestAgainstStripeMock(t *testing.T) {
 		"POST /v1/payment_intents/{id}/cancel OK", "POST /v1/payment_intents/{id}/confirm OK", "POST /v1/refunds OK",
 	}, slices.Compact(calls.calls))
 
-	// Confirm that stripe-mock does reject a request that the description does
-	// not allow.
+	// Confirm that stripe-mock does reject a request that Stripe's OpenAPI
+	// description does not allow.
 	client := apiclient.Client{URL: config.BaseURL, APIKey: "sk_test_123", Header: apiclient.Form}
 	require.Equal(t, http.StatusBadRequest, client.Post(t.Context(), "/v1/payment_intents", "", "amount=1000&currency=usd&nonsense=1").Status)
 }

@@ -284,8 +284,8 @@ func tradeOf(request psp.ChargeRequest) psp.Trade {
 	return psp.Trade{Number: request.Number, Money: request.Money}
 }
 
-// Query implements psp.Provider. Any failed query leaves the charge in doubt. It uses the out_trade_no,
-// because an order has no transaction ID until it is paid (page 4013070356).
+// Query implements psp.Provider. It finds the order by its out_trade_no, because an order has no transaction ID until
+// it is paid (page 4013070356). Any failed query leaves the charge in doubt.
 func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	service := native.NativeApiService{Client: p.client}
 	reported, response, err := service.QueryOrderByOutTradeNo(ctx, native.QueryOrderByOutTradeNoRequest{

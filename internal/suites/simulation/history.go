@@ -50,8 +50,8 @@ type history struct {
 	// stopAt is the signature of a violation, such as "double_refund/stripe". If that violation occurs, the history
 	// ends.
 	stopAt string
-	// ending is what the clients do after the faults stop. Unless it is refundsRetried, database faults are injected
-	// too, and checkProgress runs at the end of the history.
+	// ending is what the clients do after the faults stop. Any ending other than refundsRetried has two more effects:
+	// the history's steps can also get database faults, and checkProgress runs after the last step.
 	ending ending
 	theme  theme
 }

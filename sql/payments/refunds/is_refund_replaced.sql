@@ -1,12 +1,14 @@
 -- Reports whether the buyer has received the money of a failed refund in another way, so that retrying the refund would
 -- repay the buyer twice.
 --
--- An operator can repay the buyer outside the provider, and record that as a manual repayment. If a refund of the same
--- amount has already failed, the repayment is stored as an attempt of that refund, so no check is needed here. This
--- function returns true in two other situations:
+-- A manual repayment is money that an operator has returned outside the provider, for example by bank transfer. The
+-- function returns true in two situations:
 --   - Manual repayments that add up to the refund's amount were recorded after the refund was first requested.
 --   - The failed refund is itself a manual repayment that was reversed, and the payment has another refund of the same
 --     amount that has not failed.
+--
+-- A repayment that is recorded after a refund of the same amount has failed needs no check here. It is stored as a
+-- successful attempt of that refund, so the refund no longer counts as failed.
 CREATE OR REPLACE FUNCTION payments.is_refund_replaced(p_merchant text, p_order_id text, p_refund_id text)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -11,9 +11,11 @@ DECLARE
     v_sign int := CASE WHEN p_attempt.kind = 'charge' THEN 1 ELSE -1 END;
 BEGIN
     IF p_line.amount * v_sign < 0 THEN
-        -- This line reverses an earlier payment or refund. A refund row without a trade_no was made from the
-        -- provider's refunded total, and may combine several refunds. Report refund_failed if later lines repay the
-        -- buyer only in part: for example, this line reverses 30.00 and the later lines refund 20.00.
+        -- This line reverses an earlier payment or refund.
+        --
+        -- If a provider reports only the total that it has refunded, payonce stores a refund row without a trade_no.
+        -- Such a row may combine several refunds, so a later line may repay only part of the reversed amount. That
+        -- counts as refund_failed: for example, this line reverses 30.00 and the later lines refund 20.00.
         IF p_attempt.kind = 'refund' AND p_attempt.status = 'succeeded' AND p_attempt.trade_no IS NULL AND p_line.amount > (
             SELECT -sum(l.amount) FROM payments.statement_lines AS l
              WHERE l.movement_id = p_attempt.movement_id AND l.account = p_attempt.account AND l.in_force AND l.amount < 0 AND l.at > p_line.at)

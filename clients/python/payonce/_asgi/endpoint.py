@@ -93,7 +93,7 @@ class Endpoint:
             return await result if self._is_async else result
 
         def guarded_def(*args: Any, payonce_context: dict[str, Any] | None = None, **kwargs: Any) -> Any:
-            """Wraps a `def` handler. It is not a coroutine function, so that a test can call it without await."""
+            """Wraps a `def` handler. The wrapper is not async either, so that a test can call it without await."""
             if not _is_routed(args, payonce_context):
                 return self._call_directly(args, kwargs, {})
             work = self._serve(args, kwargs, payonce_context)

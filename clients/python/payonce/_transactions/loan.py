@@ -31,10 +31,11 @@ class Opening:
         self._statements: list[str] = []
 
     async def admit(self, statement: str) -> None:
-        """Records one of the handler's first statements. Stop calling this as soon as a statement takes a snapshot.
+        """Records a statement that the handler is about to run. Call this only while none of its statements, including this one,
+        takes a snapshot.
 
-        For LOCK or a change of isolation level, it restarts the transaction and runs the recorded statements, followed by SEAL.
-        A transaction that has already written is not restarted.
+        If the statement is a LOCK or sets the isolation level, this method restarts the transaction. It then runs all the recorded
+        statements, and finally SEAL. It never restarts a transaction that has already written.
         """
         self._statements.append(statement.rstrip().removesuffix(";"))
         if _PRECEDES_SNAPSHOT.search(statement) and (await self.link.fetch(_IS_UNWRITTEN))[0]:
