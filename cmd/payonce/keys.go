@@ -271,7 +271,7 @@ func confirmed(out io.Writer, in io.Reader, question string) bool {
 	return strings.TrimSpace(line) == "yes"
 }
 
-// age writes a duration for people, to two units at most.
+// age formats a duration with at most two units, such as 3d4h.
 func age(d time.Duration) string {
 	switch {
 	case d >= 48*time.Hour:

@@ -112,9 +112,9 @@ const countOpenWindows = `SELECT count(*)::text FROM payments.recoveries WHERE e
 func TestRecoverEndLeavesTheWindowOpenAfterAnAdoption(t *testing.T) {
 	t.Parallel()
 	// A charge is "adopted" when the database has lost it and payonce recreates it from the provider's data. That
-	// proves that commits were lost, so --end must be refused. The command sees a succeeded charge in the recovery
-	// report. A pending charge is not in that report, so the command learns of it only from the result of EndRecovery,
-	// and must reopen the window.
+	// proves that commits were lost, so `recover --end` must leave the recovery window open. If the adopted charge has
+	// succeeded, the command finds it in the recovery report, and refuses at once. If it is pending, the report omits
+	// it. The command then learns of the loss only after EndRecovery has ended the window, and must reopen the window.
 	for _, status := range []string{"succeeded", "pending"} {
 		db := pgtest.New(t)
 		_, err := db.Conn(t).Exec(t.Context(), `

@@ -1,7 +1,8 @@
--- Detects that the database may have lost commits. The unlogged table guard.continuity has one row, which records its
--- own xmin (stamp), the cluster and timeline (lineage), and when PostgreSQL started. Commits may be lost if that row
+-- Detects that the database may have lost commits. The unlogged table guard.continuity has one row. In it, stamp is
+-- a copy of the row's own xmin, lineage names the cluster and timeline, and started_at is when PostgreSQL started.
+-- Commits may be lost if that row
 --   - is missing: a crash, promotion or physical restore has emptied the unlogged table;
---   - has an xmin that differs from its stamp: a dump was restored;
+--   - has an xmin that differs from its stamp: restoring a dump has inserted the row again, with a new xmin;
 --   - has another lineage: this is a promoted standby or another cluster;
 --   - was written before the last restart, on storage where the row would survive a crash or a snapshot restore.
 --
@@ -34,8 +35,8 @@ BEGIN
     END IF;
 
     v_replaced := v_replaced OR (v_row.lineage <> guard.get_lineage()) IS TRUE;
-    -- The row survives a crash on Aurora, whose unlogged tables are crash-safe, and on services that turn unlogged
-    -- tables into logged ones. There, every restart counts as a possible loss.
+    -- A crash normally empties guard.continuity. It does not on Aurora, whose unlogged tables are crash-safe, or on
+    -- services that turn unlogged tables into logged ones. There, every restart counts as a possible loss.
     SELECT c.relpersistence <> 'u' OR (guard.detect_platform() = 'aurora') IS TRUE INTO v_survives
       FROM pg_class AS c WHERE c.oid = 'guard.continuity'::regclass;
     IF v_emptied OR v_replaced OR v_survives AND v_row.started_at IS NOT NULL THEN

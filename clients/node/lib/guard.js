@@ -84,8 +84,8 @@ class Guard {
   /** @type {api.Guard['run']} */
   run (scope, key, args, work, options) {
     const run = () => runJob(this.#base, (message) => this.#warnOnce(message, 'run: '), scope, key, args, /** @type {(claim: api.Claim<any>) => unknown} */ (work), options)
-    // Run the job outside the caller's transaction. The job's result commits on its own, so a rollback by the caller must not undo the
-    // job's writes.
+    // Run the job outside the caller's transaction. Otherwise a rollback by the caller would undo the job's writes, while the job's
+    // result, which commits separately, would stay stored.
     return testing.standIn || isInTestTransaction() ? run() : leaveTransaction(run)
   }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// retriableRefund is a refund that has not succeeded, and so may have been retried in the period whose commits were
-// lost.
+// retriableRefund is a refund that has not succeeded. It may have been retried, and the database may have lost the
+// record of that retry.
 type retriableRefund struct {
 	Row *payments.MovementRow
 	// Retries has one entry for each retry that may have been lost. The entry lists the references that this retry
@@ -47,8 +47,8 @@ func (o *orderSearch) listRefunds(ctx context.Context, charge payments.Movement)
 	return err == nil
 }
 
-// searchRetries looks for lost retries of a refund, and reports whether the provider responded. If a successful retry
-// stayed lost, the refund would still show as failed, and the merchant would refund again.
+// searchRetries looks for lost retries of a refund, and reports whether the provider responded. If payonce missed a
+// successful retry, the refund would still show as failed, and the merchant would refund again.
 func (o *orderSearch) searchRetries(ctx context.Context, charge payments.Movement, refund retriableRefund) bool {
 	m := refund.Row.Movement()
 	m.Parent = &charge

@@ -94,8 +94,8 @@ func intentParams(trade psp.Trade) (*sdk.PaymentIntentCreateParams, error) {
 // open creates the intent of a card charge. If an earlier call has created it, Stripe replays that call's response.
 // The response may be out of date, so open then reads the intent again.
 //
-// The limit argument applies only to a new intent. All other parameters depend only on the psp.Trade, so that recovery
-// can repeat the call after a lost response.
+// limit chooses how a new intent is restricted to cards. An existing intent keeps its own restriction. All other
+// parameters depend only on the psp.Trade, so that recovery can repeat the call after a lost response.
 func (p *Provider) open(ctx context.Context, trade psp.Trade, limit cardLimit) (found, error) {
 	params, err := intentParams(trade)
 	if err != nil {

@@ -25,8 +25,8 @@ func (w *world) checkOpenAdvice() {
 	}
 }
 
-// checkAdvice returns the harm that an operator would do by following a case's advice, or "". It also reports that
-// harm as a violation, unless payonce has not been told of everything that happened to the payment.
+// checkAdvice returns the harm that an operator would do by following a case's advice, or "". If payonce has been
+// told of everything that happened to the payment, the harm is also reported as a violation.
 func (w *world) checkAdvice(k task) string {
 	t, harm := k.trade, w.findHarm(k)
 	// The operator may have repaid this refund by a bank transfer whose record was lost. The provider's dashboard does

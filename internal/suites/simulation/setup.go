@@ -69,8 +69,8 @@ func inFlightWindow(provider, op string) time.Duration {
 	return 10 * time.Minute
 }
 
-// setup is what stays fixed during a history. Each history enables only a few providers, faults and actions, so that
-// those few are likely to combine into long sequences.
+// setup is what stays fixed during a history, which is one run of the simulation. Each history enables only a few
+// providers, faults and actions, so that those few are likely to combine into long sequences.
 type setup struct {
 	start     time.Time
 	providers []string

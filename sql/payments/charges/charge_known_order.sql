@@ -4,9 +4,9 @@
 --   1. The order belongs to another merchant. The outcome is order_taken.
 --   2. The key already has an attempt for this amount, and resume_request continues it. If the attempt is unresolved,
 --      the server queries the provider first. It resends the same reference only after "not found", and only if
---      may_send allows it. If an earlier request for a direct debit may still be in flight, resending needs more: the
---      provider must confirm that the earlier request can no longer move money, or must have the policy ResendCharge
---      (see mayResend in internal/payments/attempt.go).
+--      may_send allows it. For a direct debit, an earlier request may still be in flight and move money. The server
+--      then resends only if the provider has ruled that out, or de-duplicates charges by their reference (the policy
+--      ResendCharge). See mayResend in internal/payments/attempt.go.
 --   3. Otherwise the rules in the header of decide_charge apply. If they allow a charge, add_charge starts it.
 -- If two charges are paid despite these rules, credit_payment handles the second payment.
 --

@@ -51,9 +51,10 @@ BEGIN
     END IF;
 
     IF v_decision.reschedule THEN
-        -- schedule_query returns null if no further query is needed. An attempt that had already succeeded then keeps
-        -- its due_at, because the reconciler may still have to store the response for its key. If the response is
-        -- already stored, the reconciler just clears due_at.
+        -- due_at is when the reconciler next visits the attempt. If no further query is needed, schedule_query returns
+        -- null, which normally clears due_at. But if the attempt had already succeeded, the reconciler may still have
+        -- to store the response for its key. So keep due_at, unless the caller holds the attempt (p_fence). If the
+        -- reconciler finds the response already stored, it just clears due_at.
         v_row.due_at := coalesce(payments.schedule_query(p_attempt => v_row, p_in_flight_window => v_evidence.in_flight_window),
                                  CASE WHEN v_old.status = 'succeeded' AND p_fence IS NULL THEN v_old.due_at END);
     END IF;

@@ -1,6 +1,6 @@
 -- Builds the result for a request that could not claim its key. There is one special case: the caller's previous call
--- did claim the key, but its result was lost, so the caller now conflicts with its own claim. p_token identifies such
--- a caller, which gets the outcome claimed.
+-- did claim the key, but its result was lost, so the caller now conflicts with its own claim. If p_token matches the
+-- attempt that the previous call started, the outcome is 'claimed' instead of 'conflict'.
 CREATE OR REPLACE FUNCTION payments.claim_failure_result(
     p_claim    guard.result,
     p_merchant text,
@@ -23,8 +23,9 @@ BEGIN
           FROM payments.movements AS m
          WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND coalesce(m.token, m.movement_id) = p_token
            AND m.idempotency_key = p_key AND m.status = 'processing';
-        -- Extending the lease is a write, so its commit waits for a synchronous standby. The caller therefore never
-        -- moves money under a claim that exists only on the primary.
+        -- The previous call's claim may not have reached the synchronous standby yet. Extending the lease is a write,
+        -- so this call's commit waits for that standby. The caller therefore never moves money under a claim that
+        -- exists only on the primary.
         IF FOUND AND guard.extend(p_scope => p_merchant, p_key => p_key, p_fence => v_row.fence, p_lease => p_lease) THEN
             RETURN payments.build_result(p_outcome => 'claimed', p_fence => v_row.fence, p_attempt => v_row);
         END IF;

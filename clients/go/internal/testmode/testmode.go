@@ -36,7 +36,7 @@ func StandIn(report func(message string)) (end func()) {
 // IsStandingIn reports whether a test has replaced the guard with the fake (see StandIn).
 func IsStandingIn() bool { return standIns.Load() > 0 }
 
-// Report fails each test that is using the fake guard, by passing the message to the callback that it gave StandIn.
+// Report fails each test that uses the fake guard. It passes the message to every callback registered with StandIn.
 func Report(message string) {
 	mu.Lock()
 	defer mu.Unlock()

@@ -16,11 +16,11 @@ import java.util.concurrent.locks.ReentrantLock;
 /**
  * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
  *
- * <p>With the option recovers or durableClaim, the guard commits the claim on its own pool before the transaction begins. Otherwise it depends on
- * the route's transaction:
+ * <p>With the option recovers or durableClaim, the guard commits the claim on its own pool before the transaction begins. Without those options,
+ * the way it claims depends on what has already run in the route's transaction:
  *
  * <ul>
- * <li>If no statement has run in it, the guard commits the claim on the same connection.
+ * <li>If no statement has run, the guard commits the claim on the same connection.
  * <li>If a statement has run under READ COMMITTED, the guard commits the claim on its own pool.
  * <li>If a statement has run at a higher level, the transaction's snapshot would hide the claim. The guard claims on its own pool and restarts the
  * transaction. If a restart is impossible, it holds a {@link KeyLock} instead of committing a claim.
@@ -48,8 +48,8 @@ final class DatabaseAttempt extends Attempt {
     private static final SecureRandom RANDOM = new SecureRandom();
     private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
     /**
-     * An optimization. The guard normally sends the statement that blocks the handler's COMMIT together with the claim. Some database settings
-     * require sending it later (see {@link HandlerConnection}). This flag is true if the previous request found such settings, and the next request
+     * An optimization. The seal is a statement that makes the handler's COMMIT fail, and it is normally sent with the claim. Some database settings
+     * require sealing later (see {@link HandlerConnection}). This flag is true if the previous request found such settings, and the next request
      * then assumes the same. A wrong guess costs only a round trip.
      */
     private static volatile boolean sealedLate;
