@@ -36,9 +36,10 @@ func TestWhatALossMeansForARefund(t *testing.T) {
 	const lost = "ask_first 00:07:00 needs_client"
 	refunding := then(orderPaid, step{`test.refund('o', 'k1', 'r')`, "claimed"})
 	opened := step{`count(*) FROM payments.open_recovery(now())`, "1"}
-	// A charge ID encodes its creation time, so this one is built from now().
+	// A charge ID encodes its creation time, so this one is built from now(). The time is rounded down, as NewChargeID
+	// does. Rounding up could place the charge after the start of the recovery window.
 	adopted := step{`test.event('paid', jsonb_build_object('order_id', 'o', 'mark',
-		'ch_' || lpad(to_hex((extract(epoch FROM now()) * 1000)::bigint), 12, '0') || substr(` + ownMark + `, 16)))`, "applied"}
+		'ch_' || lpad(to_hex(floor(extract(epoch FROM now()) * 1000)::bigint), 12, '0') || substr(` + ownMark + `, 16)))`, "applied"}
 	timeIsOver := step{`payments.end_recovery()`, "true"}
 	runScenarios(t, map[string][]step{
 		"no loss":                    then(refunding, weighed(""), judged("null")),
