@@ -17,6 +17,11 @@ for dir in /usr/pgsql-*/bin {/opt/homebrew,/usr/local}/opt/postgresql@*/bin; do
     if [ -d "$dir" ]; then PATH=$dir:$PATH; fi
 done
 
+# The first package that needs PostgreSQL saves a migrated server here, and the other packages copy it.
+PAYONCE_TEST_SNAPSHOT_DIR=$(mktemp -d)
+export PAYONCE_TEST_SNAPSHOT_DIR
+trap 'rm -rf "$PAYONCE_TEST_SNAPSHOT_DIR"' EXIT
+
 # Results are never cached: they depend on PostgreSQL, which Go's cache cannot see.
 # `make lint` runs vet. The fixed -parallel keeps a package within its server's connections.
 # Tests often wait, so one more package runs than there are processors.
@@ -60,7 +65,14 @@ simulate() {
 failed=0
 case $tier in
 fast)
-    run_tests "${@:-./...}"
+    if [ $# = 0 ]; then
+        # With -o, Go keeps the test programs and links only those whose sources have changed. It names each program
+        # after its folder, so cmd/pspsim cannot be kept beside internal/pspsim.
+        run_tests ./cmd/pspsim || failed=1
+        # shellcheck disable=SC2046 # a list of import paths
+        set -- -o bin/test/fast/ -ldflags='-s -w' $(go list ./... | grep -v /cmd/pspsim$)
+    fi
+    run_tests "$@"
     ;;
 slow)
     list_added_files '' slow "${@:-./...}" | run_files -tags slow -short

@@ -31,14 +31,29 @@ func startLocal(ctx context.Context) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	started, err := localpg.Start(ctx, localpg.Options{DataDir: dir, Database: "postgres", Settings: fast()})
+	if folder := os.Getenv("PAYONCE_TEST_SNAPSHOT_DIR"); folder != "" {
+		if err := restoreSnapshot(ctx, folder, dir); err != nil {
+			return nil, errors.Join(err, os.RemoveAll(dir))
+		}
+	}
+	started, err := startCluster(ctx, dir)
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	return prepare(ctx, &server{admin: started.URL(), stop: func() {
+	s := &server{admin: started.URL(), template: snapshotTemplate, stop: func() {
 		_ = started.Stop(ctx)
 		_ = os.RemoveAll(dir)
-	}})
+	}}
+	// This call succeeds if a snapshot has supplied the template. It also records the restart in the template. Otherwise
+	// each test's first claim would record it, and would block the other claims until it commits.
+	if runAt(ctx, s.urlOf(snapshotTemplate, nil), "SELECT guard.detect_loss()") == nil {
+		return s, nil
+	}
+	return prepare(ctx, s)
+}
+
+func startCluster(ctx context.Context, dir string) (*localpg.Cluster, error) {
+	return localpg.Start(ctx, localpg.Options{DataDir: dir, Database: "postgres", Settings: fast()})
 }
 
 // chooseDataRoot chooses where test servers keep their data. It prefers a memory file system, because each test
