@@ -1121,11 +1121,11 @@ public class IdempotencyGuard implements Filter {
     /**
      * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
      *
-     * <p>With the option recovers or durableClaim, the guard commits the claim on its own pool before the transaction begins. Otherwise it depends on
-     * the route's transaction:
+     * <p>With the option recovers or durableClaim, the guard commits the claim on its own pool before the transaction begins. Without those options,
+     * the way it claims depends on what has already run in the route's transaction:
      *
      * <ul>
-     * <li>If no statement has run in it, the guard commits the claim on the same connection.
+     * <li>If no statement has run, the guard commits the claim on the same connection.
      * <li>If a statement has run under READ COMMITTED, the guard commits the claim on its own pool.
      * <li>If a statement has run at a higher level, the transaction's snapshot would hide the claim. The guard claims on its own pool and restarts the
      * transaction. If a restart is impossible, it holds a {@link KeyLock} instead of committing a claim.
@@ -1153,8 +1153,8 @@ public class IdempotencyGuard implements Filter {
         private static final SecureRandom RANDOM = new SecureRandom();
         private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
         /**
-         * An optimization. The guard normally sends the statement that blocks the handler's COMMIT together with the claim. Some database settings
-         * require sending it later (see {@link HandlerConnection}). This flag is true if the previous request found such settings, and the next request
+         * An optimization. The seal is a statement that makes the handler's COMMIT fail, and it is normally sent with the claim. Some database settings
+         * require sealing later (see {@link HandlerConnection}). This flag is true if the previous request found such settings, and the next request
          * then assumes the same. A wrong guess costs only a round trip.
          */
         private static volatile boolean sealedLate;
@@ -1971,8 +1971,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Installs the SQL and commits, unless the installed version is already new enough. The script refuses to replace a newer version, so skipping it
-         * lets an older instance of the application start after an upgrade.
+         * Installs the SQL and commits, unless the installed version is already new enough. This check lets an older instance of the application start
+         * after an upgrade. Without it, the script would fail, because it refuses to replace a newer version.
          */
         public static void installIfOutdated(DataSource database, String schema) throws SQLException {
             try {
@@ -2684,7 +2684,7 @@ public class IdempotencyGuard implements Filter {
                 Row row = guard.beginReadCommitted(holder, guard.claimTimeoutMs, Contract.ENTER_IN_SCHEMA, id.scope(), id.key(), id.target(), id.hash(),
                     id.previousHash(), Guard.toSeconds(attempt.route.lease()), Guard.toSeconds(attempt.route.ttl()), schema);
                 if (!row.outcome().equals("claimed")) {
-                    // Commit rather than roll back. Before a replay, the commit waits until the synchronous standby has the stored response.
+                    // Commit rather than roll back. For a replay, the commit waits until the synchronous standby has the stored response.
                     guard.queryWithTimeout(holder, guard.claimTimeoutMs, "COMMIT");
                     holder.close();
                 }
@@ -2748,8 +2748,10 @@ public class IdempotencyGuard implements Filter {
 
         /**
          * Tells the driver to use a server-side prepared statement from the first execution, but only on a direct connection. A connection pooler may run
-         * the next execution on another backend. Detecting a pooler needs one query per connection, and a query takes the transaction's snapshot. If
-         * mayQuery is false, an unchecked connection is therefore treated as pooled.
+         * the next execution on another backend.
+         *
+         * <p>Detecting a pooler needs one query per connection. Pass false for mayQuery if the transaction must not take its snapshot yet, because that
+         * query would take it. A connection that has not been checked is then treated as pooled.
          */
         static void prepareIfDirect(Connection db, Statement statement, boolean mayQuery) throws SQLException {
             requireDriver();
@@ -3472,7 +3474,8 @@ public class IdempotencyGuard implements Filter {
         private static final long LONGEST_PAUSE_MS = 500;
 
         /**
-         * Retries the claim while another attempt has the key, and returns the last attempt. Between tries, it holds no connection or lock of the guard.
+         * Retries the claim while another attempt has the key, and returns the result of the last try.
+         * Between tries, it holds no connection or lock of the guard.
          */
         Attempt open(Supplier<Attempt> attempts) {
             Attempt attempt = attempts.get();

@@ -793,10 +793,11 @@ COMMENT ON FUNCTION guard.cron_place() IS
 not_loaded (not in shared_preload_libraries). While pg_cron starts, an owner who may not read its setting gets elsewhere
 and a null database, even if it is this one.';
 
--- Detects that the database may have lost commits. The unlogged table guard.continuity has one row, which records its
--- own xmin (stamp), the cluster and timeline (lineage), and when PostgreSQL started. Commits may be lost if that row
+-- Detects that the database may have lost commits. The unlogged table guard.continuity has one row. In it, stamp is
+-- a copy of the row's own xmin, lineage names the cluster and timeline, and started_at is when PostgreSQL started.
+-- Commits may be lost if that row
 --   - is missing: a crash, promotion or physical restore has emptied the unlogged table;
---   - has an xmin that differs from its stamp: a dump was restored;
+--   - has an xmin that differs from its stamp: restoring a dump has inserted the row again, with a new xmin;
 --   - has another lineage: this is a promoted standby or another cluster;
 --   - was written before the last restart, on storage where the row would survive a crash or a snapshot restore.
 --
@@ -829,8 +830,8 @@ BEGIN
     END IF;
 
     v_replaced := v_replaced OR (v_row.lineage <> guard.get_lineage()) IS TRUE;
-    -- The row survives a crash on Aurora, whose unlogged tables are crash-safe, and on services that turn unlogged
-    -- tables into logged ones. There, every restart counts as a possible loss.
+    -- A crash normally empties guard.continuity. It does not on Aurora, whose unlogged tables are crash-safe, or on
+    -- services that turn unlogged tables into logged ones. There, every restart counts as a possible loss.
     SELECT c.relpersistence <> 'u' OR (guard.detect_platform() = 'aurora') IS TRUE INTO v_survives
       FROM pg_class AS c WHERE c.oid = 'guard.continuity'::regclass;
     IF v_emptied OR v_replaced OR v_survives AND v_row.started_at IS NOT NULL THEN
@@ -2948,9 +2949,10 @@ BEGIN
     -- Usually no other session holds the presence lock. Getting the lock exclusively proves that, and saves reading
     -- pg_locks. A single expression takes and releases the lock, so a cancelled query cannot leave it held.
     ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
-        -- Return false if another session has the presence lock and its lease has not expired. If that session has no
-        -- deadline lock, it is writing the key's row. In that case return false only for the action 'take', because
-        -- its caller would not see the uncommitted row.
+        -- Look at the other sessions that have the presence lock. There are two kinds:
+        --   - A session that also has a deadline lock holds the key. Return false unless its lease has expired.
+        --   - A session without a deadline lock is writing the key's row. Return false only if p_action is 'take',
+        --     because enter_request, which uses that action, would not see the uncommitted row.
         v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
         v_locked := NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
@@ -3598,8 +3600,9 @@ BEGIN
     IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN
-        -- This attempt has failed, but a retry now holds the key and may still succeed. So do not claim the key to
-        -- store the failure. Store it only if this attempt has already written the key's row.
+        -- This attempt has failed, but a retry holds the key's lock and may still succeed. So do not claim the key to
+        -- store the failure. The failure can be stored only in a row that this attempt wrote earlier. Look for such a
+        -- row by this attempt's claim token.
         v_token := decode(left(p_ticket, 32), 'hex');
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k
