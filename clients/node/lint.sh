@@ -8,7 +8,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 NODE_PATH=$modules eslint --config clients/eslint.config.js --max-warnings 0 .
 
-# This also links the node_modules from which tsc resolves imports.
+# build.sh also creates the link $work/node_modules, which the tsc commands below need to resolve imports.
 clients/conformance/frameworks/nestjs/build.sh "$work" --noEmit
 cp -R clients/node "$work"
 cp clients/conformance/types.mts "$work/node"

@@ -32,8 +32,8 @@ async function checkVersion (database, source) {
  */
 async function explainFailure (error, database, source = database.source) {
   if (!isSqlMissing(error)) return error
-  // The schema is missing. Do not query the version. If this call ran inside a test's transaction, the error has aborted that
-  // transaction, and the query would fail too.
+  // If the whole schema is missing, report that without querying the version. The failed call may have aborted a test's
+  // transaction, and the query would then fail too.
   if (error.code === MISSING[0]) return describeSetup('no_sql', { needed: contract.guard_version, schema: database.schema })
   return checkVersion(database, source).then(() => error, (cause) => cause instanceof SetupError ? cause : error)
 }

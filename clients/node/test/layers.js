@@ -75,8 +75,8 @@ const layers = {
   'extended prisma': { ...prisma, open: (max, settings) => openPrisma(max, settings).$extends({ query: { $allOperations: ({ args, query }) => query(args) } }) }
 }
 
-// Prisma with a subclassed adapter. The guard does not recognize it, so it cannot use the adapter's pool and falls back to
-// prisma/engine.js.
+// Prisma with a subclass of PrismaPg as its adapter. The guard uses the pool of a plain PrismaPg only, so this client exercises the
+// fallback in lib/layers/prisma/engine.js.
 const subclassedPrisma = { ...prisma, open: (max, settings) => openPrisma(max, settings, class extends PrismaPg {}) }
 
 module.exports = { layers, openPrisma, openTypeOrm, subclassedPrisma }

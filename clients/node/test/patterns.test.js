@@ -1,6 +1,6 @@
 'use strict'
-// Tests handlers that were written for independent transactions, and that the guard runs inside a single one. It covers every data
-// layer.
+// A handler may open several transactions of its own, which the guard merges into one. These tests check on each data layer that
+// such handlers still work.
 
 const assert = require('node:assert/strict')
 const { describe, test } = require('node:test')

@@ -1,6 +1,6 @@
 'use strict'
-// Shared helpers. clients/conformance runs the tests with a DATABASE_URL whose database has the guard's SQL and the tables from the
-// conformance suite's setup.sql.
+// Helpers that the tests share. The tests need DATABASE_URL, which clients/conformance sets when it runs them. That database must
+// have the guard's SQL and the tables from the conformance suite's setup.sql.
 
 const { spawn } = require('node:child_process')
 const { randomUUID } = require('node:crypto')

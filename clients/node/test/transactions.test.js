@@ -1,5 +1,5 @@
 'use strict'
-// Tests at what point the guard takes its connection and its snapshot, and that a claim leaves the connection in a clean state.
+// Tests when the handler's transaction gets its connection and its snapshot, and that a claim leaves the connection in a clean state.
 
 const assert = require('node:assert/strict')
 const { describe, test } = require('node:test')

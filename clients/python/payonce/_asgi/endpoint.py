@@ -63,7 +63,7 @@ def _is_routed(args: Sequence[Any], context: object) -> bool:
 
 
 class Endpoint:
-    """Wraps one guarded handler. The argument guard is used only to look up the request's Exchange in the ASGI scope."""
+    """Wraps one guarded handler. `guard` serves only as the dictionary key under which the ASGI scope holds the request's Exchange."""
 
     def __init__(self, guard: object, handler: Handler, scope: list[Any], transaction: Any, options: Options) -> None:
         check_handler(handler)
@@ -79,7 +79,8 @@ class Endpoint:
         self.is_threaded = self._is_joined and not self._is_async
         """True for a `def` handler whose transaction is the application's SQLAlchemy session.
 
-        FastAPI must then serialize the result in a worker thread, because reading an ORM attribute may block on a database connection.
+        The wrapper of such a handler is a plain `def`, so that FastAPI serializes its result in a worker thread. In the event loop, reading
+        an ORM attribute could block on the database.
         """
         self.function = self._build_function()
         if find_spec("fastapi"):

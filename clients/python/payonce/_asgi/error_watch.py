@@ -14,7 +14,7 @@ class ErrorWatch:
     def __init__(self, send: Send) -> None:
         self.is_watching = True
         self.exchanges: list[Exchange] = []
-        """The exchanges whose handler has raised, and which are waiting for Starlette's error response."""
+        """This request's exchanges that were interrupted by an exception. Each stays open until Starlette's error response is known."""
         self._send = send
 
     async def send(self, message: Message) -> None:
@@ -47,8 +47,8 @@ def watch_errors(app: Starlette) -> None:
 
     def build_stack() -> ASGIApp:
         stack = build_plain_stack()
-        # A tracing library may have wrapped build_middleware_stack too, and it expects to get Starlette's own stack. In that case, return
-        # the stack unchanged. add_watch_later then adds the _WatchedStack on the first ASGI call.
+        # If a tracing library has wrapped this function in turn, return Starlette's stack unchanged, because the library expects that type.
+        # add_watch_later then adds the _WatchedStack on the first ASGI call.
         return _WatchedStack(stack) if app.build_middleware_stack is build_stack else stack
 
     def add_watch_later(app: ASGIApp) -> ASGIApp:

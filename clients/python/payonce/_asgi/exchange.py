@@ -34,9 +34,9 @@ class Exchange:
         self.attempt: Attempt | None = None
         self.tasks: PostponedTasks | None = None
         self.responds_early = False
-        """True if the transaction uses the application's session.
+        """True if the response is stored and sent as soon as it is complete, instead of when the app returns.
 
-        A FastAPI dependency with yield may own that session. So the response must be stored before FastAPI closes such dependencies.
+        This is needed when the transaction uses the application's session, which a FastAPI dependency with yield may close before then.
         """
         self._scope, self._receive, self._send, self._limit, self._engine = scope, receive, send, limit, engine
         self._body = bytearray()
@@ -51,7 +51,8 @@ class Exchange:
     ) -> Response | None:
         """Claims the request's key, or returns what to send instead of running the handler.
 
-        owner holds the value of each part of the scope. injected holds the values of the options that are FastAPI dependencies.
+        owner is the key's scope as a list of values, such as [tenant_id, user_id].
+        injected holds what FastAPI resolved for the options that were given as Depends(...), such as "key" and "fingerprint".
         """
         if "idempotency_claim" in request.scope:
             if self.attempt:
@@ -98,7 +99,7 @@ class Exchange:
     def _count_places(self, attempt: Attempt, request: Request) -> int | None:
         """Returns how many duplicate requests may wait for a key at the same time.
 
-        None means no limit, because waiting ties up no thread or connection.
+        It returns None if waiting ties up no thread or connection. Only the overall limit of Waiters applies then.
 
         A dependency or middleware may have opened its own database session, which the guard cannot inspect. To be safe, the guard assumes
         that this session keeps a connection while the request waits.
@@ -129,7 +130,7 @@ class Exchange:
     def _give_answer(self, answer: http.Response) -> Response:
         """Converts a replay or a refusal into the response for the endpoint to return.
 
-        The application's decorators may change the returned response. So the original is saved, and the client gets the original.
+        The application's decorators may alter the returned object. To undo that, `answer` is saved here and later sent in its place.
         """
         self._answer = answer
         return _to_starlette(answer)
@@ -207,7 +208,7 @@ class Exchange:
                 self.tasks.close_uploads()
 
     async def _serve(self, app: ASGIApp, can_respond_early: Callable[[], bool], gate: asyncio.Semaphore | None) -> None:
-        """Runs the app. The response is normally stored and sent when the app returns, after the app's sessions have committed."""
+        """Runs the app. The response is normally held back until the app returns, because a dependency or middleware may still commit."""
 
         async def send(message: Message) -> None:
             if self._answer:
@@ -236,7 +237,10 @@ class Exchange:
             await self._send_answer(self._answer)
 
     async def _pass_error_on(self) -> bool:
-        """Rolls back after an exception. Returns True if an ErrorWatch will record the error response and end the attempt."""
+        """Handles an exception from the app, normally by rolling back.
+
+        Returns True if the attempt must stay open, because an ErrorWatch will end it with Starlette's error response.
+        """
         if not (attempt := self.attempt):
             return False
         if attempt.raised and self._has_response():  # from the error handler of a mounted app

@@ -17,14 +17,17 @@ def build_signature(
 ) -> tuple[Signature, dict[str, str]]:
     """Returns the signature that FastAPI should see: without the Claim parameters, and with the guard's dependencies added.
 
-    The second result maps each key of dependencies to the name of the parameter that receives its value.
+    The second result says which parameter receives each dependency's value, such as {"session": "db", "key": "payonce_key"}.
     """
 
     async def collect(**values: Any) -> dict[str, Any]:
         return values
 
     async def collect_and_watch(**values: Any) -> AsyncIterator[dict[str, Any]]:
-        """On an exception, rolls back before other dependencies and error handlers run. That includes errors from the response model."""
+        """Rolls back if the handler raises, or if its result fails the response model's validation.
+
+        This happens before other dependencies and error handlers see the exception.
+        """
         try:
             yield values
         except Exception:

@@ -91,9 +91,9 @@ class Guard(jobs.Guard):
         """Guards a handler. A parameter annotated with Claim receives the claim.
 
         scope identifies the caller. It is Depends(...), a function of the request, a constant, or a tuple of these, such as (tenant, user).
-        transaction commits the handler's writes together with the response. Pass Depends(get_db) or payonce.join(...) to use the
-        application's SQLAlchemy session. To get a new transaction as claim.tx, pass True or a function such as Session.begin, which
-        returns a context manager that commits on exit.
+        transaction commits the handler's writes together with the response.
+        - To use the application's SQLAlchemy session, pass Depends(get_db). If middleware opens it, pass payonce.join(get_session).
+        - To get a new transaction as claim.tx, pass True, or a function such as Session.begin whose context manager commits on exit.
         durable_claim makes the guard always commit the claim as a row, as recovers also does. Without either option, the guard uses a
         lock instead in two cases: inside a test's transaction, and when a transaction above READ COMMITTED is already open.
         key replaces the Idempotency-Key header: Depends(...) or a function of the request that returns the key or None.

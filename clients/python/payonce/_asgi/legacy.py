@@ -19,7 +19,8 @@ from .routes import has_yield
 class IdempotencyGuard:
     """Guards every request except GET, HEAD, OPTIONS and TRACE.
 
-    It runs before FastAPI's dependencies, and so before any authentication that they do. Prefer Guard, which runs after them.
+    It runs before FastAPI's dependencies, so a dependency that authenticates the caller has not run yet. Prefer Guard, which runs
+    after the dependencies.
 
     Unlike Guard, it leaves a request unguarded if its scope is None, and stores a 408 response for replay.
     """

@@ -17,7 +17,7 @@ from .._transactions.choice import is_real
 
 
 class DirectCall:
-    """A call of a handler that bypasses the guard's middleware. The transaction ends as soon as the handler returns or raises."""
+    """Runs a handler without the guard's middleware, for a test. The transaction ends as soon as the handler returns or raises."""
 
     def __init__(self, options: Options, transaction: Transaction | None, session: Any, request: Request | None) -> None:
         self._attempt, self._request = Attempt(options, transaction), request

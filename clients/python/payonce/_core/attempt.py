@@ -92,7 +92,7 @@ class Attempt:
     async def begin(self, parts: Sequence[str], name: str, request: Request) -> Response | None:
         """Claims the key, or returns what to send instead of running the handler.
 
-        `parts` make up the scope, and `name` is the key. A duplicate that waits calls this method repeatedly.
+        `parts` make up the scope, and `name` is the key. With the wait option, this is called again while another request holds the key.
         """
         claim, transaction, self._accept_encoding = self.claim, self.transaction, request.accept_encoding
         key = Key(self._options, scope := join_scope(parts), name, request, bool(transaction))
@@ -115,9 +115,9 @@ class Attempt:
         return await self._start_transaction()
 
     async def begin_stand_in(self, key: object) -> Response | None:
-        """Begins an attempt while a test has replaced the guard with the stand-in.
+        """Begins an attempt without claiming the key, for tests that have turned the guard off with payonce.testing.stand_in.
 
-        Nothing is claimed. claim.key is the request's key. If the request has none, it is a random UUID, or "" on an optional route.
+        claim.key is still set to the request's key. A request without a key gets a random UUID, or "" on an optional route.
         """
         refusal = await self.begin_unguarded()
         self.claim.key = str(key or ("" if self._options.optional else uuid.uuid4()))
@@ -206,10 +206,10 @@ class Attempt:
         return result or "by_status"
 
     def _looks_successful(self, response: Response, result: str) -> bool:
-        """Called after the handler has raised. Reports whether the error handler's response looks like a success.
+        """Reports whether an error handler has turned the handler's exception into a response that looks like a success.
 
-        Without a transaction, only 2xx counts, because raising a redirect is a normal way to end a handler. With a transaction, 3xx
-        counts too: the exception has rolled the work back, so a redirect would report work that was not committed.
+        Unless classify or the handler has set the result, the status decides. A 2xx looks like a success. A 3xx does so only if there is
+        a transaction, because the exception has rolled back the work. Otherwise, raising a redirect is a normal way to end a handler.
         """
         return result == "success" or (result == "by_status" and response.status < (400 if self.transaction else 300))
 
@@ -235,7 +235,7 @@ class Attempt:
             return None
         if ending is Ending.NEEDLESS:
             return await self._record(key, response, result, "none")
-        # It is unknown whether the commit succeeded, so record the response in a separate call. There are three cases:
+        # The commit is unconfirmed or seems to have failed. A second call to record the response finds out what happened:
         # - The commit succeeded. The key is already completed, and stays so.
         # - The commit failed, and the handler wrote only in this transaction. Nothing was saved, so the key is released.
         # - The commit failed, and the handler may have written elsewhere. The key is left in doubt.

@@ -53,7 +53,10 @@ class Claim:
         self.abandoned = True
 
     async def hold(self, tx: Any) -> None:
-        """Keeps other attempts from taking the key over until your transaction tx ends. Raises LeaseLostError if one already has."""
+        """Prevents other attempts from taking over the key until your transaction tx ends.
+
+        Raises LeaseLostError if another attempt has already taken it over.
+        """
         self._require(not self._hold or await check(tx, *self._hold))
 
     def hold_sync(self, tx: Any) -> None:

@@ -72,7 +72,7 @@ def is_key_locked(error: Any) -> bool:
 
 
 def report_failure(error: Exception) -> str:
-    """Logs why the handler cannot run, and returns the name of the problem to send."""
+    """Returns the name of the error response to send when the handler cannot run. It also logs the cause, unless that is a locked key."""
     if is_key_locked(error):
         return "conflict"
     if isinstance(error, BusyError):

@@ -25,8 +25,8 @@ _BOUNDARY = re.compile(r'multipart/.*;\s*boundary=(?:"([^"]+)"|([^;\s]+))', re.I
 def hash_body(body: bytes, content_type: str, form: bytes | None) -> tuple[bytes, bytes]:
     """Returns the hash to store, and a second hash that the guard also accepts.
 
-    form is the result of the route's fingerprint option. If it is given, it is hashed instead of the body. The second hash always covers
-    the body, so that a retry still matches a key that was stored before the route had that option.
+    form is what the route's fingerprint option made of the request. If it is given, the first hash is of form, and the second is of the
+    body. The second hash lets a retry match a key that was stored before the route had that option.
     """
     found = _BOUNDARY.match(content_type)  # remove the multipart boundary, which changes on a retry
     raw = hashlib.sha256(body.replace(b"--" + (found[1] or found[2]).encode("latin-1"), b"--") if found else body).digest()

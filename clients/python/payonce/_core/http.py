@@ -32,7 +32,7 @@ class Response:
 
     status: int
     headers: dict[str, str]
-    """For classify, names are in lowercase, and the values of a repeated header are joined with commas."""
+    """In the response that classify receives, header names are lowercase, and the values of a repeated header are joined with commas."""
     body: bytes
 
     def json(self) -> Any:
@@ -62,7 +62,7 @@ class Request:
 
     target: str
     hashes: tuple[bytes, bytes | None]
-    """The hash to store, and a second hash that the guard also accepts from an existing key (see hash_body)."""
+    """The first hash is stored with a new key. A retry matches if either hash equals the stored one (see hash_body)."""
     accept_encoding: str
 
 

@@ -103,9 +103,9 @@ class Key:
         return row
 
     async def claim_here(self, commit: Commit, suffix: str = "") -> Row:
-        """Claims the key on one of the application's connections, under the handler's schema.
+        """Claims the key on one of the application's connections, and stores that connection's current schema with the key.
 
-        suffix is appended to the stored schema name. It describes any other setting that selects the handler's tables, such as
+        suffix is appended to the stored schema name. It identifies any other setting that decides which tables the handler uses, such as
         SQLAlchemy's schema_translate_map.
         """
         try:
@@ -153,8 +153,8 @@ class Key:
         self._holder, role = (pool, link), self._role or link.role
 
         async def enter() -> Row:
-            # An earlier attempt may have lost its lock on the key while its commit is still in progress. The SQL function enter_request
-            # waits for that commit if it runs at REPEATABLE READ, so use that level.
+            # An earlier attempt may still be committing, although it no longer holds the key's lock. At READ COMMITTED, the SQL function
+            # enter_request could miss that commit. At REPEATABLE READ it waits for it.
             script = "BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL idle_in_transaction_session_timeout = "
             script += str(int(self._options.lease * 2000) + 10_000)
             await link.execute(script + (f"; SET LOCAL ROLE {quote_name(role)}" if role else ""))

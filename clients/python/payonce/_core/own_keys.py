@@ -1,6 +1,6 @@
 """Tracks the keys that this process has claimed since payonce.testing was imported.
 
-Outside a test database, payonce.testing.reset deletes only these keys, so that it cannot delete real ones.
+If a database may not be a test database, payonce.testing.reset deletes only the tracked keys from it, so that real keys survive.
 """
 
 import asyncio
@@ -18,8 +18,8 @@ from .errors import log
 from .threads import drive
 
 _started_at, _numbers = monotonic(), itertools.count(1)
-# An application that imports all of its modules, including its tests, turns on the tracking of claims in production by accident.
-# maxlen limits the memory that this costs.
+# Tracking can start in production by accident, if an application imports all of its modules, including its tests.
+# maxlen keeps the list from growing forever in that case.
 _claims: deque[tuple[int, object, object]] = deque(maxlen=100_000)
 _deleted_until: dict[tuple[Database, str], int] = {}  # keyed by the Database and the database's name
 
@@ -37,8 +37,8 @@ async def delete_own_keys(database: Database, name: str) -> None:
     last = _deleted_until.setdefault((database, name), 0)
     claims = [claim for claim in _claims.copy() if claim[0] > last]
     names = json.dumps([claim[1:] for claim in claims]).encode().hex()
-    # A test may have claimed key K in another database, while this database has a real key K. The list of claims does not say which
-    # database each was in. So, to protect the real key, delete only rows that were created after tracking began.
+    # _claims does not record which database a key was claimed in. A key that a test claimed elsewhere may therefore have the same name as
+    # a real key here. To protect the real key, delete only rows that were created after tracking began.
     await database.delete_keys(
         f"created_at >= pg_catalog.clock_timestamp() - interval '{abs(monotonic() - _started_at):f} s' AND (scope, key) IN (SELECT"
         f" own ->> 0, own ->> 1 FROM pg_catalog.jsonb_array_elements(pg_catalog.convert_from('\\x{names}', 'UTF8')::jsonb) AS own)"
@@ -49,7 +49,8 @@ async def delete_own_keys(database: Database, name: str) -> None:
 class _InlineExecutor(ThreadPoolExecutor):
     """Runs work directly in the calling thread, for the cleanup at exit.
 
-    An event loop resolves host names in an executor, and the default executor accepts no work while Python exits.
+    The cleanup connects to PostgreSQL, and asyncio resolves the host name in an executor. Its default executor rejects new work once
+    Python has begun to exit.
     """
 
     def submit(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
@@ -65,7 +66,7 @@ async def _delete_if_unchanged(database: Database, name: str) -> None:
 
 @atexit.register
 def _delete_at_exit() -> None:
-    """Deletes the last test's keys at exit, because the next run could not distinguish them from real keys."""
+    """Deletes the keys that were claimed after the last reset. The next test run would take them for real keys and keep them."""
     for (database, name), last in list(_deleted_until.items()):
         if not _claims or _claims[-1][0] == last:
             continue

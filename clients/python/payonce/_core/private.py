@@ -1,4 +1,4 @@
-"""All uses of other libraries' private members. Each function explains why the public API is not enough."""
+"""Keeps all access to other libraries' private members in one place. Each function explains why the public API is not enough."""
 
 from functools import cache
 from importlib import import_module
@@ -17,9 +17,11 @@ def create_engine_connection(engine: Any) -> Any:
 def get_session_connections(session: Any) -> dict[Any, Any]:
     """Returns the connections that a SQLAlchemy session is using, from the private SessionTransaction._connections.
 
-    The public Session.connection() would open a connection, and no event reports a transaction that a test began.
-    Each entry is keyed by both the connection and its engine. Its value is a tuple: the connection, its transaction, whether the session
-    commits that transaction, and whether the session closes the connection.
+    The public API is not enough. Session.connection() would open a connection if there is none. Event listeners would miss a
+    transaction that a test began outside the session.
+
+    Each connection appears under two keys: itself and its engine. The value is a tuple: the connection, its transaction, whether the
+    session commits that transaction, and whether the session closes the connection.
     """
     root = session.get_transaction()
     return root._connections if root else {}

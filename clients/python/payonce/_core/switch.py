@@ -1,6 +1,6 @@
 """The state that payonce.testing sets: whether the stand-in is on, and a callback that tracks claimed keys.
 
-The stand-in is a fake guard for tests. It runs every request and de-duplicates nothing.
+The stand-in (payonce.testing.stand_in) replaces the guard in tests. It claims no keys, so even a duplicate request runs its handler.
 """
 
 from collections.abc import Callable

@@ -1,6 +1,6 @@
 """Lets the same coroutines run in an event loop or in a plain thread.
 
-In a thread, drive() runs them, and they block instead of suspending.
+A plain thread runs a coroutine with drive(). Helpers such as sleep() then block the thread instead of suspending the coroutine.
 """
 
 import asyncio
@@ -25,9 +25,9 @@ _tasks: set[asyncio.Task[Any]] = set()
 
 class _Driving(threading.local):
     blocked_loop: asyncio.AbstractEventLoop | None = None
-    """The event loop that is stuck while drive() runs in its thread, as when an async test calls synchronous code.
+    """The event loop of the thread that called drive(), if it has one, as when an async test calls synchronous code.
 
-    The coroutine that drive() runs must not use this loop.
+    That loop cannot run until drive() returns, so the coroutine must not wait for it.
     """
 
 

@@ -50,8 +50,7 @@ class Waiters:
         """Calls begin() repeatedly, until no other request holds the key or the time is up.
 
         If too many duplicates are already waiting, it returns the first result without waiting.
-        If this request would occupy a thread or a connection, count_places returns how many such requests may wait at once.
-        If it would occupy neither, count_places returns None.
+        count_places returns how many requests may wait at once if each ties up a thread or a connection, or None if this one does not.
         pause sleeps, and returns whether the client is still connected.
         """
         answer = await begin()

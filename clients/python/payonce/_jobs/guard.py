@@ -24,8 +24,8 @@ class Guard(Runner):
 
         pool_size limits each pool of connections that the guard opens itself.
         claim_timeout limits the time for connecting and claiming a key. Raise it for a database that is suspended when idle.
-        max_waiters limits how many duplicates may wait at the same time. The default is 256, or less if each waiting duplicate holds a
-        thread or a connection.
+        max_waiters limits how many duplicate requests may wait at once for the first request's response (see the wait option).
+        The default is 256, or less if each waiting request holds a thread or a connection.
         """
         settings = (schema, pool_size, to_seconds(claim_timeout))
         vendor = getattr(database, "name", None) if hasattr(database, "pool") else None  # only an engine has both
@@ -42,12 +42,12 @@ class Guard(Runner):
     async def check(self) -> None:
         """Raises SetupError unless the database is PostgreSQL and has the SQL that this package needs.
 
-        An attached app runs this check at startup, and logs the error.
+        After guard.attach(app), the app makes this check at startup, but logs the error instead of raising it.
         """
         await self._database.check()
 
     async def close(self) -> None:
-        """Closes the guard's own pools. An attached app does this at shutdown."""
+        """Closes the guard's own pools. After guard.attach(app), this happens automatically when the app shuts down."""
         self._database.close()
 
     def _choose_job_transaction(self, option: Any, is_async: bool) -> Transaction | None:

@@ -60,7 +60,7 @@ class Runner(ABC):
         """Awaits function(claim) once for this key, and stores its result as JSON. Later calls get that result.
 
         scope is a str, int or UUID, or a tuple of them. key names the job within the scope, such as a withdrawal's ID.
-        arguments is a JSON value with everything that must not change for this key.
+        arguments is a JSON value with the job's inputs, such as the amount. Reusing the key with other arguments raises a RunError.
         transaction is a SQLAlchemy session, a function whose context manager commits on exit, or True. In Django it can only be True.
         A session is committed with all of its pending work. The other options are the same as for a route.
 

@@ -1,4 +1,4 @@
-"""Opens the guard's own connections, in autocommit mode. They prepare statements unless they go through a pooler."""
+"""Opens the guard's own connections, in autocommit mode. Behind a pooler such as PgBouncer, prepared statements are turned off."""
 
 import re
 from collections.abc import Sequence
@@ -71,7 +71,7 @@ async def check_direct(link: Link) -> bool:
 
 def _choose_driver(url: str) -> tuple[str, str]:
     """Returns the name of the driver to use, and the URL in that driver's format."""
-    # The order in which drivers are tried determines the type of claim.tx, so it must not change.
+    # Do not change this order. With transaction=True, claim.tx is the chosen driver's connection, and handlers depend on its API.
     if find_spec("psycopg_pool") and not re.match(r"\w+\+asyncpg:", url):
         return "psycopg", _translate_url(url, _CLIENT_OPTIONS)
     if find_spec("asyncpg"):

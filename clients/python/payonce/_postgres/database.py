@@ -88,7 +88,8 @@ class Database:
     def note_server_loop(self) -> None:
         """Remembers the web server's event loop, and creates its pool.
 
-        When the loop ends, that pool also closes the idle connections that worker threads have opened.
+        The pool is created even if only worker threads use the database. It notices when the loop ends, and then closes the threads' idle
+        connections too.
         """
         if self._server_loop is not (loop := asyncio.get_running_loop()):
             self._server_loop = loop

@@ -24,7 +24,10 @@ class Deadline:
         return self._end - monotonic()
 
     def set_remaining(self, seconds: float) -> None:
-        """Resets the remaining time. Callers use it so that waiting for a busy pool, which has its own timeout, does not count."""
+        """Moves the deadline to `seconds` from now.
+
+        After waiting for a free connection, callers use this to restore the time that they had before. The pool has its own timeout.
+        """
         self._end = monotonic() + seconds
 
     @contextmanager

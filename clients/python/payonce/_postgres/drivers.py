@@ -1,4 +1,4 @@
-"""Sends the guard's statements on a driver's connection, through that driver's public interface. Values are always parameters."""
+"""Sends the guard's statements through each driver's public API. Values are passed to the driver as query parameters."""
 
 import asyncio
 import socket
@@ -202,8 +202,9 @@ class Psycopg(Link):
     async def _send(self, statement: str, args: Row | None = None, prepares: bool = False) -> Any:
         """Executes a statement and returns its cursor.
 
-        Each statement with parameters keeps its own cursor, because psycopg reuses its type adapters when a cursor repeats a query.
-        The connection's cursor_factory is not used, because its cursors may write the parameters' values into the statement's text.
+        Each statement that has parameters keeps its own cursor, for speed: psycopg does not set up its type adapters again when a cursor
+        repeats its last query.
+        The application's cursor_factory is ignored, because its cursors might write the parameter values into the SQL text.
         """
         if not (cursor := self._cursors.get(name := statement if args else "")):
             kind = self._module.Cursor if self.is_blocking else self._module.AsyncCursor

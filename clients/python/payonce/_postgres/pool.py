@@ -54,9 +54,9 @@ class Pool(ABC):
     async def take(self, deadline: Deadline, serves_handlers: bool = False) -> Link:
         """Takes a connection, which the caller returns with put.
 
-        If the pool is full, this waits for up to POOL_TIMEOUT. If no connection at all comes back for deadline.seconds, the database
-        probably hangs, so it raises TimeoutError early. serves_handlers turns that check off, because handlers may hold connections for a
-        long time.
+        If all connections are in use, this waits for up to POOL_TIMEOUT. It raises TimeoutError sooner if nobody has returned a connection
+        for deadline.seconds, because the database is then probably hanging.
+        Pass serves_handlers=True if handlers hold this pool's connections. They may do so for long, so the early timeout does not apply.
         """
         remaining = deadline.get_remaining()
         await self._reserve(POOL_TIMEOUT if serves_handlers else min(deadline.seconds, POOL_TIMEOUT))

@@ -11,12 +11,15 @@ from .._postgres.statements import Call, Row
 class Ending(Enum):
     CONFIRMED = auto()
     REPORTED = auto()
-    """The data layer reported a commit, but the guard must confirm it.
+    """The data layer reported a commit, but the guard must confirm it with another SQL call.
 
-    The data layer may have hidden a rollback, or PostgreSQL's wait for the synchronous standby may have been cancelled.
+    For example, PostgreSQL may have rolled back silently, or its wait for the synchronous standby may have been cancelled.
     """
     NEEDLESS = auto()
-    """There was nothing to commit: the handler has committed its work itself, or did none."""
+    """The response was not stored in this transaction, because there was nothing to commit. The attempt stores it separately.
+
+    Either the handler has no uncommitted work, or the transaction belongs to a Django TestCase, which never commits.
+    """
     FAILED = auto()
 
 
@@ -28,20 +31,20 @@ class Transaction(ABC):
     """The transaction that the handler writes in. The order of calls is claim (if there is a key), start, and then commit or rollback."""
 
     tenant_evidence = ""
-    """Names a setting, such as "schema_translate_map", which suggests that the application has several tenants. Empty if there is none.
+    """The name of a multi-tenant feature that the application uses, such as "schema_translate_map", or "" if none was seen.
 
-    If it is set and the scope has only one part, the guard warns, because the scope may not identify the tenant.
+    The guard then warns about a scope with only one part, such as `user` instead of `(tenant, user)`.
     """
     closing_state = "open"
     """The p_transaction argument of the SQL call that stores the response: "open" or "committing".
 
-    With "committing", the call raises an SQL error if it cannot store the response. That error aborts the transaction. So it is safe to
-    send COMMIT without waiting for the call's result.
+    Use "committing" if COMMIT is sent without waiting for that call's result. If the call cannot store the response, it then raises an
+    SQL error, which turns the COMMIT into a rollback.
     """
     was_bypassed = False
     """True if the handler ended the transaction directly on the driver, and so may have committed it."""
     commit_here: Commit | None = None
-    """An optional function that commits an SQL call on the application's connection, after this transaction has ended.
+    """An optional function that runs one SQL call on the application's connection and commits it. Use it after this transaction ends.
 
     The attempt uses it to record the response without taking a connection from the guard's pool.
     """
@@ -49,11 +52,11 @@ class Transaction(ABC):
     """A hint for the log about the usual reason why this kind of transaction fails to commit."""
 
     def is_blocking(self) -> bool:
-        """Reports whether the data layer blocks. If it does, an event loop runs each step of the attempt in a worker thread."""
+        """Reports whether the data layer is synchronous. If it is, Attempt.run moves its calls from the event loop to a worker thread."""
         return False
 
     def reserve_for_job(self, is_async: bool) -> None:  # noqa: B027
-        """Raises TypeError if a job cannot use this transaction. If this does not raise, call end_job when the job has ended."""
+        """Reserves this transaction for a job until end_job is called. Raises TypeError if the job cannot use it."""
 
     def end_job(self) -> None: ...  # noqa: B027
 
@@ -64,7 +67,7 @@ class Transaction(ABC):
     def count_places(self) -> int | None:
         """Returns how many duplicate requests may wait for a key at the same time.
 
-        None means that a waiting request holds none of the application's connections, so the application's pool sets no limit.
+        The limit protects the application's connection pool. It is None if a waiting request holds no connection from that pool.
         """
         return None
 
@@ -80,7 +83,10 @@ class Transaction(ABC):
         return translation
 
     async def claim(self, key: Key) -> Row:
-        """Tries once to claim the key, in the way that suits this data layer. It keeps a connection only if start will use it."""
+        """Tries once to claim the key. A subclass may claim it on one of the application's connections.
+
+        It must then give that connection back, unless start() will run the handler's transaction on it.
+        """
         return await key.claim_apart()
 
     @abstractmethod

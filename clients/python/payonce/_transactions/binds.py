@@ -39,8 +39,8 @@ def protect_outer_transaction(session: Any, connection: Any) -> None:
     """
     entries = get_session_connections(session)
     if not entries[connection][2]:
-        # Python's SQLite driver sends BEGIN only before a write. Send it now, because releasing a savepoint outside a
-        # transaction would commit.
+        # Python's SQLite driver delays BEGIN until the first write, so send BEGIN now. Otherwise the savepoint below would start the
+        # transaction, and releasing that savepoint would commit the test's writes.
         if connection.dialect.name == "sqlite" and not connection.connection.driver_connection.in_transaction:
             connection.exec_driver_sql("BEGIN")
         entries[connection] = entries[connection.engine] = (connection, connection.begin_nested(), True, False)
@@ -49,10 +49,11 @@ def protect_outer_transaction(session: Any, connection: Any) -> None:
 def borrow_connection(session: Any, bind: Any, has_listeners: bool) -> tuple[Any, Callable[[], object]]:
     """Gets a temporary connection for a session that has none yet. Also returns a function that rolls it back and releases it.
 
-    The connection needs the settings that the handler will get. Applications set a tenant's search path or role in listeners that run
-    when a transaction begins. So if there are listeners, this function begins a transaction.
-    It does so on a copy of the session, for two reasons: the handler may want to begin its own transaction, and a rollback would expire the
-    real session's objects.
+    The connection must have the search path and role that the handler will get. Applications set those in SQLAlchemy event listeners
+    that run when a transaction begins. So if has_listeners is true, this function begins a transaction.
+
+    It uses a copy of the session for that. The handler may want to begin its own transaction on the real session, and rolling the real
+    session back would expire its objects.
     """
     try:
         if not (has_listeners or isinstance(bind, Connection)):

@@ -20,7 +20,7 @@ from .pooled import PooledTransaction
 
 
 class _PlainTransaction(Transaction):
-    """The transaction for tests under payonce.testing.stand_in. It only enters and exits a context manager, which commits on exit."""
+    """Enters and exits a context manager that commits on exit, without running the guard's SQL. Only payonce.testing.stand_in uses it."""
 
     def __init__(self, open_manager: Callable[[], Any]) -> None:
         self._open, self._exit = open_manager, AsyncExitStack()

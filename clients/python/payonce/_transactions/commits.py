@@ -1,6 +1,6 @@
 """Detects a handler that commits directly on the driver, with connection.commit() or raw SQL, bypassing its data layer.
 
-Checking the driver's transaction status is not enough, because the handler's next statement may begin a new transaction.
+It counts those commits. The driver's transaction status alone would miss one if the handler's next statement began a new transaction.
 """
 
 import re
