@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/bench/internal/report"
 )
 
-// againstRedis is the name under which the peers experiment records payonce's throughput divided by Redis's.
+// againstRedis names a result of bench/peers: payonce's throughput divided by Redis's.
 const againstRedis = "payonce: claim + complete / Redis, AOF fsync always: SET NX GET, SET"
 
 func (page) Usages() []usage  { return usages }
@@ -26,8 +26,8 @@ func (p page) AddedBy(u usage, route string, percentile float64, at pace) string
 	return formatAdded(p.findWay(u, route, percentile, at))
 }
 
-// PerFloor formats the p50 latency that the guard adds, as a multiple of what the floor adds. The floor is the least
-// database work that any durable guard must do.
+// PerFloor formats a ratio: the p50 latency that the guard adds, divided by the p50 latency that routeFloor adds.
+// routeFloor runs one INSERT and one UPDATE, the least that any durable guard must do.
 func (p page) PerFloor(u usage, at pace) string {
 	return p.Value("latency", nameOperation(u.Name, perFloor), at.Name)
 }

@@ -21,8 +21,8 @@ var fillSQL string
 type filling struct {
 	scope string
 	keys  int64
-	// expired is how many of the keys have expired. withResponse is how many get a realistic response; the rest get an
-	// empty one, which is faster to insert. Both are counted from the oldest key.
+	// expired is the number of keys that have expired. withResponse is the number that get a realistic response; the
+	// rest get an empty one, which is faster to insert. In both cases, the oldest keys are chosen.
 	expired, withResponse int64
 }
 

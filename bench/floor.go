@@ -61,7 +61,7 @@ VALUES ($1::text, $2::text, $3::text, $4::bytea, $5::bigint, $6::timestamptz, $7
 	floorFinishSQL = `SELECT floor.finish_rows(p_charge_id => $1::text, p_order_id => $2::text)`
 )
 
-// floor holds what the operations of the floor experiment run on.
+// floor holds the database and the payment service that measureFloor uses.
 type floor struct {
 	db      *benchdb.DB
 	pool    *pgxpool.Pool

@@ -50,12 +50,12 @@ const (
 	routeTransaction = "transaction"
 	// routeSeparate is guarded without the `transaction` option, so its handler commits separately from the guard.
 	routeSeparate = "separate"
-	// routeDurable has the options `transaction` and `durable_claim`. It is measured only on comparedRelease, because
-	// in the current packages it behaves exactly like routeTransaction.
+	// routeDurable has the options `transaction` and `durable_claim`. In the current packages it behaves like
+	// routeTransaction, so it is measured only with the older packages of comparedRelease.
 	routeDurable = "durable"
 	routePeer    = "peer"
-	// floorSuffix is appended to a route's name to get its floor: the same handler with only one INSERT and one UPDATE
-	// in place of the guard. An example is "transaction-floor".
+	// floorSuffix ends the name of a floor route. For example, "transaction-floor" has the handler of "transaction",
+	// but replaces the guard with one INSERT and one UPDATE.
 	floorSuffix = "-" + routeFloor
 	// releasedPrefix is put before a route's name if the app runs on the packages of comparedRelease.
 	releasedPrefix = "released "
@@ -124,7 +124,7 @@ func compareFrameworks(ctx context.Context, s *suite.Suite, experiment string, p
 	return nil
 }
 
-// listComparedRoutes returns all routes that have a baseline.
+// listComparedRoutes returns the routes whose added latency is recorded, which excludes the unguarded routes.
 func listComparedRoutes() (routes []string) {
 	for _, m := range modes {
 		routes = append(append(routes, m.Route), slices.DeleteFunc(slices.Clone(m.rivals), func(r string) bool { return r == routePeer })...)

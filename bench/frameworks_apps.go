@@ -25,7 +25,7 @@ const (
 	warmClients  = 4
 )
 
-// runningApp is the process of one framework on one version of its package.
+// runningApp is the running benchmark app of one framework, built with one version of the payonce package.
 type runningApp struct {
 	framework
 	version *packageVersion

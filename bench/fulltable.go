@@ -165,8 +165,8 @@ func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
 		{figureWALPurge, "", t.requests, nil, t.purge},
 		{figureWALTable, "", t.requests, nil, run(vacuumTable)},
 		{figureWALRequest, columnOrdered, t.requests, nil, t.sendRequests(uuid.NewV7)},
-		// Vacuuming the indexes does not cost a fixed amount per dead row. To get a realistic cost per request, first
-		// delete as many keys as are purged between two autovacuum runs.
+		// VACUUM cleans an index page once, however many dead rows it has, so the cost per request depends on how many
+		// keys were purged. To be realistic, first delete as many keys as are purged between two autovacuum runs.
 		{figureWALIndexes, "", interval, []string{fmt.Sprintf(`DELETE FROM guard.idempotency_keys
  WHERE created_at <= (SELECT created_at FROM guard.idempotency_keys ORDER BY created_at OFFSET %d LIMIT 1)`, interval-1), vacuumTable},
 			run("VACUUM (INDEX_CLEANUP ON) guard.idempotency_keys")},
@@ -177,9 +177,9 @@ func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
 			return fmt.Errorf("%s: %w", part.figure, err)
 		}
 		if part.figure == figureWALTable {
-			// Add an estimate for WAL that this measurement misses. A VACUUM that also cleans the indexes passes over
-			// the table a second time, and logs a full image of each page that the requests filled. That is about as
-			// many bytes as the table has grown.
+			// This VACUUM skipped the indexes. One that cleans them passes over the table a second time, and writes a
+			// full-page image to the WAL for each page that the requests filled. Estimate that extra WAL as the number
+			// of bytes by which the table has grown.
 			size, err := queryNumber(ctx, t.db, tableSize)
 			if err != nil {
 				return err

@@ -1,7 +1,10 @@
 -- Inserts completed keys in bulk, as a table in production would hold them. The keys are random UUIDs, so that the
 -- index is as scattered as with real clients, and each has its own timestamp.
--- $1 is the number of rows. The oldest $4 rows have expired. The oldest $5 rows get the response headers $2 and the
--- body $3; the others get an empty response. $6 is the scope.
+-- $1: the number of rows.
+-- $2, $3: the headers and body of a realistic response.
+-- $4: how many rows have expired, starting with the oldest.
+-- $5: how many rows get the realistic response, starting with the oldest. The others get an empty response.
+-- $6: the scope.
 INSERT INTO guard.idempotency_keys (
     scope, key, request_path, request_hash, fence, response_status, response_headers, response_body,
     locked_at, lease_until, completed_at, created_at, expires_at)

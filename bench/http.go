@@ -38,7 +38,7 @@ const (
 	opUnguarded = "unguarded, new order"
 	// opControl repeats the baseline. The difference between the two shows the measurement noise.
 	opControl = "unguarded, control"
-	// opGuarded is the handler of opUnguarded, with the guard's calls added to its two statements.
+	// opGuarded does the same work as opUnguarded, but also claims a key and stores the response.
 	opGuarded = "guarded, new key"
 	// payonce's own API.
 	opNewKey   = "API, new key"
@@ -124,8 +124,8 @@ func storeAPIKey(ctx context.Context, db *benchdb.DB) error {
 	return db.With(ctx, func(conn *pgx.Conn) error { return apikeys.Store(ctx, conn, apiKey, merchant, "benchmark") })
 }
 
-// chargedOnce checks that every completed key led to exactly one payment. The API must have as many charges, paid
-// orders and confirmations as completed keys. The guarded handler must have as many paid orders as completed keys.
+// chargedOnce checks that there is exactly one payment for each completed key, by comparing row counts. For the API, it
+// counts charges, paid orders and outbox events. For the guarded handler, it counts paid orders.
 func chargedOnce(ctx context.Context, db *benchdb.DB) error {
 	return db.With(ctx, func(conn *pgx.Conn) error {
 		var keys, charges, orders, confirmations, own, ownOrders int64

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Counts the instructions that PostgreSQL runs for the two calls of a charge, commits included.
-# Unlike a duration, this count is reproducible on a busy machine. Needs valgrind; run it as a normal user.
+# Counts the CPU instructions that PostgreSQL needs to start and finish a charge, including both commits.
+# Unlike a duration, an instruction count is reproducible on a busy machine. Needs valgrind; run it as a normal user.
 #
 # usage: bench/instructions.sh PAYONCE [SQL]
 # PAYONCE is the payonce binary that installs the schema to measure. It may be the current version, or the release with
 # schema version 7.
 # SQL runs before the measurement, for example to drop a constraint.
-# If the environment variable SUBJECT is set, each charge gets it as its subject.
+# The optional environment variable SUBJECT sets the `subject` field of every charge.
 set -euo pipefail
 PATH=$(pg_config --bindir):$PATH
 work=$(mktemp -d)

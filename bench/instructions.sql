@@ -1,4 +1,5 @@
--- The workload of instructions.sh. It charges new orders and, like payonce serve, commits after each of the two calls.
+-- The workload of instructions.sh. It charges p_count new orders. Each charge takes two SQL calls: one starts it, and
+-- one stores the provider's result. Like payonce serve, the procedure commits after each call.
 CREATE PROCEDURE charge_orders(p_count int, p_status text, p_subject text DEFAULT '') LANGUAGE plpgsql AS $$
 DECLARE
     c_current CONSTANT boolean := to_regproc('payments.start_charge') IS NOT NULL;

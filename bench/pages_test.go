@@ -77,7 +77,7 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 		require.Contains(t, files[documentFile], want)
 	}
 	for _, want := range []string{
-		// The measurement of 1.95 ms does not count as meeting the goal, because its interval reaches 2.05 ms.
+		// 1.95 ms does not count as below the goal of 2 ms, because its confidence interval extends to 2.05 ms.
 		"| added p50 in ms, with `transaction` | < 2 | 0.55–2.05 | met in 10 of 12, and 2 within the noise |",
 		"| added p50 in ms, in Go and Java, back to back | < 1 | 0.95–1.45 | met in 0 of 4, and 2 within the noise |",
 		"÷ the lock of 0.5.0 | ≤ 0.8 | 0.60–0.60 | met in 2 of 4 |",

@@ -23,8 +23,9 @@ func newQuick() *cobra.Command {
 	return cmd
 }
 
-// check runs the experiments, each of which verifies its responses. It then compares PostgreSQL's instruction counts
-// with those of the stored run. It never fails because of a measured duration.
+// check runs the experiments, each of which verifies its responses. It also fails if the CPU instructions that
+// PostgreSQL needs for a workload, relative to that workload's floor, have grown by more than a tenth since the newest
+// stored run. It never fails because of a measured duration.
 func (o *runOptions) check(ctx context.Context, out io.Writer) error {
 	result, err := o.run(ctx, out)
 	if err != nil {

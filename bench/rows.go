@@ -27,8 +27,8 @@ func countCalls(ops []*load.Op, routes ...string) (calls int64) {
 	return calls
 }
 
-// rowCount is an expected result of "SELECT count(*) FROM <from>". The field "rows" is what an error message calls the
-// counted rows.
+// rowCount is an expected result of "SELECT count(*) FROM <from>". The field rows is a label for error messages, such
+// as "completed keys".
 type rowCount struct {
 	rows, from string
 	want       int64

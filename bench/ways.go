@@ -32,7 +32,8 @@ const (
 // usage is one way of using the guard without a package.
 type usage struct {
 	Name string
-	// Goal limits the p50 latency that this usage adds, as a multiple of what routeFloor adds. Zero means no goal.
+	// Goal is the limit for a ratio: the p50 latency that this usage adds, divided by the p50 latency that routeFloor
+	// adds. Zero means no goal.
 	Goal float64
 	// Some usages do not serve routeFloor or routeUnguarded, and are compared with another usage's measurements.
 	// floorOf names the usage that supplies routeFloor. baselineOf names the usage that supplies routeUnguarded.
@@ -61,8 +62,8 @@ func (u usage) compare(route string) comparison {
 	return comparison{nameOperation(u.Name, route), nameOperation(u.Name, routeUnguarded)}
 }
 
-// routePaths maps each route to its URL path in addSQLRoutes. The Go app of clients/conformance serves /unguarded and
-// /capture too.
+// routePaths maps each route to its URL path in addSQLRoutes. The fulltable experiment also sends requests to
+// /unguarded and /capture in the Go app of clients/conformance, so these two paths must match that app's.
 var routePaths = map[string]string{
 	routeUnguarded: "/unguarded", routeFloor: "/floor", routeNewKey: "/capture",
 }

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Usage: build.sh APP CLIENTS DIR
 # Builds the app APP in the empty folder DIR, using the payonce packages in the folder CLIENTS. Both paths must be
-# absolute. It prints the command that starts the app, one argument on each line.
+# absolute. The script prints the command that starts the app, with a newline after each argument.
 # Third-party libraries come from `make tools`.
 set -eu
 app=$1 clients=$2 dir=$3

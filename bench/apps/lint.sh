@@ -1,5 +1,6 @@
 #!/bin/sh
-# Lints and type-checks the benchmark's apps with the packages' own rules. clients/node/lint.sh runs ESLint on them.
+# Lints and type-checks the benchmark's apps, with the same rules as the payonce packages. ESLint is not run here, but
+# by clients/node/lint.sh.
 set -eu
 cd "$(dirname "$0")/../.."
 work=$(mktemp -d)

@@ -44,8 +44,8 @@ func openGuardVia(ctx context.Context, l *benchdb.Server, name string, size int,
 	}, nil
 }
 
-// checkConcurrentKeys completes many keys concurrently, so that a batching route combines their calls. It then checks
-// that each key can be replayed.
+// checkConcurrentKeys completes many keys, and checks that each can be replayed. It completes them concurrently, so
+// that the check also covers batches if route is guardops.Batched.
 func checkConcurrentKeys(ctx context.Context, pool *pgxpool.Pool, route guardops.Route) error {
 	errs := make([]error, manyClients)
 	var clients sync.WaitGroup

@@ -129,8 +129,8 @@ func (s *target) sendWhile(ctx context.Context, r request, codes ...string) resp
 	}
 }
 
-// expect sends the same request once for each summary, and checks that the responses have those summaries in order. It
-// returns the last response.
+// expect sends a request repeatedly, and checks the summary of each response. For example, expect(t, r, "201", "201
+// replay") sends r twice. It returns the last response.
 func (s *target) expect(t *testing.T, r request, summaries ...string) (got response) {
 	t.Helper()
 	for _, summary := range summaries {

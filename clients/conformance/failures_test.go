@@ -139,8 +139,8 @@ func checkLockedTable(t *testing.T, s *target) {
 	}
 }
 
-// checkLateClaim blocks a claim until its request has timed out, and then lets it continue. The retry must still get
-// the key, and charge once.
+// checkLateClaim blocks the claim's INSERT until the request has timed out with 503, and then unblocks the INSERT. A
+// retry must still get the key, and charge once.
 func checkLateClaim(t *testing.T, s *target) {
 	for _, path := range s.listClaimPaths() {
 		r := newRequest(path)
@@ -231,8 +231,9 @@ func checkStallAndKill(t *testing.T, s, victim *target) {
 	}
 }
 
-// checkKilledOrders pauses a request at each step (claim, write, store and commit) of both transactional routes, and
-// then kills the victim instance. After a retry on s, each order must exist exactly once.
+// checkKilledOrders kills the instance victim while it has requests paused at each step (claim, write, store and
+// commit) of both transactional routes. It retries them on the surviving instance s. Each order must then exist exactly
+// once.
 func checkKilledOrders(t *testing.T, s, victim *target) {
 	committed, working, durable := newRequest("/orders"), s.newOrder(t, ""), newRequest("/orders/durable")
 	victim.expect(t, committed, "201")

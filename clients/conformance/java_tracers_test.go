@@ -60,8 +60,8 @@ func listAgentSettings(agent, address string) []string {
 }
 
 // TestJavaTracers checks that no tracer records a stored response. It runs a Spring app under each tracer, with both
-// annotated routes and routes behind the servlet filter. Each response's body is its downstream key, which is unique
-// and so easy to search for.
+// annotated routes and routes behind the servlet filter. Each handler responds with a unique UUID (the claim's
+// downstream key), which is easy to search for in the traces.
 func TestJavaTracers(t *testing.T) {
 	t.Parallel()
 	root := findRoot(t)

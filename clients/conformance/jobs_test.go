@@ -18,9 +18,9 @@ import (
 
 // job describes one call of a package's run function. The app makes that call when it gets a POST to path. id is both
 // the job's key and its order ID.
-// The job inserts the order if it has a transaction, and then calls the provider. If the provider responds 500, the
-// job throws. If it responds 503, the job releases the key and throws. Otherwise the job returns the order and
-// claim.recovered, unless the field "then" selects another ending.
+// The job inserts the order if it has a transaction, and then calls the provider. If the provider responds 500, the job
+// throws. If it responds 503, the job releases the key and throws. Otherwise the job returns the order and
+// claim.recovered. A test can change that with fields["then"]: for example, "large" returns an oversized result.
 type job struct {
 	id, path string
 	fields   map[string]any

@@ -15,8 +15,8 @@ const (
 	nodeDocs   = "clients/node/docs/"
 )
 
-// newLinkedProject returns a project in which payonce is installed from its npm archive. The other npm packages are
-// symbolic links to those that the given folder of the repository depends on.
+// newLinkedProject returns a project in which payonce is installed from its npm archive. The project also gets symbolic
+// links to the dependencies in folder/package.json. folder is relative to the repository's root.
 func newLinkedProject(t *testing.T, folder string) *project {
 	p := newNodeProject(t)
 	p.run(`modules=$("$ROOT/scripts/npm-packages.sh" "$ROOT/` + folder + `" path)

@@ -10,8 +10,9 @@ import (
 	"testing"
 )
 
-// provider is a fake payment provider. It records a charge for every POST to /ORDER?DOWNSTREAM_KEY or
-// /step?order_id=ORDER, and never de-duplicates them.
+// provider is a fake payment provider. It records every POST as a charge, and never de-duplicates them. An app posts
+// either to /step?order_id=ORDER or to /ORDER?KEY. KEY is the claim's downstream key: the idempotency key that a
+// handler sends to its provider.
 type provider struct {
 	mu    sync.Mutex
 	calls map[string][]string
@@ -39,7 +40,7 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(status)
 }
 
-// charges returns the downstream key of each charge of an order.
+// charges returns the query string of each charge of an order. For a POST to /ORDER?KEY, that is KEY.
 func (p *provider) charges(order string) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

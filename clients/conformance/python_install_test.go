@@ -40,8 +40,8 @@ func TestInstallPython(t *testing.T) {
 	checkPythonMigrations(p)
 }
 
-// This runs the documented migrations and testing advice with the real tools: Django's commands and test runner, and
-// Alembic.
+// The Python package's documentation shows how to migrate and test a project. This test follows those instructions with
+// the real tools: Django's commands and test runner, and Alembic.
 func TestPythonProjects(t *testing.T) {
 	t.Parallel()
 	runPythonTests(t, "python -m unittest project_cases.py")

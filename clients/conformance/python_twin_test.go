@@ -21,7 +21,7 @@ func TestDjangoTwins(t *testing.T) {
 	})
 }
 
-// With SQLAlchemy, a handler's own commits really commit, so few patterns behave differently under the guard.
+// The list of differences is short, because the guard does not postpone a handler's commits in SQLAlchemy.
 func TestFastAPITwins(t *testing.T) {
 	t.Parallel()
 	runTwinTest(t, &target{name: "fastapi", runtime: "python/fastapi-twin", tutorial: true, short: true}, map[string]difference{

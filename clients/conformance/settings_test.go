@@ -13,7 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// startServer starts PostgreSQL without fixing synchronous_commit, so that a test can change it with configure.
+// startServer starts PostgreSQL without synchronous_commit on its command line, so that configure can change it.
 func startServer(t *testing.T) *pgtest.Instance {
 	return pgtest.Server(t, func(o *localpg.Options) { delete(o.Settings, "synchronous_commit") })
 }
@@ -63,8 +63,9 @@ func (s *target) cancelStandbyWaits(t *testing.T, send func() response) response
 	return <-result
 }
 
-// cancelStandbyWait calls the send function, makes one commit for the key wait for the standby, and cancels that wait.
-// The operation argument selects the commit: "INSERT" for the claim, or "UPDATE" for the stored response.
+// cancelStandbyWait calls the send function. One of the request's commits hangs, waiting for an absent standby, and
+// cancelStandbyWait cancels that wait. The operation argument selects the commit: "INSERT" for the claim of key, or
+// "UPDATE" for its stored response.
 func cancelStandbyWait(t *testing.T, s *target, key, operation string, send func() response) response {
 	s.configure(t, "synchronous_commit", "local")
 	s.nameStandby(t, "absent")

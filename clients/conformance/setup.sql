@@ -1,7 +1,7 @@
 -- orders has no unique key, so that only the guard prevents duplicates.
 CREATE TABLE orders (order_id text, isolation text DEFAULT current_setting('transaction_isolation'));
--- A row here makes one commit for that key wait for a synchronous standby, which never connects. operation is INSERT
--- for the commit of the claim, or UPDATE for the commit of the response.
+-- A test inserts a row here to make a commit of an idempotency key hang, waiting for a synchronous standby that never
+-- connects. operation selects the commit: INSERT for the claim, or UPDATE for the stored response.
 CREATE TABLE standby_waits (key text, operation text);
 
 -- The tables of the tutorial apps.

@@ -16,7 +16,8 @@ function connect (pool: ConstructorParameters<typeof PrismaPg>[0], options?: Con
 }
 
 // The guard wraps the methods of the Prisma client that it is given, so the unguarded routes use a separate client.
-// The pg driver prepares only statements that have a name, so the statements on floor_keys are given names.
+// The floor routes imitate the cheapest possible guard by writing to the table floor_keys. Their statements have names,
+// because the pg driver reuses a prepared statement only if it has a name.
 const settings = { connectionString, idleTimeoutMillis: 0 }
 const guarded = connect(settings)
 const pool = new Pool(settings)

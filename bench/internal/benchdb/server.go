@@ -61,13 +61,13 @@ var mustBe = map[string]string{
 
 // Server is a running PostgreSQL server.
 type Server struct {
-	// Then holds optional SQL that runs in each database after the migrations. It lets a run measure a modified guard.
+	// Then is optional SQL to run in each database after the migrations, for example to measure a modified guard.
 	Then string
 
 	cluster, standby *localpg.Cluster
 	dir              string
-	// reading is the total CPU time that the method Work has spent on taking its measurements. Work leaves this
-	// overhead out of the time that it reports.
+	// reading is the total CPU time spent inside Server.Work. Server.Work subtracts it from this process's CPU time, so
+	// that measuring does not count as load.
 	reading time.Duration
 }
 

@@ -11,9 +11,9 @@ import (
 	"github.com/payonce/payonce/bench/internal/load"
 )
 
-// Work returns the CPU time that PostgreSQL, the servers under test and this process have used so far. A backend's
-// time drops out of the sum when it exits, so two readings are comparable only if the same connections were open for
-// both. Work returns zero if there is no /proc.
+// Work returns the CPU time that PostgreSQL, the servers under test and this process have used so far. It counts only
+// processes that are still running. Each connection has its own PostgreSQL process, so two readings are comparable only
+// if the same connections were open for both. Work returns zero if there is no /proc.
 func (l *Server) Work() load.Work {
 	before := readOwnTime()
 	defer func() { l.reading += readOwnTime() - before }()

@@ -245,9 +245,9 @@ func Arrivals(rate float64, length time.Duration, seed int) []time.Duration {
 	}
 }
 
-// Interleave compares operations under one or more plans. Each repetition measures every operation once, so that other
-// activity on the machine affects them all alike. Every second repetition runs in reverse order, to cancel out drift.
-// An uncounted warm-up repetition comes first.
+// Interleave compares operations under one or more plans. Each repetition measures every operation once under each
+// plan, so that other activity on the machine affects them all alike. Every second repetition runs in reverse order, in
+// case the machine gradually gets faster or slower. An uncounted warm-up repetition comes first.
 // The sample of plan p, operation o and repetition r is at index [p*len(ops)+o][r].
 func Interleave(ctx context.Context, plans []Plan, repetitions int, ops ...*Op) ([][]Sample, error) {
 	samples := make([][]Sample, len(plans)*len(ops))

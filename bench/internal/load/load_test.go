@@ -33,8 +33,8 @@ func TestALatencyCountsFromTheScheduledStart(t *testing.T) {
 		sample, err := load.Run(t.Context(), load.Plan{Clients: 1, Rate: 100, For: 2 * time.Second, Sleep: sleep}, op)
 		require.NoError(t, err)
 		require.Equal(t, int64(len(load.Arrivals(100, 2*time.Second, 0))), sample.Histogram.TotalCount(), "no call is left out")
-		// About half of the calls were due during the stall, and they waited between zero and the whole stall. So the
-		// 75th percentile of all calls is about half of the stall.
+		// The stall covers half of the run. The faster half of the calls hardly wait, and the slower half wait between
+		// 0 and 1 s. The 75th percentile is the middle of the slower half, so it is about 0.5 s.
 		waited := time.Duration(sample.Histogram.ValueAtQuantile(75))
 		require.InDelta(t, float64(stall)/2, float64(waited), float64(stall)/4)
 	})

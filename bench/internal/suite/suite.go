@@ -20,7 +20,7 @@ type Suite struct {
 	Result   *report.Result
 	// Scale multiplies the duration of every measurement. The reference run uses 1.
 	Scale float64
-	// Quick leaves out the conditions that take long.
+	// Quick shortens the run. For example, an experiment measures only one of its request rates or client counts.
 	Quick bool
 	// MostKeys is the size of the largest table in the growth, fulltable and lists experiments.
 	MostKeys int64

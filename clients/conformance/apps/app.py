@@ -69,8 +69,8 @@ async def begin_with_driver() -> AsyncIterator[Any]:
 async def begin_and_reset() -> AsyncIterator[Any]:
     """Runs a transaction, and resets the connection in the same round trip as COMMIT.
 
-    The guard also resets an asyncpg connection after use, and the tests count that statement as a commit. The unguarded
-    route needs the same reset to be a fair baseline.
+    The guard resets an asyncpg connection after use. The reset runs outside a transaction, so the tests count it as an
+    extra commit. The unguarded route needs the same reset to be a fair baseline.
     """
     async with await connect() as conn:
         await conn.execute("BEGIN")

@@ -57,7 +57,7 @@ handler500 = handle_error
 
 
 def record_session(get_response: Any) -> Any:
-    """Middleware that inserts a row for the order ID in the saved session, if the response sets a session cookie.
+    """If the response sets a session cookie, this middleware loads that session and inserts a row for its order ID.
 
     twin_test.go compares only responses and rows. This row lets it check that the guard does not lose the session.
     """
@@ -315,7 +315,7 @@ api = get_asgi_application()
 
 
 async def app(scope: Any, receive: Any, send: Any) -> None:
-    """twin_test.go sends only JSON. For the upload patterns, this wraps the JSON as a file in a multipart form."""
+    """twin_test.go sends only JSON. If the path contains "upload", this wraps it as a file in a multipart form."""
 
     async def receive_form() -> Any:
         message = await receive()

@@ -1,6 +1,6 @@
 'use strict'
-// The database libraries that twin.js can use. Each has a function query(db, text, values), which runs a statement
-// with parameters $1, $2, ... and returns the rows. db is the library's client or one of its transactions.
+// The database libraries that twin.js can use. Each has a function query(db, text, values), which runs a statement with
+// parameters $1, $2, ... and returns the rows. db is either a transaction or the top-level client, such as a pg Pool.
 
 function openPrisma () {
   const { PrismaService } = require('prisma.service') // reuses the NestJS app's Prisma client

@@ -1,6 +1,6 @@
 'use strict'
-// The app for twin_test.go. It serves code patterns from real services, each with and without the guard. LAYER selects
-// the database library.
+// The app for twin_test.go. It serves code patterns from real services, each with and without the guard.
+// The environment variable LAYER selects one of the database libraries in twin-layers.js.
 
 const { EventEmitter } = require('node:events')
 const { Readable } = require('node:stream')

@@ -64,7 +64,7 @@ abstract class ClaimTest {
 
     abstract List<Layer> listLayers();
 
-    /** Runs the script at REPEATABLE READ. At that level, a snapshot taken too early makes it read stale rows. */
+    /** Sets up the script at REPEATABLE READ, where it reads stale rows if the snapshot is taken too early. */
     void useAtRepeatableRead(Layer layer, Scripted.Script script) throws Exception {
         setDefault(REPEATABLE_READ);
         use(layer, script);
@@ -269,8 +269,8 @@ abstract class ClaimTest {
         @MethodSource("listLayers")
         void letsTheHandlerSetItsIsolationLevel(Layer layer) throws Exception {
             useAtRepeatableRead(layer, (sql, claim) -> 201);
-            // First send a request at REPEATABLE READ. Nothing that the guard remembers from that request may stop the
-            // later handlers from setting their isolation level.
+            // First send a request at REPEATABLE READ, in case the guard caches that level. The handlers of the next
+            // two requests must still be able to choose SERIALIZABLE.
             route.send("earlier", "{}");
             reset();
             use(layer, (sql, claim) -> {
@@ -284,8 +284,9 @@ abstract class ClaimTest {
     }
 
     /**
-     * With JPA the transaction begins before the handler, because Hibernate takes its connection before the guard can
-     * wrap it. These tests therefore use the workarounds that clients/java/docs/spring.md recommends.
+     * With JPA, the guard cannot delay the start of the transaction, because Hibernate already holds the real
+     * connection. The transaction therefore begins before the handler runs, and these tests use the workarounds that
+     * clients/java/docs/spring.md recommends.
      */
     @TestPropertySource(properties = "spring.autoconfigure.exclude=")
     static class WithJpa extends ClaimTest {

@@ -52,8 +52,9 @@ class TenantsTest {
             checkSchemas(new Client(context), database, DOCUMENTED);
             assertThat(Logs.take()).doesNotContain("has one part");
 
-            // /rename loads and changes an entity before the claim, and open-in-view keeps it in the session. The guard
-            // then queries the tenant's schema. That query must neither detach the entity nor flush its change.
+            // /rename loads and changes an entity before the claim. With Spring's open-in-view, that entity stays in
+            // the Hibernate session while the guard queries the tenant's schema. The guard's query must neither detach
+            // the entity nor flush its change.
             Client client = new Client(context).as("acme");
             client.expect("/rename?to=decline", "rename-1", "", "402");
             assertThat(database.count("acme.orders WHERE item = 'decline'")).isZero();

@@ -52,9 +52,10 @@ class WaitTest {
     }
 
     /**
-     * With open-in-view, a waiting duplicate keeps its connection. Waiters may use a quarter of this pool of four, so
-     * one duplicate waits and the other gets 409. The waiter has loaded an entity before its wait. When the first
-     * request releases the key, the waiter runs, and its change to that entity must be saved.
+     * With open-in-view, a duplicate request keeps its connection while it waits. Waiting requests may hold a quarter
+     * of the pool, which is one connection here. So one duplicate waits, and the other gets 409.
+     * The waiting duplicate has already loaded an entity. When the first request releases the key, the duplicate runs,
+     * and its change to that entity must be saved.
      */
     @Test
     void keepsTheEntitiesOfAWaiterInView() {

@@ -28,7 +28,7 @@ import org.springframework.web.multipart.MultipartFile;
 import org.springframework.web.multipart.MultipartHttpServletRequest;
 
 /**
- * Acts as a browser for the patterns that need a cookie or a form, because twin_test.go sends only JSON. It receives
+ * Acts as a browser for the handlers that need a cookie or a form, because twin_test.go sends only JSON. It receives
  * the test's request, sends the app a form with a session cookie, and reports the result.
  */
 @RestController

@@ -30,8 +30,8 @@ class Services {
     }
 
     /**
-     * A copy of {@link #serialize}. Two patterns expect the guard's warning about an isolation level. The guard logs it
-     * once per method, so each pattern needs its own method.
+     * A copy of {@link #serialize}. The guard warns about a method's isolation level only once. Two handlers in {@link
+     * Patterns} must each cause that warning, so they call different methods.
      */
     @Transactional(isolation = Isolation.SERIALIZABLE)
     public void serializeToo(Runnable work) {
