@@ -49,16 +49,17 @@ type target struct {
 	// environments makes the target also run runEnvironments. It is set for one target of each app.
 	environments bool
 	// readsBeforeGuard means that the app's authentication runs a query in the route's transaction, before the claim.
-	// hasOldSnapshot means that this query runs above READ COMMITTED. It then takes the transaction's snapshot, so the
-	// transaction would not see the claim's row.
+	// hasOldSnapshot means that it does so at an isolation level above READ COMMITTED. The transaction's snapshot is
+	// then older than the claim, so the transaction would not see the claim's row.
 	readsBeforeGuard, hasOldSnapshot bool
 	// masksErrors means that the app's error handler can turn an exception into a success status. It responds 202 if
 	// the provider returned 202.
 	masksErrors bool
 	// trips, if set, is the number of database round trips that checkRoundTrips allows.
 	trips *tripBudget
-	// own lists extra scenarios for this target, which run first. without names the shared scenarios that do not apply.
-	own     []scenario
+	// own lists extra scenarios for this target, which run first.
+	own []scenario
+	// without lists the names of the shared scenarios that this target skips.
 	without []string
 
 	*clientapps.App

@@ -147,9 +147,9 @@ func checkFrozenHolder(t *testing.T, s, peer *target) {
 		return len(retried) > 0 || s.count(t,
 			"pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid' AND query ILIKE '%users%'") > 0
 	})
-	// Normally the retry wins, because it commits its claim before its handler runs. But if claimsWithLock is true, the
-	// retry commits nothing until its handler ends. If that handler is still waiting for the locked row, the first
-	// attempt commits first and wins.
+	// Normally the retry wins, because it commits its claim before its handler runs. But a peer that claims with an
+	// advisory lock commits nothing until its handler ends. If such a retry is still blocked on the user's row, the
+	// frozen attempt will commit first, and win.
 	winner, loser := retried, first
 	if len(retried) == 0 && peer.claimsWithLock() {
 		winner, loser = first, retried
@@ -165,9 +165,10 @@ func checkFrozenHolder(t *testing.T, s, peer *target) {
 	s.expectOrdered(t, p, s.expect(t, p.request, "201 replay"))
 }
 
-// The handler commits and then throws. Two results are correct, depending on the package. If the package blocks that
-// commit or treats it as nested, the write rolls back, and a retry runs the handler again. If the write really commits,
-// the key must stay in doubt.
+// The handler commits and then throws. Two results are correct, depending on the package:
+//   - The package blocks the commit, or turns it into the release of a savepoint. The write then rolls back, and a
+//     retry runs the handler again.
+//   - The write really commits. The key must then stay in doubt.
 func checkEarlyCommit(t *testing.T, s, peer *target) {
 	p := s.newOrder(t, "commit_throw")
 	if !s.tutorial {
@@ -237,7 +238,8 @@ func checkLostConnection(t *testing.T, s, peer *target) {
 }
 
 // If a synchronous standby is configured, a package takes extra steps to confirm each commit. This tests those steps
-// when nothing goes wrong. With synchronous_commit = local, no commit waits for the standby.
+// when nothing goes wrong. The standby does not exist, so the test sets synchronous_commit = local to keep commits
+// from hanging.
 func checkConfirmedCommit(t *testing.T, s, _ *target) {
 	s.configure(t, "synchronous_commit", "local")
 	s.nameStandby(t, "absent")
@@ -265,8 +267,9 @@ func checkUnconfirmedCommit(t *testing.T, s, peer *target) {
 	require.Len(t, s.psp.charges(p.id), 1)
 }
 
-// retryAfterKill retries a request whose process was killed, and checks that its claim survived. Without the claim, a
-// retry with a different body could reach the provider under a new downstream key.
+// retryAfterKill retries a request whose process was killed, and checks that its claim survived. If the claim were
+// lost, the key could be reused with a different body. The key sent to the provider depends on the body, so the
+// provider would then charge again.
 func (s *target) retryAfterKill(t *testing.T, p purchase) {
 	t.Helper()
 	other := p.withBody(`{"order_id":"other"}`)
@@ -284,8 +287,8 @@ func checkUnwritableDatabase(t *testing.T, s *target, breakDatabase func(*testin
 	t.Run("refused", func(t *testing.T) {
 		breakDatabase(t)
 		for range 3 {
-			// 409 is allowed too. An earlier try may have timed out although its claim committed. That claim holds the
-			// key until the package cancels it.
+			// An earlier try may have timed out although its claim committed. The package releases such a claim in the
+			// background, and a try that arrives before then gets 409.
 			s.sendOnce(t.Context(), p.request).expect(t, "503 database_unavailable", "409 key_in_progress")
 		}
 		require.Empty(t, s.psp.charges(p.id))

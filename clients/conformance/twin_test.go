@@ -47,9 +47,9 @@ CREATE TABLE twin_rows (
     parent_id bigint REFERENCES twin_rows DEFERRABLE INITIALLY DEFERRED, UNIQUE (order_id, name));
 GRANT ALL ON twin_wallets, twin_rows, twin_rows_id_seq TO payonce_test_app`
 
-// runTwinTest checks that adding the guard does not change what an app's code does. It runs each of the app's code
-// patterns without and with the guard, and compares the responses and the rows. Every difference must be declared with
-// its exact result, and every declared difference must occur.
+// runTwinTest checks that adding the guard does not change what an app's code does. The app has sample handlers,
+// called patterns. The test runs each without and with the guard, and compares the responses and the rows. They must
+// be equal, unless the pattern has an entry in differences. In that case they must differ exactly as the entry says.
 //
 // The app lists its patterns' names as a JSON array at POST /patterns. It serves each pattern at /plain/NAME, and with
 // the same handler at /guarded/NAME, which has the `transaction` option. Both requests have the body {"order_id":"…"},

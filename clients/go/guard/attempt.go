@@ -27,15 +27,16 @@ type attempt struct {
 
 	fence    string
 	tookOver bool
-	// tenant is the schema name that the route's TenantSchema function returned.
-	// schema is the schema in which the handler's transaction runs, with or without TenantSchema. It is stored with
-	// the claim. It is nil on a route without a transaction.
+	// tenant is the name that the route's TenantSchema function returned, or "" if the route has no such function.
 	tenant string
+	// schema is current_schema() of the handler's connection, and is stored with the claim. It is nil on a route
+	// without a transaction.
 	schema any
 	// usesGuardPool means that the guard calls its SQL functions on its own pool, instead of on the route's
-	// connection. It is set if the route's connection lacks permission to call them. It is also set if the database
-	// has a synchronous standby and the route's driver is not pgx, because the guard then cannot see whether the
-	// standby confirmed a commit.
+	// connection. There are two possible reasons:
+	//   - The route's connection lacks permission to call them (see openForRole).
+	//   - The database has a synchronous standby, and the route's driver is not pgx. Only pgx lets the guard see
+	//     whether the standby confirmed a commit (see confirm).
 	usesGuardPool bool
 
 	extending sync.Mutex
@@ -69,8 +70,8 @@ func (a *attempt) readDeclared() Result {
 	return ByStatus
 }
 
-// isSuccess reports whether the response counts as a success, so that a commit should be tried. For a request with a
-// key, the guard's SQL still makes the final decision.
+// isSuccess reports whether the response counts as a success, so that the guard should try to commit. The guard's SQL
+// can still prevent the commit, for example if another attempt has taken over the key.
 func isSuccess(result Result, status int) bool {
 	return result == Success ||
 		result == ByStatus && status < http.StatusBadRequest && status != http.StatusTemporaryRedirect && status != http.StatusPermanentRedirect

@@ -29,7 +29,7 @@ func TestCanonicalForms(t *testing.T) {
 	}
 }
 
-// spell returns a random JSON value. It draws the value from `meaning`, and the formatting from `style`.
+// spell returns random JSON text. The generator `meaning` chooses the value, and `style` chooses how it is written.
 func spell(meaning, style *rand.Rand, depth int) string {
 	space := []string{"", " ", "\n\t"}[style.IntN(3)]
 	switch kind := meaning.IntN(6 - 2*(depth/4)); kind {

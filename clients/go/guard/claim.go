@@ -14,7 +14,8 @@ import (
 // ErrLeaseLost means that another attempt has taken the key over. If Hold returns it, roll your transaction back.
 var ErrLeaseLost = errors.New("another attempt has taken over this idempotency key")
 
-// Claim describes the idempotency key that a handler or a job is running under, and lets it declare a result.
+// Claim describes the idempotency key under which a handler or a job runs. The handler can call Release to say that
+// its work had no effect, or Abandon to say that the outcome is unknown.
 type Claim struct {
 	// Key is empty if the route is Optional and the request has no key.
 	Key string

@@ -53,8 +53,9 @@ func (a *attempt) close(ctx context.Context, response record, result Result) *ou
 
 // closeTransaction records the response in the database, and releases the connection. The handler's writes commit if
 // the response is a success, and roll back otherwise.
-// It returns false if it cannot be sure that the response is recorded, and confirmed by any synchronous standby. If
-// the request has a key, the caller must then record the response in a separate call.
+// It returns true if the response is certainly recorded, and the synchronous standby, if there is one, has confirmed
+// that. After false, the caller must record the response in a separate call. A request without a key has nothing to
+// record, so for it the result says whether the writes committed.
 func (a *attempt) closeTransaction(ctx context.Context, response record, result Result, state string, got *outcome) bool {
 	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 	defer cancel()
@@ -66,8 +67,9 @@ func (a *attempt) closeTransaction(ctx context.Context, response record, result 
 			last = append(last, a.describe(response, result, "committing", got))
 		}
 		err := a.tx.commit(ctx, last...)
-		// errUnconfirmed means that the transaction committed, but the synchronous standby did not confirm it. For a
-		// request without a key on the application's pool, that counts as a success, as it would without the guard.
+		// errUnconfirmed means that the transaction committed, but the synchronous standby did not confirm it. Ignore
+		// that error if the request has no key and the pool is the application's. Without the guard, the application
+		// would see this commit succeed too.
 		if err == nil || errors.Is(err, errUnconfirmed) && !hasKey && !a.route.ownsPool {
 			return !a.usesGuardPool || a.server != nil
 		}

@@ -24,7 +24,7 @@ type connection interface {
 	// withPgx calls use with the underlying pgx connection. With another driver, or in a test's transaction, it returns
 	// errOtherDriver.
 	withPgx(use func(*pgx.Conn) error) error
-	// lend makes a transaction on this connection available to the handler, through the claim.
+	// lend gives the handler the transaction, by setting Claim.Tx or Claim.SQL.
 	lend(*transaction, *Claim)
 	// release returns the connection to its pool. If isIdle is false, a transaction may still be open, so the
 	// connection is discarded instead.
@@ -102,8 +102,8 @@ type sqlQuerier interface {
 	PrepareContext(ctx context.Context, query string) (*sql.Stmt, error)
 }
 
-// sqlConnection is a database/sql connection on which the guard sends BEGIN and COMMIT as plain statements, together
-// with its other statements. With a *sql.Tx, each of the two would cost an extra round trip.
+// sqlConnection is a database/sql connection. The guard sends BEGIN and COMMIT on it as plain SQL, together with its
+// other statements. A *sql.Tx would need one extra round trip for BEGIN, and another for COMMIT.
 type sqlConnection struct {
 	sqlQuerier
 	// db and pooled are nil if the route runs inside a test's transaction (JoinTestSQL).

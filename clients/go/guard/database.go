@@ -75,8 +75,8 @@ func queryPgx(db pgx.Tx) queryFunc {
 }
 
 // mayPrepare reports whether the guard may use prepared statements on conn, and caches the answer for the connection.
-// It returns false if the application has turned off pgx's statement cache, or if conn goes through a pooler. It
-// detects a pooler by the connection's process ID, which then differs from pg_backend_pid().
+// It returns false if the application has turned off pgx's statement cache, or if conn goes through a pooler. A pooler
+// gives the client a fake process ID, so mayPrepare detects one by comparing that ID with pg_backend_pid().
 func mayPrepare(ctx context.Context, conn *pgx.Conn) bool {
 	if conn == nil {
 		return false
@@ -112,9 +112,9 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 		defer conn.Release()
 		sent++
 		err = sendPipeline(ctx, conn.Conn(), []statement{query})
-		// If this connection was lost, the pool's idle connections probably were too. The guard's own pool does not
-		// ping them before use, so close them all. Leave the Legacy middleware's pool alone, because it belongs to the
-		// application. With that middleware, g.transactions is nil.
+		// If this connection was lost, the pool's idle connections probably were too. The pool does not ping them
+		// before use, so close them all. The exception is a guard that Legacy created (g.transactions is nil). There,
+		// g.claims is the application's pool, which the guard must not reset.
 		if g.transactions != nil && conn.Conn().IsClosed() && ctx.Err() == nil {
 			g.claims.Reset()
 		}

@@ -4,7 +4,7 @@
 //	mux.Handle("POST /charges", authenticate(g.Middleware(userID)(charge)))
 //	id, replayed, err := guard.Run(ctx, g, "payouts", payout.ID, payout, transfer)
 //
-// The manual is at https://github.com/payonce/payonce/blob/main/docs/middleware.md.
+// For the full documentation, see https://github.com/payonce/payonce/blob/main/docs/middleware.md.
 package guard
 
 import (
@@ -32,8 +32,8 @@ type Guard struct {
 	claimTimeout atomic.Int64
 	schema       string
 	statements   map[string]string
-	// openHere is the SQL that claims a key on the connection that the handler will use. It is the statement
-	// open_here, which all payonce packages share, plus a result column for the expression mustBeginLate.
+	// openHere is the SQL that claims a key on the connection that the handler will use. It wraps
+	// statements["open_here"], and adds a column that says whether to postpone BEGIN (see mustBeginLate).
 	openHere string
 	// joined is the configuration of the application's pool, or nil (see followPool). The guard's own pools call its
 	// BeforeConnect hook for each new connection, for example to get a password.
@@ -45,8 +45,8 @@ type Guard struct {
 const defaultPoolSize = 10
 
 // New returns a guard for a database. It expects the guard's SQL in the schema "guard", and connects on first use.
-// Each of its two pools opens up to 10 connections, or one per CPU if that is more. Set pool_max_conns in the URL to
-// change that limit.
+// The guard has two pools, one for claims and one for transactions. The size limit of each is 10 or the number of
+// CPUs, whichever is larger. Set pool_max_conns in the URL to change it.
 func New(ctx context.Context, databaseURL string) (*Guard, error) {
 	config, err := parseURL(databaseURL)
 	if other := findOtherURL(databaseURL); other != "" {
@@ -128,8 +128,8 @@ func turnOffPings(config *pgxpool.Config) {
 }
 
 // SetClaimTimeout sets how long a request may take to connect and claim its key before it gets 503. The default is 2
-// seconds. Raise it for a database that is suspended when idle and needs longer to wake up. It panics if length is
-// less than a millisecond.
+// seconds. Raise it if you use a serverless database that takes longer than that to wake up. SetClaimTimeout panics if
+// length is less than a millisecond.
 func (g *Guard) SetClaimTimeout(length time.Duration) {
 	if length < time.Millisecond {
 		panic("payonce: the claim timeout must be at least a millisecond")

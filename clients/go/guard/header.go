@@ -7,9 +7,10 @@ import (
 	"unicode/utf8"
 )
 
-// bytesMark is a prefix for header values that cannot be stored as plain UTF-8. After the prefix, each character
-// stands for one byte of the value. A stored value without the prefix is plain UTF-8, as in rows from earlier
-// versions. The prefix is a Unicode noncharacter, so ordinary text never contains it.
+// bytesMark is the prefix of a stored header value that is encoded byte by byte, usually because it is not valid
+// UTF-8. Each byte becomes the character with the same number: 0xE9 becomes U+00E9. A stored value without the prefix
+// is plain UTF-8, as in rows from earlier versions. The prefix is a Unicode noncharacter, so ordinary text does not
+// contain it.
 const bytesMark = "\uFDD0"
 
 // encodeHeaderValue converts a header's bytes to text that PostgreSQL can store in JSON.

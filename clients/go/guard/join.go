@@ -43,10 +43,13 @@ func Join(db any) Option {
 	panic(fmt.Sprintf("payonce: cannot join a %T; pass a *pgxpool.Pool, a *sql.DB, a pgx.Tx or a *sql.Tx, or use guardgorm", db))
 }
 
-// JoinPool runs the handler in a transaction on the application's pool. The handler gets it as Claim.Tx, and its
-// writes commit together with the stored response. The key is claimed first, on the same connection.
-// After a failure, a retry runs the handler again and repeats any work outside the transaction. Calls to other
-// services should therefore send Claim.DownstreamKey as their idempotency key.
+// JoinPool runs the handler in a transaction on the application's pool. The guard first claims the key on the same
+// connection, and then puts the transaction in Claim.Tx. If the handler succeeds, its writes commit together with the
+// stored response.
+//
+// After a crash or a 5xx response, a retry may run the handler again, which repeats any work outside the transaction.
+// Calls to other services should therefore send Claim.DownstreamKey as their idempotency key.
+//
 // If existing code expects a pool, give it WrapPool(pool), so that its statements run in this transaction.
 func JoinPool(pool *pgxpool.Pool) Option {
 	if pool == nil {

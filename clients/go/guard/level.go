@@ -13,9 +13,9 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// checkHealth is SQL that fails if an earlier error has aborted the transaction. Committing a nested transaction
-// normally runs RELEASE, which fails in that case. A nested transaction without a savepoint runs checkHealth instead,
-// so that the handler gets the same error.
+// checkHealth is SQL that does nothing in a healthy transaction, and fails in an aborted one. When the handler commits
+// a nested transaction after an SQL error, it must get an error. Normally RELEASE returns that error. If the nested
+// transaction has no savepoint to release, the guard runs checkHealth instead.
 const checkHealth = "SAVEPOINT payonce_check; RELEASE payonce_check"
 
 var (
@@ -35,12 +35,12 @@ type level struct {
 	nested, ended bool
 	// savepoint is the name of a nested transaction's savepoint. It is empty if this level began before the handler's
 	// first statement. There is then no earlier work to keep, so a rollback simply restarts the whole transaction.
-	// restarts is the value of tx.restarts when this level began. If the two differ and the level has no savepoint,
-	// the transaction has since been restarted, and this level has ended.
 	savepoint string
-	restarts  int
-	// wasSealed is the value of tx.isSealed when the savepoint was set. "Sealed" means that a COMMIT from the handler
-	// would fail. A rollback to the savepoint undoes any later sealing, so tx.isSealed is then reset to this value.
+	// restarts is the value that tx.restarts had when this level began. A nested level without a savepoint ends when
+	// the whole transaction restarts, and isOver detects that by comparing the two counts.
+	restarts int
+	// wasSealed records whether COMMIT was already blocked (tx.isSealed) when the savepoint was set. A rollback to the
+	// savepoint removes a block that was added later, so undoWrites restores tx.isSealed from this field.
 	wasSealed bool
 	// root is the outermost nested transaction that contains this level. It may be this level itself.
 	root *level
@@ -119,10 +119,10 @@ func (l *level) interceptRollback(text string) string {
 	return l.tx.commands.undo
 }
 
-// nest begins a nested transaction. The handler's goroutines share one connection, so the other goroutines must wait
-// until the outermost nested transaction has ended.
-// nest also sets the isolation level, if one is given. PostgreSQL allows a change only before the request's first
-// query.
+// nest begins a nested transaction. All of the handler's goroutines share one connection. So while one goroutine has a
+// nested transaction open, the others wait before they use the route's transaction (see turns).
+// If isolation is not "", nest also sets that isolation level. PostgreSQL rejects a change of level after the
+// transaction's first query.
 func (l *level) nest(ctx context.Context, isolation string) (*level, error) {
 	endTurn := func() {}
 	if !l.nested {
@@ -206,9 +206,9 @@ func (l *level) undoWrites(ctx context.Context) error {
 	return l.tx.restart(ctx)
 }
 
-// reportLateCommit logs a warning if a nested transaction commits after its context was cancelled or timed out.
-// Without the guard, the driver would roll that transaction back. The guard keeps the writes, because a rollback would
-// fail the request, and the client's retry could call a provider again.
+// reportLateCommit logs a warning if the handler commits a nested transaction whose context has already ended. Without
+// the guard, the driver would have rolled that transaction back. The guard lets the commit succeed instead. A rollback
+// would fail the request, and the client's retry could then call a provider again.
 func reportLateCommit(ctx context.Context, ended error) {
 	if ended != nil {
 		slog.WarnContext(ctx, "payonce: a nested transaction keeps its writes although its context has ended", "error", ended)

@@ -10,18 +10,20 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Middleware returns net/http middleware that runs a handler once per key. Put it after authentication, because the
-// scope function must identify the caller. If scope returns "", the request is rejected. The handler's context keeps
-// its deadline, but is not cancelled when the client disconnects. Middleware panics if the options are invalid.
-// With Gin or Echo, use guardgin or guardecho instead, because those frameworks render errors after the middleware has
+// Middleware returns net/http middleware that runs a handler once per key. It panics if the options are invalid. Put
+// it after authentication, because scope must identify the caller. If scope returns "", the request is rejected.
+//
+// A client that disconnects does not cancel the handler's context. A deadline on the request's context still applies.
+//
+// With Gin or Echo, use guardgin or guardecho instead. Those frameworks render errors after this middleware has
 // returned.
 func (g *Guard) Middleware(scope func(*http.Request) string, options ...Option) func(http.Handler) http.Handler {
 	return g.Route(options...).wrap(scope)
 }
 
-// Legacy is the older middleware API, which package examples/middleware/nethttp exports as Guard. Unlike
-// Guard.Middleware, it runs a request unguarded if its scope is "", and stores a 408 response for replay. Recovers,
-// Lease, TTL, Limit and Store work like the options of the same names.
+// Legacy implements the Guard type of package examples/middleware/nethttp, which is older than this package. Unlike
+// Guard.Middleware, Legacy runs a request unguarded if its scope is "", and stores a 408 response for replay. The
+// fields Recovers, Lease, TTL, Limit and Store work like the options of the same names.
 type Legacy struct {
 	Pool     *pgxpool.Pool
 	Scope    func(*http.Request) string
@@ -63,8 +65,8 @@ func (s *Route) wrap(scope func(*http.Request) string) func(http.Handler) http.H
 				next.ServeHTTP(attempt, r)
 				return nil
 			})
-			// In net/http, a handler that writes nothing responds with 200, and existing programs rely on that. A
-			// strict route, such as one with JoinPool, treats a missing response as a failure instead.
+			// If the handler wrote nothing, respond with 200 as net/http does, because existing programs rely on that.
+			// Options such as JoinPool set s.strict, which makes a missing response a failure instead.
 			if attempt.Response().Status == 0 && !s.strict && !rendersErrorsLater(w) {
 				attempt.WriteHeader(http.StatusOK)
 			}

@@ -10,9 +10,9 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
-// OnceIn records a key in tx, and remembers it for ttl. It returns true if the key is new, or if its earlier record
-// has expired. In that case, do the work in the same transaction. This protects only writes to this database. For work
-// that calls another service, use Run.
+// OnceIn records a key in tx, and remembers it for ttl. It returns true if the key is new or has expired. If it
+// returns true, do the work in tx, so that the work and the key commit together.
+// OnceIn protects only writes to this database. For work that calls another service, use Run.
 func (g *Guard) OnceIn(ctx context.Context, tx pgx.Tx, scope, key string, ttl time.Duration) (first bool, err error) {
 	return g.once(ctx, queryPgx(tx), scope, key, ttl)
 }
@@ -32,8 +32,8 @@ func (g *Guard) once(ctx context.Context, query queryFunc, scope, key string, tt
 	return first, err
 }
 
-// Once runs work in a new transaction, and remembers the key for ttl. It skips work if an earlier call recorded the
-// key and that call's ttl has not passed. It reports whether work ran and committed.
+// Once runs work and records the key, both in one new transaction. Until ttl has passed, later calls with the same
+// scope and key skip work. Once reports whether work ran and committed.
 // If work fails, its writes and the key roll back, and a retry runs work again. A rollback cannot undo a call to
 // another service, so use Run for such work.
 func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, work func(pgx.Tx) error) (bool, error) {

@@ -10,15 +10,16 @@ import (
 	"time"
 )
 
-// mustBeginLate is an SQL expression. It is true if BEGIN should wait for the handler's first statement, instead of
-// being sent with the claim. There are two cases:
+// mustBeginLate is an SQL expression that decides when the handler's transaction begins. Normally the guard sends
+// BEGIN together with the claim. If the expression is true, BEGIN is postponed until the handler's first statement. It
+// is true in two cases:
+//   - idle_in_transaction_session_timeout is set. After an early BEGIN, the transaction could time out while the
+//     handler calls a provider.
+//   - The default isolation level is not READ COMMITTED. After an early BEGIN, the transaction would take its
+//     snapshot before the handler could lock a table.
 //
-// First, idle_in_transaction_session_timeout is set. An open transaction could time out while the handler calls a
-// provider.
-//
-// Second, the default isolation level is above READ COMMITTED, and idle_session_timeout is off. The transaction would
-// take its snapshot before the handler could lock a table. With idle_session_timeout on, BEGIN does not wait, because
-// PostgreSQL could close a connection that is idle outside a transaction.
+// The second case applies only if idle_session_timeout is off. With that timeout, PostgreSQL could close the
+// connection before the postponed BEGIN.
 const mustBeginLate = `pg_catalog.current_setting('idle_in_transaction_session_timeout') <> '0'
 	OR pg_catalog.current_setting('default_transaction_isolation') <> 'read committed' AND pg_catalog.current_setting('idle_session_timeout') = '0'`
 
@@ -117,9 +118,10 @@ func (a *attempt) openInPool(ctx context.Context, query statement, got *outcome)
 	return sent, err
 }
 
-// openForRole is called if the route's connection was denied permission to call the guard. Some applications get their
-// privileges only when the handler runs SET ROLE. If the connection could switch to a role with access to the guard,
-// openForRole claims the key on the guard's own pool. Otherwise it returns the original error (denied).
+// openForRole handles a claim that failed because the route's connection may not call the guard's SQL. That is normal
+// in an application that gets its privileges only when the handler runs SET ROLE. If SET ROLE could give the
+// connection access, openForRole claims the key again, through a connection from the guard's own pool. Otherwise it
+// returns denied, the original error.
 func (a *attempt) openForRole(ctx context.Context, tx *transaction, query statement, denied error) error {
 	var schema string
 	var hasRole bool
@@ -131,9 +133,10 @@ func (a *attempt) openForRole(ctx context.Context, tx *transaction, query statem
 	return a.call(ctx, a.route.guard.limitClaim(), query)
 }
 
-// confirm makes sure that the synchronous standby has the claim or the stored response. If a commit's wait for the
-// standby is cancelled, PostgreSQL only sends a warning, which the guard can see only with pgx. For a route with
-// another driver, confirm therefore makes a second call on the guard's own pgx pool.
+// confirm checks that the synchronous standby has the claim or the stored response. It is for routes whose driver is
+// not pgx. When a commit's wait for the standby is cancelled, PostgreSQL only sends a warning, and the guard cannot
+// see warnings through such a driver. confirm therefore accesses the key again through the guard's own pool, which
+// uses pgx.
 func (a *attempt) confirm(ctx context.Context, got *outcome) (err error) {
 	s, r := a.route, &a.request
 	var again outcome

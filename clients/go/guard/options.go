@@ -15,9 +15,10 @@ func DurableClaim() Option { return func(*Route) {} }
 // find out whether the earlier attempt did the work.
 func Recovers() Option { return func(r *Route) { r.recovers = true } }
 
-// Lease sets how long a key stays claimed if the process that claimed it dies. The default is a minute. On a route
-// with a transaction, the lease is not extended, so a retry can also take over from a handler that is still running
-// after that time.
+// Lease sets how long a claim lasts, so that a dead process cannot block a key forever. The default is a minute.
+//
+// On a route without a transaction, the guard renews the lease while the handler runs, for up to ten times its length.
+// On a route with a transaction it does not, so a retry can take the key from a handler that outlasts the lease.
 func Lease(length time.Duration) Option { return func(r *Route) { r.lease = length } }
 
 // TTL sets how long a response is replayed. The default is a day, and 30 days for Run.
@@ -48,18 +49,18 @@ func FingerprintJSON() Option {
 	return Fingerprint(func(_ *http.Request, body []byte) string { return string(canonicalize(body)) })
 }
 
-// Fingerprint changes how the guard decides whether a retry is the same request as the first. It compares the results
-// of describe instead of the two bodies. If describe returns "", the body is compared. The method, path and query are
-// always compared. describe must not modify body.
+// Fingerprint changes how the guard decides whether a retry is the same request as the first. The guard calls describe
+// for each request, and compares the returned strings instead of the bodies. If describe returns "", the guard uses
+// the body. The method, path and query must match in any case. describe must not modify body.
 func Fingerprint(describe func(r *http.Request, body []byte) string) Option {
 	return func(r *Route) { r.describeBody = describe }
 }
 
 // Optional accepts requests that have no key, and runs them without protection against duplicates. The handler still
-// gets a Claim and the route's transaction.
+// gets a Claim, and a transaction if the route has one.
 func Optional() Option { return func(r *Route) { r.optional = true } }
 
-// AllowEmpty declares that a handler which writes no response has succeeded with status 200.
+// AllowEmpty makes the guard respond with 200, and count that as a success, if the handler writes no response.
 func AllowEmpty() Option { return func(r *Route) { r.allowEmpty = true } }
 
 // Result tells the guard whether to store a response, and whether to commit the handler's writes.

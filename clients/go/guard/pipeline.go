@@ -15,8 +15,8 @@ import (
 
 var errUnconfirmed = errors.New("the wait for a synchronous standby was cancelled, so a failover may lose the commit")
 
-// OnNotice does nothing, and an application need not install it as a notice handler. The guard detects a cancelled
-// wait for a synchronous standby by itself, on any pool.
+// OnNotice does nothing. It exists so that code which sets it as pgx's notice handler still compiles. The guard needs
+// no notice handler to detect that a wait for a synchronous standby was cancelled.
 func OnNotice(*pgconn.PgConn, *pgconn.Notice) {}
 
 // sendPipeline runs statements in one round trip. It does not use pgx.Batch, for three reasons. A batch hides the
@@ -57,8 +57,9 @@ func sendPipeline(ctx context.Context, conn *pgx.Conn, batch []statement) error 
 	if stop() && isReady {
 		return err
 	}
-	// The context has ended or the connection is unusable. Make a Ping fail on purpose, with a deadline in the past.
-	// After a failed Ping, pgx cancels the running statement and drops the connection in the background.
+	// The context has ended or the connection is unusable, so the running statement must be cancelled and the
+	// connection dropped. pgx does both in the background whenever a Ping fails. To trigger that, set a deadline in
+	// the past and then call Ping.
 	interrupt()
 	_, _ = server.Ping(context.WithoutCancel(ctx)), server.Close(ctx)
 	return cmp.Or(ctx.Err(), err)

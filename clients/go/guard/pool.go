@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Pool can be used in place of a *pgxpool.Pool in data access code, such as the code that sqlc generates. If a call's
-// context belongs to a request whose route uses JoinPool with the same pool, the call runs in that route's transaction.
-// Any other call goes to the pool.
+// Pool replaces a *pgxpool.Pool in data access code, such as the code that sqlc generates. Pass the same *pgxpool.Pool
+// to WrapPool and to a route's JoinPool option. A call with the context of that route's request then runs in the
+// route's transaction. A call with an unrelated context, or with one from Outside, goes to the pool.
 type Pool struct{ pool *pgxpool.Pool }
 
 // WrapPool returns a Pool that data access code can use in place of pool.
@@ -55,9 +55,9 @@ func (p *Pool) choose(ctx context.Context) (target pgxTarget, end func()) {
 	return p.borrow(ctx)
 }
 
-// borrow returns where to run a call that is outside the route's transaction. Usually that is the pool itself. But a
-// call from a handler's goroutine could wait forever for a lock that the handler's own transaction holds. For such a
-// call, borrow returns a single connection, and the guard watches it for that deadlock until end is called.
+// borrow returns the pool or connection for a call that runs outside the route's transaction. Usually that is the pool
+// itself. But a call from a handler's goroutine could wait forever for a lock that the handler's own transaction
+// holds. Such a call gets a single connection, which the guard watches for that deadlock until end is called.
 func (p *Pool) borrow(ctx context.Context) (target outsideTarget, end func()) {
 	holders := listHolders()
 	if len(holders) == 0 {

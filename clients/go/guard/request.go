@@ -29,9 +29,9 @@ type request struct {
 	body        []byte
 	// hash identifies the body. It leaves out what may change on a retry, such as a multipart boundary.
 	//
-	// A retry also matches if the stored hash equals rawHash, which is normally the hash of the body's exact bytes.
-	// With the Fingerprint option, rawHash is the value that hash would have without the option. Keys that were stored
-	// before the option was added therefore still match their retries.
+	// rawHash is a fallback: a retry matches if the stored hash equals either field. Normally rawHash covers the
+	// body's exact bytes. With the Fingerprint option, it is the hash that the route would use without that option, so
+	// that a retry still matches a key that was stored before the option was added.
 	hash, rawHash [sha256.Size]byte
 }
 

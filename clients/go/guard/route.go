@@ -38,9 +38,9 @@ type Route struct {
 // guard share one memory.
 type memory struct {
 	warned, warnedUnused, warnedScope sync.Once
-	// beginsLate is an optimization. A request normally sends BEGIN together with its claim. If the database's
-	// settings turn out to require a later BEGIN (see mustBeginLate), the request rolls back and sets beginsLate. The
-	// next requests then send no BEGIN with their claim, and need no rollback.
+	// beginsLate caches the latest result of mustBeginLate, to save a rollback. While it is false, a request sends
+	// BEGIN together with its claim, and has to roll back if mustBeginLate turns out to be true. While it is true,
+	// BEGIN is not sent until the handler's first statement.
 	beginsLate atomic.Bool
 }
 

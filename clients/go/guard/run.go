@@ -21,8 +21,8 @@ const (
 	maxKeyLength  = 255
 )
 
-// Run calls work once for a scope and a key, stores its result as JSON, and returns that result to later calls.
-// It protects any function, such as a payout job, in the same way that Middleware protects a handler.
+// Run calls work once for a scope and a key, stores its result as JSON, and returns that result to later calls. It
+// protects any function, such as a payout job, in the same way that Middleware protects a handler.
 //
 // The key is a business ID of 1 to 255 characters. A later call with the same key must pass equal arguments. The
 // options are Recovers, Lease, TTL (30 days by default), Limit, Wait and those that join a transaction.
@@ -35,10 +35,12 @@ const (
 // connection for its writes. Take that connection from a separate pool. Otherwise a burst of requests can exhaust the
 // pool while each waits for its second connection.
 //
-// If work returns an error or panics, Run passes the error or panic on unchanged. The key is then in doubt, as after a
-// handler's 500 response, unless work has called Claim.Release or its transaction has rolled back. If work fails after
-// ctx has ended, something that it started may still be running. Even with Recovers, a retry must then wait until the
-// lease expires, as after a 504 response.
+// If work returns an error or panics, Run passes the error or panic on unchanged. The guard treats that like a
+// handler's 500 response, which normally leaves the key in doubt. A retry may run work again if work called
+// Claim.Release, or if it used the job's transaction, which has then rolled back.
+//
+// If work fails after ctx has ended, something that it started may still be running. The guard treats that like a 504
+// response: even with Recovers, a retry must wait until the lease expires.
 //
 // Run's own errors are a *RunError, an error that wraps ErrInvalidArgument, or ctx.Err() if ctx ended before work
 // began.
@@ -108,8 +110,8 @@ func isStorable(text string) bool {
 	return text != "" && utf8.RuneCountInString(text) <= maxKeyLength && utf8.ValidString(text) && !strings.Contains(text, "\x00")
 }
 
-// performJob calls work and records how it ended. It normally returns work's value and error, and a nil outcome. If
-// the outcome is not nil, Run must report that outcome instead, for example a replay or a lost lease.
+// performJob calls work and records how it ended. Normally it returns work's value and error. If Run must report
+// something else, such as a replay or a lost lease, performJob returns that as the result named instead.
 func performJob[T any](ctx context.Context, a *attempt, work func(context.Context, *Claim) (T, error)) (value T, instead *outcome, err error) {
 	closing, hasSucceeded := context.WithoutCancel(ctx), false
 	defer func() { // This also runs after a panic.
@@ -175,7 +177,8 @@ func decodeResult[T any](body []byte) (value T, err error) {
 	return value, err
 }
 
-// recoverCodec turns a panic in a type's JSON methods into an error, so that finished work is not left in doubt.
+// recoverCodec turns a panic in MarshalJSON or UnmarshalJSON into an error. Otherwise such a panic could keep Run from
+// recording that work has finished.
 func recoverCodec(err *error) {
 	if reason := recover(); reason != nil {
 		*err = fmt.Errorf("a JSON method panicked: %v", reason)

@@ -7,9 +7,11 @@ import (
 	"strings"
 )
 
-// Scope combines several parts into one scope, such as a tenant and a user. A part is a string, an integer, a
-// fmt.Stringer such as a UUID, or a pointer to one; other types panic. If a part is nil or "", the scope is "" and the
-// request is rejected. A single part is returned as text, and several parts as a JSON array.
+// Scope combines several parts, such as a tenant and a user, into one scope. It returns a single part as text, and
+// several parts as a JSON array. If any part is nil or "", it returns "", which makes the guard reject the request.
+//
+// Each part must be a string, an integer or a fmt.Stringer such as a UUID. Pointers to these types work too. Scope
+// panics for any other type.
 func Scope(parts ...any) string {
 	texts := make([]string, len(parts))
 	for i, part := range parts {

@@ -24,8 +24,9 @@ const isBlockedBy = `WITH RECURSIVE blockers (pid) AS (
 	UNION SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) FROM blockers
 ) SELECT EXISTS (SELECT FROM blockers WHERE pid = $2::int)`
 
-// WatchConn watches a second connection that a handler uses outside the route's transaction. If a statement on conn
-// waits for a lock of that transaction, the wait would never end, so the guard cancels the statement.
+// WatchConn prevents a handler from deadlocking with itself. Use it for a connection that the handler uses outside the
+// route's transaction. If a statement on conn waits for a lock that the route's transaction holds, that wait would
+// never end, so the guard cancels the statement.
 //
 // Call WatchConn on the handler's goroutine, and call stop when you release conn. It works only with the pgx driver.
 // Pool and package guardgorm already watch their own connections.

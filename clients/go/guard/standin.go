@@ -10,8 +10,9 @@ import (
 	"sync"
 )
 
-// standIn prepares the handler's claim and transaction when guardtest.StandIn is on. The request is then treated like a
-// request without a key, so it needs none of the guard's SQL.
+// standIn replaces claimKey while guardtest.StandIn is on. It gives the handler a fake claim, and begins the route's
+// transaction if there is one. It also clears a.request.key, so that the later steps store nothing and never call the
+// guard's SQL.
 func (a *attempt) standIn(ctx context.Context) *outcome {
 	s, claim := a.route, &a.claim
 	claim.DownstreamKey, a.request.key = formatUUID(newToken()), ""

@@ -17,10 +17,11 @@ var schemaName = regexp.MustCompile(`"([^"]|"")*"|[^",\s][^,\s]*`)
 const prependSchema = `SELECT pg_catalog.set_config('search_path',
 	pg_catalog.quote_ident($1::text)::regnamespace::text || ', ' || pg_catalog.current_setting('search_path'), true)`
 
-// TenantSchema is for applications with one schema per tenant. The function passed to it returns the request's schema.
-// Before the key is claimed, the guard puts that schema first in the search_path of the route's transaction. One
-// tenant's response is then never replayed to another tenant, even if both have the same scope. A request whose schema
-// is "" is rejected. The route needs a transaction.
+// TenantSchema is for applications with one schema per tenant. It works only on a route with a transaction. find
+// returns the name of the request's schema. If it returns "", the request is rejected.
+//
+// The guard adds that schema to the front of the transaction's search_path, and stores the schema's name with the key.
+// It never replays a response to a request in a different schema, even if the scope and the key are the same.
 func TenantSchema(find func(*http.Request) string) Option {
 	return func(r *Route) { r.findSchema = find }
 }
@@ -52,9 +53,8 @@ func (t *transaction) selectTenant(tenant string) []statement {
 	return []statement{{text: prependSchema, args: []any{tenant}, into: []any{&t.searchPath}}}
 }
 
-// listSearchPath returns a SET command that applies the tenant's search_path, as selectTenant read it earlier. Use it
-// when the transaction must not take its snapshot yet. selectTenant runs a SELECT, which takes the snapshot, but SET
-// does not.
+// listSearchPath returns a SET command for the tenant's search_path, which an earlier selectTenant saved in
+// t.searchPath. Unlike the SELECT in selectTenant, SET does not make the transaction take its snapshot.
 func (t *transaction) listSearchPath() []string {
 	var names []string
 	for _, name := range schemaName.FindAllString(t.searchPath, -1) {

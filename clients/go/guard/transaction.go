@@ -13,9 +13,9 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// boundaries are the commands that begin and end the guard's transactions. beginCall begins a transaction that contains
-// only a call of the guard's SQL. undo replaces a ROLLBACK from the handler: it discards the writes but leaves a
-// transaction open, so that later writes do not commit by themselves.
+// boundaries are the commands that begin and end the guard's transactions. beginCall begins a transaction that
+// contains only a call of the guard's SQL. When the handler sends ROLLBACK, the guard runs undo instead. undo discards
+// the writes but leaves a transaction open, so that the handler's later writes are not autocommitted.
 type boundaries struct{ begin, beginCall, commit, undo, rollback string }
 
 var (
@@ -28,9 +28,9 @@ var (
 		undo: "ROLLBACK TO payonce_test", rollback: "ROLLBACK TO payonce_test; RELEASE payonce_test",
 	}
 
-	// seal is a statement that makes any later COMMIT in the transaction fail, so that the handler cannot commit.
-	// unseal allows COMMIT again, and the guard runs it just before its own commit. If the handler has ended the
-	// transaction, for example with ROLLBACK, unseal fails, and so does the request.
+	// seal keeps the handler from committing: it declares a cursor that raises an error at COMMIT. The guard runs
+	// unseal, which closes that cursor, just before its own COMMIT. If the handler has ended the transaction, the
+	// cursor is gone. unseal then fails, so the guard cannot commit either.
 	seal   = statement{text: contract.Statements["seal"]}
 	unseal = statement{text: contract.Statements["unseal"]}
 
@@ -38,7 +38,7 @@ var (
 	mayEndTransaction = regexp.MustCompile(`(?i)\b(COMMIT|END|ROLLBACK|ABORT|PREPARE)\b`)
 )
 
-// transaction holds the guard's state for a connection whose transaction a handler uses.
+// transaction is the database transaction that the guard gives to a handler, with its connection and its state.
 type transaction struct {
 	conn     connection
 	commands boundaries
@@ -48,8 +48,8 @@ type transaction struct {
 	turns      turns
 
 	mu sync.Mutex // protects the fields below, which several of the handler's goroutines may use
-	// isOpen means that a transaction is open in PostgreSQL. isSealed means that a COMMIT in it would fail (see seal).
-	// hasWork means that the handler has run a statement in it.
+	// isOpen means that a transaction is open in PostgreSQL. isSealed means that the guard has blocked COMMIT by
+	// running seal. hasWork means that the handler has run a statement in the transaction.
 	isOpen, isSealed, hasWork bool
 	// isExposed means that the handler can run statements that the guard does not see, for example through a prepared
 	// statement or the raw connection.
@@ -60,9 +60,8 @@ type transaction struct {
 	// method.
 	used, isUndone, rolledBack, detached bool
 	savepoints, restarts                 int
-	// openLevels holds the outermost nested transactions that the handler has left open. While one is open, its
-	// goroutine has the connection to itself (see turns). The map's value is the function that lets other goroutines
-	// continue.
+	// openLevels holds the open transactions that are nested directly in the route's transaction. Each one makes the
+	// handler's other goroutines wait (see turns). Its value in the map is the function that ends that wait.
 	openLevels map[*level]func()
 	// closers close the handler's open rows and prepared statements, which would otherwise block the release of the
 	// connection.
@@ -106,9 +105,9 @@ func (t *transaction) listCall(queries ...statement) (batch []statement) {
 	return slices.Concat(batch, []statement{{text: t.commands.beginCall}}, queries, []statement{{text: t.commands.commit}})
 }
 
-// prepareFor runs before each statement of the handler. It begins the transaction if necessary, and runs seal, which
-// blocks COMMIT. Because seal also takes the transaction's snapshot, seal is postponed while the handler runs only
-// LOCK, SET or SHOW. This lets the handler lock tables and set the isolation level first.
+// prepareFor runs before each statement of the handler. If necessary, it begins the transaction and blocks COMMIT by
+// running seal. But seal makes the transaction take its snapshot, and a handler may need to lock tables or set the
+// isolation level before that. So seal is postponed until the first statement that is not LOCK, SET or SHOW.
 func (t *transaction) prepareFor(ctx context.Context, text string) error {
 	if t.isSealed && t.hasWork {
 		return nil

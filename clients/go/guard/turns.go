@@ -34,9 +34,8 @@ func (t *turns) take(ctx context.Context) (end func()) {
 	return t.newEnd(own)
 }
 
-// takeLast is a faster version of the method take. If the turn is free, it skips the slow lookup of the goroutine's
-// ID. Do not call take between takeLast and end: without the ID, take cannot tell that this goroutine already has the
-// turn, and would wait.
+// takeLast is like take, but faster: if the turn is free, it does not look up and record the goroutine's ID. As a
+// result, it is not reentrant. If this goroutine called take before giving the turn up, it would wait for itself.
 func (t *turns) takeLast(ctx context.Context) (end func()) {
 	if own := (&turn{ended: make(chan struct{})}); t.current.CompareAndSwap(nil, own) {
 		return t.newEnd(own)
@@ -51,8 +50,9 @@ func (t *turns) newEnd(own *turn) func() {
 	})
 }
 
-// await waits for the turn to end. The goroutine that has the turn may itself be waiting for the caller, so the wait
-// has a timeout. It uses at most half of the time that ctx has left, so that the caller can still finish its work.
+// await waits until the goroutine that holds this turn gives it up, and returns false after a timeout. The timeout
+// prevents a deadlock, because that goroutine may itself be waiting for the caller. It is at most half of the time
+// that ctx has left, so that the caller can still finish its work.
 func (t *turn) await(ctx context.Context) (hasEnded bool) {
 	limit := finishTimeout
 	if deadline, ok := ctx.Deadline(); ok {

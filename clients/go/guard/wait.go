@@ -81,8 +81,8 @@ func (q *queue) takeTurn(ctx context.Context, pause time.Duration) bool {
 }
 
 // open tries to claim the key. It returns nil if the work may run, and otherwise the replay or the error to report.
-// While another attempt has the key, open retries for as long as the route's Wait option allows. Cancelling the
-// context stops the waiting, but never interrupts a claim in progress.
+// While another attempt has the key, open retries for as long as the route's Wait option allows. If the context is
+// cancelled, open stops retrying, but a try that has already begun runs to its end.
 func (a *attempt) open(caller context.Context) *outcome {
 	s, ctx := a.route, context.WithoutCancel(caller)
 	if testmode.IsStandingIn() {

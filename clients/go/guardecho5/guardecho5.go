@@ -1,4 +1,5 @@
-// Package guardecho5 runs Echo 5 handlers once per idempotency key.
+// Package guardecho5 runs Echo 5 handlers once per idempotency key. In this example, charge is the handler, userID
+// returns the caller's scope, and g is a *guard.Guard:
 //
 //	e.POST("/charges", charge, authenticate, guardecho5.Middleware(g, userID))
 package guardecho5
@@ -15,8 +16,8 @@ import (
 // identifies the caller, and a request with the scope "" is rejected. The handler gets its claim
 // from guard.Of(c.Request()). Invalid options panic.
 //
-// If the handler returns an error, Middleware calls Echo's HTTPErrorHandler itself, so that it can store the error
-// response. Outer middleware therefore does not get that error.
+// If the handler returns an error without writing a response, Middleware calls Echo's HTTPErrorHandler itself, so that
+// it can store the error response. It then returns nil, so middleware earlier in the chain does not see the error.
 func Middleware(g *guard.Guard, scope func(*echo.Context) string, options ...guard.Option) echo.MiddlewareFunc {
 	if scope == nil {
 		panic("payonce: scope is required: it keeps one caller's responses from another")

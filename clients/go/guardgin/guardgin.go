@@ -1,4 +1,5 @@
-// Package guardgin runs Gin handlers once per idempotency key.
+// Package guardgin runs Gin handlers once per idempotency key. In this example, handleErrors, authenticate, userID and
+// charge are the application's own functions, and g is a *guard.Guard:
 //
 //	router.Use(guardgin.Record, handleErrors)
 //	router.POST("/charges", authenticate, guardgin.Middleware(g, userID), charge)
@@ -17,16 +18,20 @@ import (
 
 const recordingKey = "payonce.recording"
 
-// recording is what Record leaves in the Gin context. The function Middleware stores the guard's final step in the
-// field end. Record calls end after the application's error middleware has written its response.
+// recording is the state that Record and Middleware share through the Gin context. Middleware sets end to a function
+// that finishes the request. Record calls it after the application's error middleware has written its response.
 type recording struct {
 	writer gin.ResponseWriter
 	end    func()
 }
 
-// Record lets guarded routes store the response that an error-handling middleware renders for c.Error. Register it just
-// before that middleware, and after any middleware that replaces c.Writer, such as compression. It does nothing on
-// unguarded routes.
+// Record lets the guard store error responses. Use it if your handlers call c.Error, and an error middleware then
+// writes the response. Register the middleware in this order:
+//  1. Any middleware that replaces c.Writer, such as compression.
+//  2. Record.
+//  3. The error middleware, directly after Record.
+//
+// Record does nothing on unguarded routes.
 func Record(c *gin.Context) {
 	pending := &recording{writer: c.Writer}
 	c.Set(recordingKey, pending)

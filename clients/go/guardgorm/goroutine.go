@@ -35,8 +35,9 @@ func watchHandler(claim *guard.Claim, joinsAll bool, run func()) {
 	run()
 }
 
-// findHandler returns the handler that is running on this goroutine with a transaction of db, if there is one. Inside a
-// job (guard.Run), it ignores the handler that started the job, because a job must not use that handler's transaction.
+// findHandler returns the handler that is running on this goroutine with a transaction of db, or nil. If a handler has
+// called guard.Run, findHandler ignores that handler while the job runs, because the job must not use the handler's
+// transaction.
 func findHandler(db *sql.DB) *handler {
 	for _, mark := range goroutine.ListMarks[any]() {
 		if _, isJob := mark.(*goroutine.Job); isJob {

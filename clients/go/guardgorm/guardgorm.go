@@ -1,7 +1,8 @@
-// Package guardgorm joins GORM to the guard's transaction.
+// Package guardgorm runs a handler's GORM statements in the route's transaction. Their writes then commit together
+// with the stored response.
 //
 //	guarded := guardgin.Middleware(g, userID, guardgorm.Join(db))
-//	db.WithContext(c).Create(&order) // in the handler: commits with the response
+//	db.WithContext(c).Create(&order) // in the handler
 package guardgorm
 
 import (
@@ -16,15 +17,16 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// Join is guard.JoinDB for GORM. Statements on db.WithContext with the request's context run in the route's
-// transaction, and GORM's own transactions become savepoints. A statement without that context runs outside the
-// transaction, so it cannot see the request's rows. If that happens on the handler's goroutine, the guard logs the file
-// and line of the call.
+// Join is guard.JoinDB for GORM. Call it at startup, with the result of gorm.Open. A test may pass the result of
+// db.Begin instead, and Join then works like guard.JoinTestSQL.
 //
-// Call Join at startup, with the result of gorm.Open. Two kinds of statement stay outside the route's transaction even
-// with the request's context: those in db.Connection, and those in an explicit transaction of a session that was
-// created before Join. Both are logged too.
-// A test may pass the result of db.Begin instead, which works like guard.JoinTestSQL.
+// A statement runs in the route's transaction if you give it the request's context with db.WithContext. GORM's own
+// transactions become savepoints. These statements run outside the transaction, and cannot see its rows:
+//   - A statement without the request's context.
+//   - A statement inside db.Connection.
+//   - A statement inside session.Transaction or session.Begin, if you created the session before calling Join.
+//
+// If the handler's goroutine runs such a statement, the guard logs the file and line of the call.
 func Join(db *gorm.DB) guard.Option { return join(db, false) }
 
 // JoinAll is Join for code that does not pass the request's context to every statement. Whatever the
@@ -92,8 +94,9 @@ func findTransaction(tx *gorm.DB) (guard.SQLTransaction, error) {
 	return nil, errors.Join(tx.Error, errors.New("this call needs a transaction: use it inside db.Transaction"))
 }
 
-// findPool returns the pool on which a statement should run. The type router is the pool that sends statements to the
-// route's transaction. Two kinds of GORM session would bypass it, so findPool overrides their pool:
+// findPool returns the gorm.ConnPool on which a statement should run. Normally a session's ConnPool is the router,
+// which forwards statements to the route's transaction. Two kinds of session would miss that transaction, so findPool
+// replaces their ConnPool:
 //   - A session that was created before Join.
 //   - A session with PrepareStmt, whose cached statements are tied to the underlying pool.
 func findPool(db *gorm.DB) gorm.ConnPool {
@@ -172,9 +175,9 @@ func (r *router) findJoined(ctx context.Context) *guard.SQLTx {
 	return nil
 }
 
-// choose returns the transaction, connection or pool on which a database call should run. Run the returned function,
-// end, right after that call. end does not block: it releases the connection in the background, once the call's rows
-// are closed or its transaction has ended.
+// choose returns the transaction, connection or pool on which to run one database call. Call end as soon as that
+// database call returns. If choose borrowed a connection, end releases it in the background, after the rows are closed
+// or the transaction has ended.
 func (r *router) choose(ctx context.Context) (target gorm.ConnPool, end func()) {
 	if tx := r.findJoined(ctx); tx != nil {
 		return tx, func() {}

@@ -1,7 +1,12 @@
 // Package guardtest helps to test an application that has guarded routes.
 //
-//	guardtest.StandIn(t)         // without PostgreSQL, or for tests that send no key
-//	guardtest.Reset(t, ownerURL) // with PostgreSQL, for tests that reuse a key
+// If a test has no PostgreSQL, or sends no idempotency keys, replace the guard with a fake:
+//
+//	guardtest.StandIn(t)
+//
+// If tests use the real guard and send the same keys as earlier tests, delete the stored keys first:
+//
+//	guardtest.Reset(t, ownerURL)
 package guardtest
 
 import (
@@ -21,11 +26,12 @@ import (
 
 const resetTimeout = 30 * time.Second
 
-// StandIn replaces every guard of the process until the test ends. Call it before building the routes.
+// StandIn replaces every guard in the process with a fake until the test ends. Call it before building the routes.
+// Tests of the real guard must not run in parallel with this test.
 //
-// Every request runs its handler with a fake claim, even if it has no key or scope. Nothing is de-duplicated.
-// A route's transaction still commits or rolls back, in any database. A GORM statement that runs outside that
-// transaction fails the test. Tests of the real guard must not run in parallel with this one.
+// The fake de-duplicates nothing, and runs the handler even if the request has no key or scope. A route's transaction
+// still commits or rolls back, and its database need not be PostgreSQL. The test fails if guardgorm detects a
+// statement that runs outside that transaction by mistake.
 func StandIn(t testing.TB) {
 	t.Cleanup(standIn(func(message string) { t.Error(message) }))
 }

@@ -56,7 +56,8 @@ func ListMarks[T any]() (found []T) {
 	return found
 }
 
-// mayBeMarked returns false if Mark is certainly not on the calling goroutine's stack.
+// mayBeMarked reports whether Mark is on the calling goroutine's stack. It also returns true if the stack is too deep
+// to check completely.
 func mayBeMarked() bool {
 	var callers [128]uintptr
 	count, entry := runtime.Callers(2, callers[:]), reflect.ValueOf(Mark).Pointer()

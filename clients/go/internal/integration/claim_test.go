@@ -123,8 +123,8 @@ func TestReadOnlyDatabaseRunsNoHandler(t *testing.T) {
 	})
 }
 
-// PostgreSQL waits for a synchronous standby that does not exist, and the test cancels each wait. A failover could then
-// lose the claim or the stored response, so both a new request and a replay must get 503.
+// The synchronous standby does not exist, so commits hang until the test cancels their wait. They are then committed
+// on the primary only, and a failover could lose them. Both a new request and a replay must therefore get 503.
 func TestStandbyMustConfirmClaimsAndReplays(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		stored := newName()

@@ -108,7 +108,8 @@ func TestJoinAll(t *testing.T) {
 	}
 }
 
-// A GORM session that was created before Join must work too, because repositories are often built before the routes.
+// Applications often create their GORM sessions first, and call guardgorm.Join later, when they build the routes.
+// Statements on such a session must still run in the route's transaction.
 func TestSessionThatIsOlderThanJoin(t *testing.T) {
 	for name, prepare := range map[string]bool{"default": false, "prepared": true} {
 		run(t, name, func(f *fixture) {

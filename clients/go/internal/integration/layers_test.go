@@ -41,7 +41,8 @@ func (c wrappedConnector) Connect(ctx context.Context) (driver.Conn, error) {
 // runner runs a statement. If `into` is given, it scans the result row into those values.
 type runner func(text string, into ...any) error
 
-// layer is one data access library under test, such as pgx or GORM. join is the route option for its pool.
+// layer is one data access library under test, such as pgx or GORM. join is the option that makes a route run its
+// transaction on that library's pool.
 type layer struct {
 	join guard.Option
 	// run executes statements directly in the route's transaction. transact executes them in a nested transaction.

@@ -16,8 +16,8 @@ import (
 
 const selfWaitMessage = "waits for a lock of its own request"
 
-// listOutsideCalls returns functions that each run a statement outside the route's transaction in a different way. Each
-// name in calls starts with "pgx" or "GORM". The route must use the matching layer, such as layers["pgx"].
+// listOutsideCalls returns several ways to run a statement outside the route's transaction. The first word of each
+// name in calls, "pgx" or "GORM", is a key of layers. A route that makes the call must use that layer.
 func listOutsideCalls(f *fixture) (calls map[string]func(context.Context, string) error, layers map[string]layer) {
 	pool := f.openPool("2")
 	store, joined := guard.WrapPool(pool), newPgxLayer(pool)
@@ -81,7 +81,7 @@ func TestStatementThatWaitsForItsOwnRequestIsCancelled(t *testing.T) {
 	})
 }
 
-// The guard cancels a statement that would wait forever for a lock. It must not cancel these two waits, which do end:
+// The guard may cancel a statement only if it would wait forever for a lock. It must leave these two alone:
 //   - The handler waits for a lock of an unrelated session.
 //   - A background goroutine waits for the request's lock, which is released when the request ends.
 func TestWaitThatWillEndIsNotCancelled(t *testing.T) {

@@ -88,8 +88,9 @@ func TestLockComesBeforeTheSnapshot(t *testing.T) {
 // Eight REPEATABLE READ requests all start, and then update the same row one after another. Each must take its
 // snapshot only at its UPDATE. With an earlier snapshot, all but the first would get a serialization failure.
 //
-// The test has two rounds. In the first, the guard does not know the isolation level yet, and sends BEGIN with a claim.
-// It then rolls back and sets beginsLate. In the second round, BEGIN always waits for the handler's first statement.
+// The test runs twice, to cover both ways of postponing BEGIN. At first the guard does not know the isolation level,
+// so it sends BEGIN with the claim and then has to roll back. In the second round it knows (beginsLate), and sends no
+// BEGIN until the handler's first statement.
 func TestEightBuyersPayOnce(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		db, stock := open(8, isolation, "repeatable read"), f.addLedger("public", "16")
@@ -146,9 +147,9 @@ func TestHandlerRunsAtTheTopLevel(t *testing.T) {
 	})
 }
 
-// A COMMIT from the handler must always fail. The guard blocks it by running a statement called the seal. This test
-// covers two moments at which the seal could be missing: after a SET, which makes the guard postpone the seal, and
-// after a rollback, which undoes the seal.
+// A COMMIT from the handler must always fail. The guard blocks COMMIT with an SQL statement (seal, in package guard).
+// That block could be missing after a SET, because the guard postpones it, or after a rollback, which removes it. This
+// test tries to commit at those moments.
 func TestNoStatementEscapesTheSeal(t *testing.T) {
 	for name, prelude := range map[string]func(context.Context, layer){
 		"first statement": func(context.Context, layer) {},

@@ -108,9 +108,9 @@ func TestPoolThatSelectsTheTenant(t *testing.T) {
 	f.checkTenants(func(string) []guard.Option { return []guard.Option{guard.JoinPool(pool)} })
 }
 
-// Before a replay, the guard must know that the standby has the stored response. PostgreSQL sends a warning if the
-// standby did not confirm a commit, but this test's driver hides warnings. The guard therefore checks with a second
-// call, on its own pool. That call must use the tenant's schema too.
+// Before a replay, the guard must know that the standby has the stored response. This test's driver hides PostgreSQL's
+// warning about an unconfirmed commit, so the guard looks the key up again through its own pool. That second lookup
+// must use the tenant's schema too.
 func TestTenantsWithAStandby(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	var names string

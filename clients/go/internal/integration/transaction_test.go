@@ -63,8 +63,8 @@ func (f *fixture) nest(ctx context.Context, statement string, commit bool) error
 	return inner.Tx.Commit(ctx)
 }
 
-// If the handler begins a nested transaction before it has run any statement, the guard sets no savepoint. That
-// transaction must still behave like a savepoint.
+// If a nested transaction is the first thing that a handler runs, the guard skips the SAVEPOINT statement, because
+// there is no earlier work to keep. Commit and rollback must still work as if the savepoint existed.
 func TestNestedTransactions(t *testing.T) {
 	for name, c := range map[string]struct {
 		statement string

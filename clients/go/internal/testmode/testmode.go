@@ -1,5 +1,5 @@
-// Package testmode holds the switches that package guardtest sets, such as the stand-in, which replaces the guard with
-// a fake. The package is internal, so an application can set them only through guardtest.
+// Package testmode holds the state that packages guard and guardtest share, such as whether a test has replaced the
+// guard with a fake. It is internal, so that an application can change that state only through guardtest.
 package testmode
 
 import (
@@ -18,8 +18,8 @@ var (
 	reporters = map[*func(string)]bool{}
 )
 
-// StandIn replaces the guard with a fake until the returned function is called. Until then, every message passed to
-// Report is forwarded to the given callback.
+// StandIn replaces the guard with a fake, and registers report to receive the messages passed to Report. Call end to
+// undo both.
 func StandIn(report func(message string)) (end func()) {
 	mu.Lock()
 	defer mu.Unlock()
@@ -36,7 +36,7 @@ func StandIn(report func(message string)) (end func()) {
 // IsStandingIn reports whether a test has replaced the guard with the fake (see StandIn).
 func IsStandingIn() bool { return standIns.Load() > 0 }
 
-// Report fails each test that uses the fake guard. It passes the message to every callback registered with StandIn.
+// Report passes message to every callback that is registered with StandIn. guardtest's callbacks fail their tests.
 func Report(message string) {
 	mu.Lock()
 	defer mu.Unlock()
