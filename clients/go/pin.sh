@@ -1,7 +1,7 @@
 #!/bin/sh
-# Makes examples/middleware/nethttp and two conformance modules require the latest commit of the Go package.
-# Run it after that commit is on main. `go get` ignores replace directives, so users of the example get the
-# version that is pinned here.
+# Pins examples/middleware/nethttp and two conformance modules to the latest commit that changed the Go package.
+# Run this script once that change is on main. The pin matters because `go get` ignores replace directives, so users of
+# the example get the pinned version.
 set -eu
 cd "$(dirname "$0")"
 version=$(TZ=UTC git log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format=v0.0.0-%cd-%h -- guard internal/goroutine internal/testmode go.mod)

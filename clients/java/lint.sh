@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs Checkstyle on the library and the test applications, and compiles the library with warnings as errors.
-# The conformance suite compiles the applications in the same way.
+# The test applications are compiled by the conformance suite, which also treats warnings as errors.
 set -eu
 cd "$(dirname "$0")/../.."
 cache=$(clients/java/install-needs.sh path)

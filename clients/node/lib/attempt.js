@@ -197,8 +197,9 @@ class Attempt {
     const { transaction } = this
     const succeeded = ending.result === 'by_status' ? isSuccessStatus(ending.status) : ending.result === 'success'
     const stored = this.#describe(ending)
-    // If there is no transaction, or ending it gave no confirmed result, #store records the response separately. A commit that reported an
-    // error may still have succeeded. In that case #store finds the response already stored, and waits until the standby has it.
+    // Ending the transaction normally stores the response too. If there is no transaction, or #endTransaction returns null, #store stores
+    // it separately. That is safe even if a COMMIT succeeded but reported an error: #store then finds the response already stored, and
+    // waits until the standby has it.
     const row = (transaction && await this.#endTransaction(transaction, stored, succeeded)) ?? await this.#store(stored, this.#state, succeeded)
     if (transaction && !transaction.used && row.outcome === 'abandoned') {
       console.warn("payonce: a handler failed without using the guard's transaction. It may have written elsewhere, so its key is in doubt")

@@ -10,9 +10,9 @@
 const { commitCall } = require('./connection')
 const { renameSchema } = require('./sql')
 
-// Suppose that this process claimed a key in database A, and somebody else claimed the same scope and key in database B. When reset() runs
-// on B, it must keep the other party's row. So the DELETE also matches the fencing token. A token is the time of its claim, so the two rows
-// have different tokens.
+// The DELETE matches the fencing token as well as the scope and key. This process may have claimed a key in database A, while somebody else
+// claimed the same key in database B. A reset() on B must keep that row. The two rows have different tokens, because a token starts as the
+// timestamp of the key's first claim, in microseconds.
 const DELETE = `WITH deleted AS (
   DELETE FROM guard.idempotency_keys AS k USING unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) WITH ORDINALITY AS own (scope, key, first, last, place)
   WHERE k.scope = own.scope AND k.key = own.key AND k.fence BETWEEN own.first AND own.last RETURNING own.place::int)

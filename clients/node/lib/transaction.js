@@ -172,8 +172,8 @@ class Transaction {
   }
 
   /**
-   * Handles a database call that the handler makes after it has responded. Waits until the attempt has ended, so that the call can run
-   * outside the transaction. Throws if a retry may run the handler again, because the call would then be repeated.
+   * Delays a database call that the handler makes after it has responded. If the response gets stored, the promise resolves, and the call
+   * runs outside the transaction. If not, the promise rejects, because a retry may run the handler again and make the same call twice.
    */
   async admitLateCall () {
     if (!await this.#final) throw new TransactionEndedError()
@@ -262,7 +262,8 @@ class Transaction {
     this.#open.push(nested)
     const commands = [nested.savepoint && `SAVEPOINT ${nested.savepoint}`, modes && `SET TRANSACTION ${modes}`].filter(Boolean).join('; ')
     try {
-      // Yield even if there is nothing to send, so that parallel transactions can queue up.
+      // Wait one turn of the event loop even if there is nothing to send. isNew stays true meanwhile, so a transaction that the handler
+      // begins in the same turn is recognized as parallel to this one (see #findSibling).
       await (commands ? this.session.execute(commands) : nextTurn())
     } catch (error) {
       await this.rollBackNested(nested).catch(() => {})
@@ -320,9 +321,10 @@ class Transaction {
   }
 
   /**
-   * Whether the handler seems to be deadlocked with itself. The guard assumes so when all of these are true:
-   * - The handler has unfinished work on another connection.
-   * - Its own transaction is running no statement.
+   * Whether the handler's work on a second connection seems to be waiting for a lock that the handler's own transaction holds. That would
+   * be a deadlock. The guard assumes it when all of these are true:
+   * - The handler has unfinished work outside this transaction.
+   * - This transaction is running no statement.
    * - Some connection is waiting for a lock that this transaction holds.
    */
   async isWaitingForItself () {
@@ -331,8 +333,8 @@ class Transaction {
   }
 
   /**
-   * Throws unless the handler's writes may commit. A handler may respond from inside a nested transaction. So this first waits for the
-   * nested transactions to end, to avoid committing half of one.
+   * Waits until the handler's statements and nested transactions have finished, and throws if its writes must not commit. The wait is
+   * needed because a handler may respond from inside a nested transaction, before it has sent all of that transaction's writes.
    */
   async awaitHandler () {
     if (this.borrowed) await this.connecting?.then(() => new Promise(setImmediate))
@@ -346,7 +348,7 @@ class Transaction {
   }
 }
 
-/** Whether the running handler's transaction is nested in a test's transaction, so that no other connection is available. */
+/** Whether the running handler's transaction is a savepoint inside a transaction that a test has opened. */
 const isInTestTransaction = () => storage.getStore()?.transaction.session.isNested === true
 
 /**

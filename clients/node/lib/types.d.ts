@@ -22,7 +22,8 @@ export type DataLayer =
   | { createQueryRunner: unknown }
 export type Middleware = (req: IncomingMessage, res: ServerResponse, next: NextFunction) => void
 /**
- * A function of the request. It is declared as a method, so that its parameter may be the application's own subtype of Request.
+ * A function of the request. The method syntax makes TypeScript check the parameter loosely (bivariantly), so the function may take the
+ * application's own subtype of Request.
  */
 export type RequestFunction<T> = { call (req: Request): T | Promise<T> }['call']
 export type ScopePart = string | number | bigint
@@ -34,10 +35,11 @@ export type KeyFunction = RequestFunction<Key>
 export type Fingerprint = 'raw' | 'json' | RequestFunction<unknown>
 
 /**
- * - success: the response is stored, and the rows commit.
- * - failure: the response is stored, and the rows roll back. A decline is an example.
- * - no_effect: the rows roll back, and a retry runs the handler again.
- * - unknown: the rows roll back, and the key is in doubt.
+ * What an attempt's response means for its key, and for the handler's writes in the route's transaction.
+ * - success: the response is stored, and the writes commit.
+ * - failure: the response is stored, and the writes roll back. A decline is an example.
+ * - no_effect: the writes roll back, and a retry runs the handler again.
+ * - unknown: the writes roll back, and the key is in doubt.
  */
 export type Result = 'success' | 'failure' | 'no_effect' | 'unknown'
 /** The response after error handling. Header names are in lowercase. */
@@ -73,14 +75,16 @@ export interface RouteOptions {
   /** Identifies the authenticated caller, such as `[tenant, user]`. A request with a missing part is rejected. */
   scope: Scope | ScopeFunction
   /**
-   * Commits the handler's writes together with the response. After a 5xx response, they roll back, and a retry runs the handler again.
-   * If you pass a client, every call on it joins the transaction. If you pass `true`, only calls on `claim.tx` do. You can also pass a
-   * function that returns the client for each request.
+   * Commits the handler's writes together with the response. After a 5xx response, they roll back, and a retry runs the handler again. If
+   * the handler failed without using the transaction, the key is left in doubt instead.
+   * - Pass your database client, such as a pg Pool, and the handler's calls on it join the transaction (see `ambient`).
+   * - Pass a function to choose that client for each request.
+   * - Pass `true`, and only calls on `claim.tx` join the transaction.
    */
   transaction?: boolean | DataLayer | RequestFunction<DataLayer>
   /**
-   * Whether calls on the application's client join the transaction automatically. With false, only calls on `claim.tx` do. Set it to
-   * false if one request may run another's queries, for example through a shared queue or batch. Default true.
+   * Whether calls on the application's client join the transaction automatically. If false, only calls on `claim.tx` do. Set it to false if
+   * requests share a queue or a batch of queries, because one request's query could then join another request's transaction. Default true.
    */
   ambient?: boolean
   /**
@@ -99,8 +103,8 @@ export interface RouteOptions {
   /** Set this if the handler checks `req.claim.recovered`. The handler may then run again for a key in doubt. */
   recovers?: boolean
   /**
-   * Matters only if a test wraps the request in its own transaction. The claim then normally rolls back with the test. With this
-   * option or `recovers`, the claim is committed before the handler runs, as it always is outside such tests.
+   * For tests that wrap a request in their own transaction. By default, the claim rolls back with that transaction. Set this option (or
+   * `recovers`) to commit the claim before the handler runs. Outside such tests, the guard always does that, so the option has no effect.
    */
   durableClaim?: boolean
   /**
@@ -134,7 +138,10 @@ type JsonMember<T> = T extends { toJSON (): infer Written } ? Written : T extend
 /** The first call and a replay get the same value, decoded from the stored JSON. */
 export interface RunResult<T> { value: Json<T>, replayed: boolean }
 
-/** Settings for the guard's own pools (`max` defaults to 10 each), or a pool reserved for the guard. */
+/**
+ * By default, the guard creates its own pools from these pg settings, and `max` is 10 for each. To supply a pool instead, pass it as
+ * `pool`, and use it for nothing else.
+ */
 export interface GuardOptions extends PoolConfig {
   /** The application's client, whose current connection settings the guard reads for each new connection. */
   settingsFrom?: DataLayer
@@ -158,9 +165,10 @@ export class Guard {
   /** Returns middleware that runs a route once per Idempotency-Key. Put it after authentication. */
   express (options: RouteOptions): Middleware
   /**
-   * Runs work once per key, and replays its result. `args` is a JSON value that must be the same in every call with this key. If work
-   * throws, the promise rejects with that exception. Bad input or missing SQL causes a TypeError or a RangeError. Any other failure is a
-   * RunError.
+   * Calls `work` and stores its result. A later call with the same scope and key gets that result without running `work`. `args` is a JSON
+   * value that must be the same in all of these calls.
+   * If `work` throws, the promise rejects with that exception. Bad input, or a database without the guard's SQL, causes a TypeError or a
+   * RangeError. An aborted `signal` rejects with its reason. Any other failure is a RunError.
    */
   run<T, Tx = Claim['tx']> (scope: Scope, key: string, args: unknown, work: (claim: Claim<Tx>) => T, options?: RunOptions): Promise<RunResult<Awaited<T>>>
   /**

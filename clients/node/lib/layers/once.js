@@ -3,8 +3,8 @@
 
 const { describeValue } = require('./index')
 
-// Checks that a transaction is open: PostgreSQL rejects a savepoint outside one. Without a transaction, the key would be committed
-// immediately, even if the work then failed.
+// Fails unless a transaction is open, because PostgreSQL allows SAVEPOINT only inside a transaction. Without this check, a call outside a
+// transaction would commit its key at once, even if the work then failed.
 const PROBE = 'SAVEPOINT payonce; RELEASE payonce'
 
 /** @type {(tx: any) => (text: string, values: unknown[]) => Promise<any>} */

@@ -28,7 +28,7 @@ function interceptPool (pool) {
   pool.connect = /** @type {any} */ ((/** @type {Function | undefined} */ callback) => {
     const transaction = findContext(pool)?.transaction
     if (!transaction) return connect(callback)
-    // If claim.tx does not exist yet, this call comes from joinDrizzle, which is creating it.
+    // joinDrizzle creates claim.tx by calling db.transaction(), which asks the pool for a connection. Only that call finds tx unset.
     if (!transaction.tx) return Promise.resolve(lendClient(transaction, true))
     const client = transaction.isJoinable() ? borrowClient(transaction) : transaction.admitLateCall().then(acquire)
     if (!callback) return client

@@ -1,7 +1,7 @@
 'use strict'
-// Decides when to seal a transaction. The seal is a statement that makes a COMMIT sent by the handler fail. Sealing also takes the
-// transaction's snapshot, so the guard delays it until the handler sends a statement that may end the transaction or set a savepoint.
-// Most handlers never do.
+// Decides when to seal a transaction. The seal is a statement that makes a COMMIT sent by the handler fail. It also takes the transaction's
+// snapshot, so the guard seals as late as possible: just before a statement that may end the transaction or set a savepoint. Most handlers
+// send no such statement.
 
 // Matches a command that ends a transaction, at the start of the text or after a semicolon or a comment. A false match only costs
 // extra round trips.

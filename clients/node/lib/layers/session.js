@@ -58,8 +58,8 @@ class PgSession {
   #claimDeadline = 0
   #patience
   /**
-   * True if BEGIN must be sent before the handler runs. Normally BEGIN can wait for the handler's first statement, but not if the handler's
-   * statements bypass the guard.
+   * True if BEGIN must be sent before the handler runs. Normally the guard can delay BEGIN until it sees the handler's first statement. In
+   * a test, the handler may use the connection directly, so the guard would never see that statement.
    */
   #eager = false
   #begun = false

@@ -93,9 +93,9 @@ function joinTypeOrm (dataSource) {
     open: (timeout) => PgSession.open(source, timeout, begin),
     async join (session) {
       const transaction = new Transaction(session, findMaster(dataSource))
-      // A test may have opened a transaction on this query runner. The handler's statements then bypass the pool, so the guard never sees
-      // them. In that case, mark the transaction as used. When a handler fails with an unused transaction, the guard assumes that the
-      // handler may have committed writes on another connection, and leaves the key in doubt.
+      // If a test has opened a transaction on this query runner, the handler's statements bypass the pool, and the guard never sees them.
+      // Set `used` anyway. Otherwise, if the handler failed, the guard would assume that it wrote on another connection, and would leave
+      // the key in doubt.
       transaction.used = runners.get(/** @type {any} */ (session).client).isTransactionActive
       transaction.tx = createManager(dataSource, transaction)
       return transaction

@@ -36,7 +36,10 @@ class PrismaSession {
     return (this.#held = await holdTransaction(this.#prisma, lifetime))
   }
 
-  /** Does nothing: join() begins the transaction, because Prisma cannot create a transaction object without a connection. */
+  /**
+   * Does nothing. The layer's join() begins the transaction instead, when it asks Prisma for the handler's transaction object. Prisma
+   * cannot create that object without taking a connection.
+   */
   async start () {}
 
   /**
@@ -62,7 +65,8 @@ class PrismaSession {
   /** @param {string | null} savepoint */
   async rollBackTo (savepoint) {
     await this.execute(savepoint ? `ROLLBACK TO ${savepoint}; RELEASE ${savepoint}` : `ROLLBACK; BEGIN ${describeIsolation(this.#client._engineConfig.transactionOptions)}`)
-    // The rollback may have undone the seal, the statement that makes a handler's COMMIT fail (see seal.js). If so, forget that it ran.
+    // The rollback may have removed the seal, which makes a handler's COMMIT fail (see seal.js). If it is gone, clear #sealed, so that
+    // seal() can set it again.
     if (this.#sealed && !await this.#client.$executeRawUnsafe(FIND_SEAL)) this.#sealed = undefined
   }
 

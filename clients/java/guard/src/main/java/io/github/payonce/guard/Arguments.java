@@ -18,9 +18,9 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Hashes a job's arguments as JSON. A retry is compared with the stored hash, so the calculation must never change. The application's JSON library is
- * risky here: its settings may change, and it may omit values that distinguish two jobs. This class therefore writes common types itself, and uses
- * the library only for the others.
+ * Hashes a job's arguments as JSON. A retry is compared with the stored hash, so the calculation must never change. This class writes strings,
+ * numbers, records, collections and other common types itself, because the application's JSON library may be reconfigured, or may omit a value that
+ * distinguishes two jobs. Any other type falls back to that library.
  */
 record Arguments(Json library) {
     byte[] hash(Object arguments) {

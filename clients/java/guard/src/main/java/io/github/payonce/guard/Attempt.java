@@ -21,8 +21,8 @@ abstract class Attempt {
     private boolean unused;
 
     /**
-     * Identifies a request. If the route has a custom fingerprint, {@code previousHash} is the hash of the raw body. A key that was stored before
-     * the route got its fingerprint has that hash, so its retries still get a replay.
+     * Identifies a request. If the route has a custom fingerprint, {@code hash} comes from that fingerprint, and {@code previousHash} from the raw
+     * body. The guard accepts either, so that keys stored before the fingerprint was configured still get their replay.
      */
     record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash) { }
 
@@ -165,8 +165,8 @@ abstract class Attempt {
     }
 
     /**
-     * Remembers whether the handler has used the transaction. Call it before a rollback, which erases that information. It does nothing without a
-     * route, as in a test's {@link StandInAttempt}.
+     * Remembers whether the handler has used the transaction. Call it before a rollback, which erases that information. A {@link StandInAttempt} does
+     * not need the answer, and is skipped because its {@code route} is null.
      */
     final void noteUse() {
         if (connection != null && route != null) {

@@ -54,7 +54,7 @@ public class Claim {
             + "in a test, use GuardTesting.startStandIn()");
     }
 
-    /** Declares that this attempt had no effect, so a retry runs the handler again. It does not undo {@link #abandon}. */
+    /** Declares that this attempt had no effect, so a retry runs the handler again. If {@link #abandon} was called earlier, this call is ignored. */
     public void release() {
         if (declared == null) {
             declared = Result.NO_EFFECT;

@@ -16,14 +16,14 @@ import java.util.concurrent.locks.ReentrantLock;
 /**
  * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
  *
- * <p>With the option recovers or durableClaim, the guard commits the claim on its own pool before the transaction begins. Without those options,
- * the way it claims depends on what has already run in the route's transaction:
+ * <p>If the route has no transaction, or has the option recovers or durableClaim, the guard first commits the claim on its own pool. Otherwise it
+ * begins the route's transaction first, and then claims in one of three ways:
  *
  * <ul>
- * <li>If no statement has run, the guard commits the claim on the same connection.
- * <li>If a statement has run under READ COMMITTED, the guard commits the claim on its own pool.
- * <li>If a statement has run at a higher level, the transaction's snapshot would hide the claim. The guard claims on its own pool and restarts the
- * transaction. If a restart is impossible, it holds a {@link KeyLock} instead of committing a claim.
+ * <li>If no statement has run in the transaction yet, the guard commits the claim on the transaction's connection.
+ * <li>If a statement has run and the isolation level is READ COMMITTED, the guard commits the claim on its own pool.
+ * <li>If a statement has run and the level is higher, the transaction already has its snapshot, and would not see a new claim. The guard rolls it
+ * back, claims on its own pool, and begins it again. If the transaction cannot be restarted, the guard takes a {@link KeyLock} instead.
  * </ul>
  */
 final class DatabaseAttempt extends Attempt {
@@ -41,16 +41,16 @@ final class DatabaseAttempt extends Attempt {
     private static final List<String> LEVELS = List.of("read committed", "repeatable read", "serializable");
     private static final long CANCEL_TIMEOUT_MS = 60_000;
     /**
-     * The lease is extended three times per lease length. Extensions stop after ten lease lengths, so that a hung handler cannot keep its key
-     * forever.
+     * Limits lease extensions, so that a hung handler cannot keep its key forever. With the default lease of 60 seconds, the guard extends every 20
+     * seconds, so it stops after 10 minutes.
      */
     private static final int MAX_EXTENSIONS = 30;
     private static final SecureRandom RANDOM = new SecureRandom();
     private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
     /**
-     * An optimization. The seal is a statement that makes the handler's COMMIT fail, and it is normally sent with the claim. Some database settings
-     * require sealing later (see {@link HandlerConnection}). This flag is true if the previous request found such settings, and the next request
-     * then assumes the same. A wrong guess costs only a round trip.
+     * Predicts whether the next request must postpone the seal, the statement that makes a handler's COMMIT fail (see {@link HandlerConnection}). It
+     * is true if the previous request had to. If it is false, the guard sends the seal together with the claim. A wrong prediction costs only a round
+     * trip.
      */
     private static volatile boolean sealedLate;
 
@@ -215,9 +215,9 @@ final class DatabaseAttempt extends Attempt {
     }
 
     /**
-     * Claims the key on the transaction's connection if that connection is idle. If a statement has already run there, it makes no claim, because
-     * committing the claim would commit that statement too. The returned row has the transaction's settings and schema, and the claim's outcome if
-     * there was a claim.
+     * Reads the transaction's settings and schema. If no statement has run in the transaction yet, it also claims the key on the same connection, and
+     * the returned row includes the claim's outcome. Otherwise the caller must claim elsewhere, because committing the claim here would also commit
+     * the earlier statements.
      */
     private Row claimIfIdle(AtomicInteger sent, Object... arguments) throws SQLException {
         claimedHere = !transaction.hasEarlierWork(connection);
@@ -325,7 +325,10 @@ final class DatabaseAttempt extends Attempt {
         }
     }
 
-    /** Stops extending the lease. It waits for any extension in progress, which could otherwise renew the lease after the key was left in doubt. */
+    /**
+     * Stops extending the lease, and waits for a running extension to finish. A late extension could renew the lease of a key that this attempt has
+     * just left in doubt.
+     */
     private void stopExtending() {
         if (extensions != null) {
             extensions.cancel(false);

@@ -129,7 +129,10 @@ public final class Exchange {
         return true;
     }
 
-    /** Reports that the handler threw. The transaction rolls back, and no response counts as a success any more. */
+    /**
+     * Reports that the handler threw, and rolls the transaction back. If an error handler then writes a response that looks like a success, such as a
+     * 200, the guard treats it as a 500.
+     */
     public void fail() {
         threw = true;
         if (running != null) {

@@ -26,8 +26,8 @@ public final class Guard {
     static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
     private static final long BUSY_TIMEOUT_MS = 10_000;
     /**
-     * The number of the guard's statements that are running. The guard reads it when a wait for a connection times out. If statements are running,
-     * the pool may be full. If none are, the guard assumes that the database is unreachable.
+     * How many {@link #commit} calls are running in this process. The count explains a timeout while waiting for a connection: above zero, the guard
+     * reports a full pool, and at zero, an unreachable database.
      */
     private static final AtomicInteger RUNNING = new AtomicInteger();
 
@@ -175,8 +175,8 @@ public final class Guard {
     }
 
     /**
-     * Begins a READ COMMITTED transaction on an idle connection and runs the given SQL, which may commit it and begin another. Auto-commit is turned
-     * on for this call, so that the driver does not add its own BEGIN, or a savepoint for its autosave option.
+     * Sends BEGIN ISOLATION LEVEL READ COMMITTED and then the given SQL on an idle connection. The SQL may contain its own COMMIT and BEGIN.
+     * Auto-commit is on during this call, so that the driver adds neither a BEGIN nor a savepoint (its autosave option).
      */
     Row beginReadCommitted(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
         db.setAutoCommit(true);

@@ -35,8 +35,8 @@ public final class GuardSql {
     }
 
     /**
-     * Installs the SQL and commits, unless the installed version is already new enough. This check lets an older instance of the application start
-     * after an upgrade. Without it, the script would fail, because it refuses to replace a newer version.
+     * Installs the SQL and commits, but only if the SQL is missing or too old. An older instance of the application can therefore still start after
+     * an upgrade. With {@link #install} it would fail, because the script refuses to replace a newer version.
      */
     public static void installIfOutdated(DataSource database, String schema) throws SQLException {
         try {
@@ -85,8 +85,8 @@ public final class GuardSql {
     }
 
     /**
-     * Runs {@link #checkVersion} but only logs its error, because an application may start before its database is up or migrated. Returns the error
-     * if the database is not PostgreSQL, which no migration can fix.
+     * Runs {@link #checkVersion} and logs any error instead of throwing it, because an application may start before its database is up or migrated.
+     * The result is normally empty. It holds the error if the database is not PostgreSQL, since no migration can fix that.
      */
     public static Optional<SQLException> checkAtStartup(DataSource database, String schema) {
         try {

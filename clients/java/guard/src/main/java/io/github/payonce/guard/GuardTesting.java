@@ -15,9 +15,9 @@ public final class GuardTesting {
     }
 
     /**
-     * Replaces the guard in this process until the returned StandIn is closed. Every guarded handler and job then runs with a fake claim, even
-     * without a key, and the method {@code once} always returns true. Nothing is de-duplicated. A route's transaction still commits only with a
-     * success.
+     * Replaces the guard in this process with a fake, the stand-in, until the returned StandIn is closed. Nothing is de-duplicated: every guarded
+     * handler and job runs with a fake claim, even without a key, and {@code once} always returns true. A route's transaction still commits if the
+     * handler succeeds, and rolls back otherwise.
      */
     public static StandIn startStandIn() {
         StandIn standIn = new StandIn();
@@ -30,9 +30,8 @@ public final class GuardTesting {
     }
 
     /**
-     * For adapters to call while the stand-in is active. Calls the scope function, and logs a warning if it throws, because in production that
-     * exception would fail the request.
-     * Always returns "".
+     * Lets a test notice a broken scope function. Framework adapters call this method while the guard is faked by {@link #startStandIn}. If the
+     * function throws, it logs a warning, because the real guard would fail the request. The fake needs no scope, so the result is always "".
      */
     public static String checkScope(Supplier<String> scope) {
         try {
@@ -67,7 +66,7 @@ public final class GuardTesting {
         }
     }
 
-    /** An active stand-in. Close it to turn the stand-in off. */
+    /** The handle that {@link #startStandIn} returns. The real guard comes back when every such handle has been closed. */
     public static final class StandIn implements AutoCloseable {
         private StandIn() {
         }

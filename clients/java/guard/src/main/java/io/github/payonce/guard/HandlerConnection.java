@@ -16,9 +16,9 @@ import java.util.stream.Stream;
  * Wraps the connection that a handler gets, so that the handler cannot commit. The guard "seals" the transaction with a statement that makes a later
  * COMMIT fail. Sealing also begins the transaction and takes its snapshot.
  *
- * <p>The guard normally seals before the handler starts, but that is harmful in two cases. Above READ COMMITTED, the snapshot would be taken too
- * early. With idle_in_transaction_session_timeout, the transaction could time out while the handler calls a provider. In both cases the guard seals
- * just before the handler's first statement other than LOCK, SET or SHOW.
+ * <p>By default, the guard seals before the handler starts. Above READ COMMITTED, that would take the snapshot too early. With
+ * idle_in_transaction_session_timeout, it could make the transaction time out while the handler calls a provider. In these two cases, if the
+ * handler's statements go through this wrapper, the guard seals just before the first one that is not LOCK, SET or SHOW.
  */
 final class HandlerConnection {
     /** Reads the transaction's settings with SHOW, which does not take a snapshot. */
@@ -27,9 +27,9 @@ final class HandlerConnection {
         "(?is)(?:\\s|/\\*.*?\\*/|--[^\\n]*)*+(?:lock|set|show)\\b(?!.*\\b(?:commit|end|rollback|abort|savepoint)\\b)");
     private static final Pattern SET_ISOLATION = Pattern.compile("(?is)\\s*set\\s+transaction\\s.*\\bisolation\\b");
     /**
-     * Before the handler calls one of these methods, the guard must "seal" the transaction, which makes any COMMIT fail. With unwrap, getConnection
-     * or setAutoCommit, the handler could commit without this proxy noticing. For setSavepoint the order matters: if the seal came after the
-     * savepoint, a rollback to the savepoint would undo it.
+     * The JDBC methods before which the guard must seal the transaction (make any COMMIT fail). The methods unwrap, getConnection and setAutoCommit
+     * let the handler commit without this proxy noticing. The method setSavepoint is listed because a rollback to a savepoint would remove a seal
+     * that was set after it.
      */
     private static final Set<String> NEED_SEAL = Set.of("unwrap", "getConnection", "setAutoCommit", "setSavepoint");
     /** The interfaces that a proxy must implement, because a handler may cast a connection or a statement to an interface of its driver. */
@@ -45,7 +45,7 @@ final class HandlerConnection {
     private final Connection target;
     private final DatabaseAttempt attempt;
     private boolean awaitsSeal;
-    /** True if the transaction can safely be restarted, because its only statement so far is the one with which the guard blocks COMMIT. */
+    /** True if the guard has sealed the transaction and nothing else has run in it. Restarting the transaction then loses no work. */
     private boolean isFresh;
     private boolean rolledBack;
 
@@ -65,7 +65,7 @@ final class HandlerConnection {
      *
      * @param settings the transaction's isolation level and idle timeout
      * @param wasIdle whether only the guard has used the transaction so far
-     * @param isSealed whether the guard has already sealed the transaction
+     * @param isSealed whether the caller has already sent the seal; if sealing must be postponed, this method rolls that seal back
      * @return whether sealing was postponed
      */
     boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {
@@ -92,8 +92,8 @@ final class HandlerConnection {
     }
 
     /**
-     * Returns the SQL that allows COMMIT again, or "" if the guard has not blocked COMMIT yet. That SQL fails if the handler has ended the
-     * transaction. After this call, the guard does not block COMMIT again.
+     * Returns the SQL that removes the seal, so that the guard can commit. That SQL fails if the handler has ended the transaction. If sealing was
+     * postponed and never happened, this method returns "" and cancels the pending seal.
      */
     String formatUnseal() {
         String sql = awaitsSeal ? "" : Contract.UNSEAL + "; ";

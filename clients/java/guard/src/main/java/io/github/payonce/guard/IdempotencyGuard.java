@@ -35,7 +35,10 @@ public class IdempotencyGuard implements Filter {
      * exception or a 5xx response, the transaction rolls back, and a retry runs the servlet again.
      */
     public DataSource transaction;
-    /** Only for a filter with a transaction: commits the claim on the guard's pool before the transaction begins. It is slower, and rarely needed. */
+    /**
+     * If true, the guard commits the claim on its own pool before it begins the servlet's transaction. That is slower, and rarely needed. This field
+     * has no effect unless {@code transaction} is set.
+     */
     public boolean durableClaim;
     /** How long a stalled or crashed attempt may keep its key. */
     public Duration lease = Duration.ofMinutes(1);
@@ -73,8 +76,13 @@ public class IdempotencyGuard implements Filter {
     private boolean legacy = true;
 
     /**
-     * Creates a filter like {@link #scoped} does, with two differences: a request with a null scope runs unguarded, and a 408 response is stored for
-     * replay.
+     * Creates a filter that differs from {@link #scoped} in these ways:
+     *
+     * <ul>
+     * <li>If the scope function returns null, the request runs unguarded instead of being rejected.
+     * <li>A 408 response is stored and replayed.
+     * <li>It does not throw if an earlier filter has consumed the request's body.
+     * </ul>
      */
     public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, ?> scope) {
         this.pool = pool;
@@ -100,8 +108,8 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * Logs an error if the guard's SQL is missing or too old. The check uses the pool in the field {@code transaction}, and is skipped without one,
-     * so that startup opens no connection in the guard's own pool.
+     * If the field {@code transaction} is set, checks the guard's SQL through that pool, and logs an error if the SQL is missing or too old. If the
+     * field is null, nothing is checked, because startup should not open a connection in the guard's own pool.
      */
     @Override
     public void init(FilterConfig config) throws ServletException {

@@ -46,7 +46,7 @@ public class Jobs {
      *
      * @param scope the owner of the key: a string, a number, a UUID, or a list of these
      * @param key 1 to 255 characters that name the work, such as a payout's ID
-     * @param arguments what every call with this key must repeat: a record, a Map, a List, a simple value or null
+     * @param arguments the job's input, which must be the same in every call with this key: a record, a Map, a List, a simple value or null
      * @param type the class of the result, or Void.class
      * @throws RunException if there is no result; its subclass says whether to retry, acknowledge or alert
      * @throws IllegalArgumentException for bad input, before anything is claimed
@@ -67,8 +67,8 @@ public class Jobs {
     }
 
     /**
-     * For adapters: the guard, transaction and options that one call uses. The transaction may be null. If durableClaim is true, the call behaves as
-     * if {@link RunOptions#durableClaim} were set.
+     * What {@link #prepare} chooses for one call of {@code run}. The transaction is null if the job has none. If durableClaim is true, the call
+     * behaves as if {@link RunOptions#durableClaim} were set.
      */
     public record Setup(Guard guard, Transaction transaction, boolean durableClaim, Waiting waiting) { }
 }

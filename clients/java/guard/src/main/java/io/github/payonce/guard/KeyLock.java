@@ -4,8 +4,8 @@ import java.sql.Connection;
 import java.sql.SQLException;
 
 /**
- * Claims a key by holding a lock on one of the guard's connections, instead of committing a row. Above READ COMMITTED, a transaction that already has
- * its snapshot would never see a newly committed row. The guard uses a lock if the handler's transaction is in that state and cannot be restarted.
+ * Claims a key by holding a lock on one of the guard's connections, instead of committing a row. The guard does this if the handler's transaction
+ * runs above READ COMMITTED, already has its snapshot, and cannot be restarted. Such a transaction would never see a newly committed row.
  */
 record KeyLock(Attempt attempt, Connection holder, Row row) {
     /** Claims the key. If the outcome is "claimed", the connection stays open to hold the lock. Otherwise it is closed. */
@@ -18,7 +18,7 @@ record KeyLock(Attempt attempt, Connection holder, Row row) {
             Row row = guard.beginReadCommitted(holder, guard.claimTimeoutMs, Contract.ENTER_IN_SCHEMA, id.scope(), id.key(), id.target(), id.hash(),
                 id.previousHash(), Guard.toSeconds(attempt.route.lease()), Guard.toSeconds(attempt.route.ttl()), schema);
             if (!row.outcome().equals("claimed")) {
-                // Commit rather than roll back. For a replay, the commit waits until the synchronous standby has the stored response.
+                // If the outcome is a replay, COMMIT waits until the synchronous standby has the stored response. ROLLBACK would not wait.
                 guard.queryWithTimeout(holder, guard.claimTimeoutMs, "COMMIT");
                 holder.close();
             }

@@ -33,8 +33,8 @@ final class PgDriver {
      * Tells the driver to use a server-side prepared statement from the first execution, but only on a direct connection. A connection pooler may run
      * the next execution on another backend.
      *
-     * <p>Detecting a pooler needs one query per connection. Pass false for mayQuery if the transaction must not take its snapshot yet, because that
-     * query would take it. A connection that has not been checked is then treated as pooled.
+     * <p>The first call for a connection runs a query to detect a pooler. That query takes the transaction's snapshot, so pass false for mayQuery if
+     * it is too early for the snapshot. This call then assumes a pooler, unless an earlier call has checked the connection.
      */
     static void prepareIfDirect(Connection db, Statement statement, boolean mayQuery) throws SQLException {
         requireDriver();

@@ -34,8 +34,9 @@ public final class RunOptions {
     }
 
     /**
-     * For a job with a transaction: always commits the claim on the guard's pool before the transaction begins. Without this option, the guard
-     * normally claims on the transaction's connection, and in rare cases holds the key with a lock instead of a committed row.
+     * Affects only a job with a transaction. By default, the guard usually commits the claim on the transaction's connection. In rare cases it
+     * commits no claim, and only locks the key while the job runs. Set this option to always commit the claim on the guard's own pool, before the
+     * transaction begins.
      */
     public RunOptions durableClaim(boolean value) {
         return change(copy -> copy.durableClaim = value);

@@ -35,14 +35,17 @@ public interface Transaction {
         return !PgDriver.readTransactionState(connection).equals("IDLE");
     }
 
-    /** Returns whether the transaction can be restarted with {@link #close} and {@link #begin} without losing any state that it began with. */
+    /**
+     * Returns whether the guard may restart the transaction by calling {@link #close} and then {@link #begin}. Return false if the application would
+     * lose state, such as JPA entities that the request has already loaded.
+     */
     default boolean canBeginAgain() {
         return true;
     }
 
     /**
-     * Routes the handler's statements through the given wrapper of the connection, so that the guard can postpone the transaction's snapshot until
-     * the handler's first statement. Returns false if that is not possible.
+     * Makes the handler use {@code view}, the guard's wrapper of the connection. Returns false if that is not possible. The wrapper tells the guard
+     * when the handler sends its first statement, so the guard can avoid taking the transaction's snapshot before then.
      */
     default boolean lend(Connection view) {
         return false;
@@ -64,9 +67,9 @@ public interface Transaction {
     }
 
     /**
-     * Runs a query on a connection that is set up like the one from {@link #begin}, and leaves no transaction open. If
-     * {@link Route#needsDurableClaim} is true, the guard uses this method to read the tenant's schema before it claims the key. Return null if the
-     * schema is unknown.
+     * Runs the query on a connection that is set up like the one from {@link #begin}, returns its result, and leaves no transaction open. The query
+     * asks for the connection's current schema, which may differ for each tenant. The guard calls this method before it claims the key, if
+     * {@link Route#needsDurableClaim} is true. The default returns null, which means that the schema is unknown.
      */
     default String inspect(Inspection query) throws SQLException {
         return null;

@@ -22,8 +22,8 @@ public record Waiting(Duration time, AtomicInteger waiters, int maxWaiters) {
     private static final long LONGEST_PAUSE_MS = 500;
 
     /**
-     * Retries the claim while another attempt has the key, and returns the result of the last try.
-     * Between tries, it holds no connection or lock of the guard.
+     * Tries to claim the key, and returns the last try. While another attempt has the key, it keeps trying until {@code time} has passed, unless
+     * {@code maxWaiters} duplicates are already waiting. Between tries, it holds none of the guard's connections or locks.
      */
     Attempt open(Supplier<Attempt> attempts) {
         Attempt attempt = attempts.get();

@@ -17,9 +17,10 @@ import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.util.Assert;
 
 /**
- * The guard's own connection pools. With open-in-view, a request may already hold one of the application's connections, and waiting for a second one
- * from the same pool could deadlock. A claim outside the route's transaction therefore uses a separate pool. The pools are not beans, because a
- * second DataSource bean turns off Spring Boot's auto-configured one. Each pool starts at its first use.
+ * The guard's own connection pools, for claims outside the route's transaction. A request may already hold one of the application's connections, for
+ * example through Spring's open-in-view. If it waited for a second one from the same pool, it could deadlock.
+ *
+ * <p>The pools are not beans, because a second DataSource bean turns off Spring Boot's auto-configured one. Each pool starts at its first use.
  */
 final class ClaimPools {
     static final String NO_DATA_SOURCE = "the application has no DataSource; in a test, use @WithStandInClaim";

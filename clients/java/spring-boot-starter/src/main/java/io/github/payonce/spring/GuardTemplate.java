@@ -26,7 +26,7 @@ import org.springframework.util.function.SingletonSupplier;
 public class GuardTemplate implements DisposableBean {
     private static final Duration DEFAULT_TTL = Duration.ofDays(30);
 
-    /** Null if the application has no DataSource. Only the stand-in works then. */
+    /** Null if the application has no DataSource, as in a test that fakes the guard with {@link GuardTesting#startStandIn}. */
     private final DataSource dataSource;
     private final PayonceProperties properties;
     private final ClaimPools pools;
@@ -52,16 +52,19 @@ public class GuardTemplate implements DisposableBean {
     }
 
     /**
-     * Runs a job once per key, or returns its stored result, as {@link Jobs#run(Object, String, Object, Class, RunOptions, Job)} describes. With the
-     * option {@code transaction}, the job runs in a new Spring transaction that commits with its result. Without that option, this method throws if
-     * it is called inside a transaction.
+     * Runs a job once per key, or returns its stored result, as {@link Jobs#run(Object, String, Object, Class, RunOptions, Job)} describes. If the
+     * option {@code transaction} is set, the job runs in a new Spring transaction that commits with its result. Calling this method inside an open
+     * transaction requires that option, and throws without it.
      */
     public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Job<T, E> job)
             throws E {
         return jobs.get().run(scope, key, arguments, type, options, job);
     }
 
-    /** Returns true the first time a key is seen within 30 days. It covers only writes in the current transaction; for other work, use {@link #run}. */
+    /**
+     * Returns true the first time a key is seen within 30 days. The key commits or rolls back with the current transaction, so it protects only that
+     * transaction's writes. For other work, such as a call to a provider, use {@link #run}.
+     */
     public boolean once(String scope, String key) {
         return once(scope, key, DEFAULT_TTL);
     }

@@ -132,7 +132,10 @@ final class GuardedRoute {
         return expression;
     }
 
-    /** Rejects unknown variables in an expression. SpEL evaluates them to null, so a typo would leave a route with an optional key unguarded. */
+    /**
+     * Rejects unknown variables in an expression, because SpEL evaluates them to null. A typo in the key's expression would make every request seem
+     * to have no key. If the key is optional, they would all run unguarded.
+     */
     private void checkVariables(SpelNode node) {
         if (node instanceof VariableReference) {
             String variable = node.toStringAST().substring(1);

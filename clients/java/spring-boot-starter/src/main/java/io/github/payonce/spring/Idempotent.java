@@ -28,8 +28,8 @@ public @interface Idempotent {
     String key() default "";
 
     /**
-     * What a retry must repeat besides the method, path and query: "raw" (the body's bytes), "json" (the body as JSON, ignoring white space and field
-     * order), or an expression.
+     * How a retry is compared with the first request: "raw" compares the body's bytes, and "json" compares the body as JSON, ignoring white space and
+     * field order. Any other value is an expression, whose results are compared. The HTTP method, path and query must always match too.
      */
     String fingerprint() default "raw";
 
@@ -38,16 +38,20 @@ public @interface Idempotent {
 
     /**
      * The method runs in a Spring transaction that commits with the stored response. After a 5xx response, the transaction rolls back, and a retry
-     * runs the method again.
+     * runs the method again. If the method may have written outside the transaction, the key is left in doubt instead.
      */
     boolean transaction() default false;
 
-    /** The isolation level of the method's transaction. Set it here, because a service that joins the transaction may be too late to raise it. */
+    /**
+     * The isolation level of the method's transaction. Set it here rather than on a Transactional service that the method calls: once the transaction
+     * has run a query, its level cannot change.
+     */
     Isolation isolation() default Isolation.DEFAULT;
 
     /**
-     * For a method with a transaction: always commits the claim on the guard's pool before the transaction begins. Without this option, the guard
-     * normally claims on the transaction's connection, and in rare cases holds the key with a lock instead of a committed row.
+     * Affects only a method with a transaction. By default, the guard usually commits the claim on the transaction's connection. In rare cases it
+     * commits no claim, and only locks the key while the method runs. Set this option to always commit the claim on the guard's own pool, before the
+     * transaction begins.
      */
     boolean durableClaim() default false;
 

@@ -22,8 +22,9 @@ import org.springframework.web.servlet.ModelAndView;
 import org.springframework.web.servlet.mvc.method.annotation.RequestMappingHandlerAdapter;
 
 /**
- * Runs guarded handlers with a buffered request and response. Unlike a filter, an adapter runs after the interceptors and within open-in-view's
- * EntityManager. This adapter calls the application's exception handlers itself, so that it can store their responses.
+ * Runs guarded handlers with a buffered request and response. It is an adapter rather than a filter, so that it runs after the interceptors, when
+ * Spring's open-in-view has already opened the request's EntityManager. It calls the application's exception handlers itself, so that it can store
+ * their responses.
  */
 final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostProcessor.Routes, Ordered, SmartInitializingSingleton {
     private final ConfigurableApplicationContext context;

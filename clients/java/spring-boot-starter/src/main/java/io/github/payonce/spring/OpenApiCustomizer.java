@@ -31,8 +31,8 @@ final class OpenApiCustomizer implements GlobalOperationCustomizer, GlobalOpenAp
     private static final String KEY = "Idempotency-Key";
     private static final String PROBLEM_TYPE = "application/problem+json";
     /**
-     * The OpenAPI extension field that flags a guarded operation until the whole document is built. The guard can change the operation's responses
-     * only then, because a response may refer to the document's components.
+     * A temporary OpenAPI extension field that marks a guarded operation. The guard waits until the whole document is built, and then changes the
+     * responses of the marked operations. It must wait because a response may refer to the document's components.
      */
     private static final String MARK = "x-payonce-guarded";
 

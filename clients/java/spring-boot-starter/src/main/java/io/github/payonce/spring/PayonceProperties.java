@@ -18,7 +18,7 @@ import org.springframework.util.Assert;
  * @param username the account for that URL
  * @param password the password for that URL
  * @param claimTimeout the timeout for connecting and claiming a key; raise it for a database that is suspended when idle
- * @param maxWaiters how many duplicates may wait at the same time; by default, they may occupy a quarter of the threads or connections
+ * @param maxWaiters how many duplicates may wait at the same time; the default leaves three quarters of server threads and connections free
  */
 @ConfigurationProperties("payonce")
 public record PayonceProperties(@DefaultValue("guard") String schema, @DefaultValue("10") int poolSize,
@@ -33,7 +33,7 @@ public record PayonceProperties(@DefaultValue("guard") String schema, @DefaultVa
         Assert.isTrue(claimTimeout.toMillis() >= 500 && claimTimeout.toHours() < 24, "payonce.claim-timeout must be between 500ms and a day");
     }
 
-    /** Creates the settings with the default limit for waiters. */
+    /** Creates the settings with the default for {@code maxWaiters}. */
     public PayonceProperties(String schema, int poolSize, String url, String username, String password, Duration claimTimeout) {
         this(schema, poolSize, url, username, password, claimTimeout, null);
     }

@@ -18,7 +18,7 @@ import org.springframework.transaction.interceptor.BeanFactoryTransactionAttribu
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
 import org.springframework.transaction.interceptor.TransactionInterceptor;
 
-/** Notifies the transaction of the current route or job whenever a Transactional method is called. */
+/** Passes calls of Transactional methods to {@link SpringTransaction#runService} while a guarded route or job has a transaction open. */
 record ServiceAdvice(TransactionAttributeSource attributes) implements MethodInterceptor {
     /**
      * Changes the interceptors of a Spring proxy in two ways. For a guarded method, the guard is made to run before Spring's transaction

@@ -106,10 +106,10 @@ class SpringTransaction implements Transaction {
     /**
      * Runs the query in a short Spring transaction, because only the transaction manager can get the connection of Hibernate's current tenant.
      *
-     * <p>With open-in-view, the short transaction is read-only, so that ending it leaves the request's entities alone. A rollback would detach them,
-     * and a normal commit would flush them.
+     * <p>With open-in-view, the request may already have loaded JPA entities. A rollback would detach them, and a normal commit would flush them. The
+     * short transaction is therefore read-only, because a read-only commit does neither.
      *
-     * <p>Without open-in-view it is not read-only, because the application might route a read-only transaction to a replica.
+     * <p>Without open-in-view, the short transaction is read-write, because the application might route a read-only one to a replica.
      */
     @Override
     public String inspect(Inspection query) throws SQLException {
@@ -136,8 +136,8 @@ class SpringTransaction implements Transaction {
     }
 
     /**
-     * Returns false if the request uses JPA with open-in-view. A restart begins with a rollback, which would detach the request's entities. The
-     * session would also keep its old connection.
+     * Returns false if the request uses JPA with open-in-view. To restart the transaction, the guard would have to roll it back, which detaches the
+     * request's entities. The JPA session would also keep its old connection.
      */
     @Override
     public boolean canBeginAgain() {
@@ -215,8 +215,9 @@ class SpringTransaction implements Transaction {
     }
 
     /**
-     * Runs a job in this transaction. If the job was called from inside another transaction, {@code outerConnection} is that transaction's
-     * connection, and otherwise it is null. The guard cancels any statement of the job that would wait forever for a lock of that connection.
+     * Runs a job in this transaction. {@code outerConnection} is the connection of the caller's open transaction, or null if there is none. That
+     * transaction cannot end before the job does. If a statement of the job waits for a lock that the caller's transaction holds, the guard therefore
+     * cancels the statement.
      */
     <T, E extends Exception> T runJob(Job<T, E> job, Connection outerConnection) throws E {
         Runnable stop;
@@ -240,8 +241,8 @@ class SpringTransaction implements Transaction {
     }
 
     /**
-     * Returns whether the handler locked a table after the guard had taken the snapshot. The handler's reads may then be stale despite the lock. It
-     * is always false if the handler uses the guard's connection wrapper (see {@link #lend}), because the guard then postpones the snapshot.
+     * Returns whether the handler locked a table after the transaction's snapshot was taken, so that its reads may be stale despite the lock. The
+     * check is skipped if {@link #lend} has succeeded: the guard then sees the handler's statements, and lets LOCK run before the snapshot is taken.
      */
     boolean hasLockedAfterSnapshot() throws SQLException {
         return lent == null && ask(HAS_LATE_LOCK);
@@ -327,7 +328,7 @@ class SpringTransaction implements Transaction {
     }
 
     private final class Listener implements TransactionSynchronization {
-        /** Runs this listener before all others. That way, if {@link #suspend} throws, the other listeners still have their resources. */
+        /** Makes Spring call this listener first. If {@link #suspend} throws, no other listener has been suspended yet. */
         @Override
         public int getOrder() {
             return Ordered.HIGHEST_PRECEDENCE;
@@ -335,8 +336,8 @@ class SpringTransaction implements Transaction {
 
         /**
          * Spring calls this when it suspends the transaction for REQUIRES_NEW, NOT_SUPPORTED or another transaction manager. Writes made during the
-         * suspension would survive a rollback. The guard therefore records that the request may have effects, so that a failure leaves its key in
-         * doubt.
+         * suspension commit separately, and would survive a rollback of this transaction. The guard records that risk now, so that a later failure
+         * leaves the key in doubt instead of letting a retry repeat those writes.
          */
         @Override
         public void suspend() {

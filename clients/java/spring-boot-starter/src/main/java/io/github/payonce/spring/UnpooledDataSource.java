@@ -41,8 +41,8 @@ final class UnpooledDataSource extends AbstractDataSource {
 
     @Override
     public void setLoginTimeout(int seconds) {
-        // Do nothing. The application's pool has already set the login timeout. If that pool uses a JDBC URL, the timeout is a setting of
-        // DriverManager, so changing it would affect the whole process.
+        // Do nothing, because the application's pool has already set the login timeout. Changing it could also affect the whole process: a pool that
+        // is configured with a JDBC URL uses the global timeout of DriverManager.
     }
 
     private static DataSource findSource(HikariDataSource pool, String username, String password) {

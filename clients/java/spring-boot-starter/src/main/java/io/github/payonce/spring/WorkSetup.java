@@ -45,10 +45,10 @@ final class WorkSetup {
      *
      * <p>In a test that runs in a transaction, the claim must come before the call's savepoint, so that it survives a rollback to that savepoint.
      *
-     * <p>With open-in-view, the request may already have loaded JPA entities. If the transaction began first and the claim then failed, the rollback
-     * would detach them. That matters only if the request continues after a failed claim.
+     * <p>With open-in-view, the request may already have loaded JPA entities. If the transaction began first and the key could not be claimed, the
+     * guard would roll back, which detaches those entities. That is harmless if the request ends there, so this case also requires {@code goesOn}.
      *
-     * @param goesOn whether the request continues after a failed claim. This is true for a route that waits for a busy key, and for every job.
+     * @param goesOn whether the request continues when the key cannot be claimed: true for a route with waitFor, and for every job
      */
     boolean needsDurableClaim(boolean goesOn) {
         return isInTest() || hasTransaction() && goesOn && SpringTransaction.hasSession();
@@ -64,7 +64,7 @@ final class WorkSetup {
         return template.newGuard(isInTest() ? NestedTestTransaction.lendConnection(dataSource) : pool);
     }
 
-    /** Creates the transaction for one call. pool is null if a test has replaced the guard with its fake, the stand-in. */
+    /** Creates the transaction for one call, or returns null if it needs none. The pool is null if a test has replaced the guard with a fake. */
     SpringTransaction newTransaction(DataSource pool) {
         if (manager == null) {
             return null;
@@ -85,7 +85,10 @@ final class WorkSetup {
                 warnOnce(message);
             }
 
-            /** Also warns if the handler has misused its transaction. Only the first successful call is checked, because the check costs a query. */
+            /**
+             * Flushes, and then warns if the handler never used the transaction, or locked a table after the snapshot was taken. These checks cost
+             * queries, so they run only for the first successful call.
+             */
             @Override
             public void flush() throws SQLException {
                 super.flush();
