@@ -3,8 +3,8 @@ package payments_test
 import "testing"
 
 const (
-	// ownMark is an SQL expression for a charge ID that this installation recognizes as its own, for order o of
-	// merchant m.
+	// ownMark is an SQL expression for a charge ID that this installation recognizes as its own. The ID belongs to the
+	// tests' order "o" and merchant "m".
 	ownMark    = `'ch_000000000001800000abcdef' || left(payments.derive_digits('{"",m,o}'), 8)`
 	openWindow = `(payments.get_recovery()).detected_at`
 )

@@ -23,8 +23,8 @@ var startReversal = postgres.Named[startReversalParams](`SELECT r.sent_at, r.ear
 const withdrawReversalSQL = `SELECT payments.withdraw_reversal(p_merchant => $1::text, p_order_id => $2::text, p_movement_id => $3::text,
        p_sent_at => $4::timestamptz, p_earlier_sent_at => $5::timestamptz)`
 
-// reverseCharge asks the provider to reverse a direct debit, which cancels it and returns any money that was paid. SQL
-// must allow and record the reversal first; sql/payments/charges/start_reversal.sql states the rules.
+// reverseCharge asks the provider to reverse a direct debit, which cancels it and returns any money that was paid. It
+// first calls the SQL function payments.start_reversal, which decides whether the reversal may be sent and records it.
 //
 // status is the result of the status query that began at queriedAt. It is returned if no reversal is sent.
 func (s *Service) reverseCharge(ctx context.Context, m Movement, status psp.Result, queriedAt time.Time) psp.Result {

@@ -196,9 +196,9 @@ func (*recorder) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
 	return psp.Result{Verdict: psp.NotFound, Code: "10000"}
 }
 
-// The provider responds to a refund with an error that it stored for an earlier request under the same reference. The
-// database knows of no such request, so it must have lost one. That request may have moved money, so the refund stays
-// in doubt.
+// payonce sends what it believes is a refund's first request, but the provider replays a stored error for that
+// reference. So there was an earlier request, and the database has lost its record. That request may have moved money,
+// so the refund stays in doubt.
 func TestAReplayedErrorOfAnUnrecordedRequestIsInDoubt(t *testing.T) {
 	t.Parallel()
 	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultConfig())

@@ -25,9 +25,9 @@ func TestChargesAndRefundsDoNotReadTheRecoveryWindows(t *testing.T) {
 
 func TestWhatALossMeansForARefund(t *testing.T) {
 	t.Parallel()
-	// weighed returns a step that calls payments.weigh_loss for the payment and its refund. The expected result is
-	// text such as "ask_first 00:07:00 needs_client". The words are the flags that must be set. The duration is how
-	// long a lost refund request may still be in flight.
+	// weighed returns a step that calls payments.weigh_loss for the payment and its refund. want is text such as
+	// "ask_first 00:07:00 needs_client". Here, ask_first and needs_client are the result's columns that must be true,
+	// and 00:07:00 is how long a lost refund request may still be in flight.
 	weighed := func(want string) step {
 		return step{`concat_ws(' ', CASE WHEN w.ask_first THEN 'ask_first' END, w.in_flight_until - w.lost_at, CASE WHEN w.needs_client THEN 'needs_client' END)
 			FROM payments.movements AS c, payments.movements AS r, payments.weigh_loss(c, r, '{"alipay": "7 min"}') AS w WHERE r.of_id = c.movement_id`, want}

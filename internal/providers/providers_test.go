@@ -144,9 +144,9 @@ func TestConfiguredNamesWhatIsMissing(t *testing.T) {
 	}
 }
 
-// A provider's portal shows the merchant's own public key next to the provider's, so the two are easy to confuse. The
-// merchant's key is rejected at startup. With that key, charges would move money but stay in doubt, because no
-// response could be verified.
+// A provider's portal shows the merchant's own public key next to the provider's, so the two are easy to confuse.
+// payonce refuses to start if the merchant's key is configured as the provider's. Otherwise charges would move money
+// but stay in doubt, because no response could be verified.
 func TestTheMerchantsOwnPublicKeyIsRefused(t *testing.T) {
 	t.Parallel()
 	tried := 0

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// verdictWait is how long after a crash a request delays its look-up. In that time the servers may prove that no
-	// commits were lost, which makes the look-up unnecessary.
+	// verdictWait is how long after a database crash a request waits before it queries the providers about its order.
+	// If every server confirms in that time that its commits survived (see Witness), no query is needed.
 	verdictWait = 3 * time.Second
 	// dueLookupTime is the timeout of LookUpForDueWork.
 	dueLookupTime = 10 * time.Second
@@ -88,8 +88,9 @@ func (r *Recovery) LookUpForRequest(ctx context.Context, merchant, orderID strin
 	return err
 }
 
-// LookUpForDueWork looks an order up before the reconciler works on it, if a recovery window is open and the order has
-// had no look-up yet. Otherwise the reconciler would have to wait until the background look-ups reach that order.
+// LookUpForDueWork queries the providers about an order that the reconciler is about to work on. That saves the
+// reconciler from waiting until the background look-ups reach the order. It does nothing if no recovery window is
+// open, or if the order has already been looked up.
 func (r *Recovery) LookUpForDueWork(ctx context.Context, merchant, orderID string) error {
 	if !r.isActive() {
 		return nil
@@ -98,8 +99,9 @@ func (r *Recovery) LookUpForDueWork(ctx context.Context, merchant, orderID strin
 	return err
 }
 
-// prepare reads what a look-up needs. Right after a crash it first gives the servers time to prove that no commits were
-// lost, which makes the look-up unnecessary.
+// prepare reads what a look-up needs from the database. Right after a database crash, it waits up to verdictWait if
+// the look-up is for a request or the reconciler. The look-up is unnecessary if every server confirms in that time
+// that its commits survived.
 func (r *Recovery) prepare(ctx context.Context, order orderLookup) (lookupPlan, error) {
 	var hold time.Duration
 	if order.isAwaited() {
@@ -165,8 +167,8 @@ func (r *Recovery) lookUp(ctx context.Context, order orderLookup) (Lookup, error
 		// status query gave only the refunded total. Recording that total first would report the refund to the
 		// merchant under a new ID.
 		//
-		// Do not wait if this look-up was started while applying an event list (order.except is set). Two lists could
-		// otherwise wait for each other.
+		// Do not wait if the reader of an event list started this look-up (order.except is set). The readers of two
+		// lists could otherwise wait for each other.
 		if list, ok := r.findEventList(found.charge.Account, found.Provider); ok && found.report.Refunded && order.except == "" {
 			r.awaitList(asking, search.plan.Window, list)
 		}

@@ -15,8 +15,8 @@ const (
 	// limit. For example, a background limit of 30 queries a second gives them 120. At three queries per order, that
 	// is 40 orders a second.
 	requestShare = 4
-	// hangsFor is how long the look-ups of clients' requests skip a provider after a call to it has timed out. The
-	// skipped provider is queried in the background instead.
+	// hangsFor is how long a provider counts as hanging after a call to it has timed out. In that time, a request or
+	// the reconciler skips the provider in an order's first look-up, and leaves that query to the background.
 	hangsFor = 30 * time.Second
 )
 

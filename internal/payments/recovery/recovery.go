@@ -23,13 +23,15 @@ import (
 const (
 	// minRecovery is the minimum length of a recovery window.
 	minRecovery = 24 * time.Hour
-	// minSweepTime is the minimum timeout of a background look-up, which may make several calls in a row.
+	// minSweepTime is the minimum timeout for looking up one order in the background, which may take several provider
+	// calls in a row.
 	minSweepTime = 30 * time.Second
-	// sweepWorkers is how many orders one server looks up at a time in the background. The number is small, so that the
-	// reconciler's provider calls never queue behind many look-ups.
+	// sweepWorkers limits the concurrent background look-ups of one server, per database node. It is small because the
+	// look-ups share a rate limit with the reconciler, whose provider calls would queue behind them.
 	sweepWorkers = 4
-	// tick is how often a server verifies that the database still has its latest writes (see Witness). The server
-	// looks for recovery work on every tick during a recovery window, and otherwise every idleTicks ticks.
+	// tick is how often a server verifies that the database still has its latest writes (see Witness). During a
+	// recovery window, the server also looks for recovery work on every tick. Outside a window, it does so once in
+	// idleTicks ticks.
 	tick      = time.Second
 	idleTicks = 10
 
@@ -51,8 +53,8 @@ type Recovery struct {
 	log     *slog.Logger
 	listLag *time.Duration // nil: each provider's own
 
-	// windowSeenAt is when this server last saw an open recovery window. It ignores a narrowed window, which stays
-	// open only for the accounts and orders that could not be checked.
+	// windowSeenAt is when this server last saw a recovery window that was open for all orders. A window that has been
+	// narrowed to the accounts and orders that are still unchecked does not count.
 	windowSeenAt atomic.Pointer[time.Time]
 }
 
@@ -61,15 +63,16 @@ func New(service *payments.Service, log *slog.Logger) *Recovery {
 	return &Recovery{id: rand.Text(), service: service, layout: citus.NewLayout(service.Database(), log), log: log}
 }
 
-// WithWitness makes r run the given Witness's periodic check for lost commits. Pass the same Witness as in the Config
-// of r's service.
+// WithWitness makes r run the given Witness's periodic check for lost commits. Pass the Witness that the payment
+// service has in payments.Config.Witness.
 func (r *Recovery) WithWitness(witness *Witness) *Recovery {
 	r.witness = witness
 	return r
 }
 
-// WithListLag overrides eventList.lag for all providers, so that tests need not wait. Never use it with a real
-// provider: a lag that is too short can debit a card twice.
+// WithListLag sets how long recovery waits for an event to appear in a provider's event list. It replaces every
+// provider's own value, so that tests need not wait. Never use it with a real provider: if the wait is too short, a
+// card can be debited twice.
 func (r *Recovery) WithListLag(lag time.Duration) *Recovery {
 	r.listLag = &lag
 	return r
@@ -110,8 +113,9 @@ func (r *Recovery) CheckIn(ctx context.Context) error {
 	return err
 }
 
-// Run does the recovery work until ctx ends. Its jobs run independently, so a long queue of look-ups delays neither
-// the check-ins nor the reading of event lists.
+// Run does the recovery work until ctx ends. It runs three kinds of jobs independently: checking for lost commits,
+// reading the providers' event lists and querying the providers about payments. A backlog of queries therefore does
+// not hold up the other two.
 func (r *Recovery) Run(ctx context.Context) {
 	if r.witness != nil {
 		r.witness.regular.Store(true)
@@ -133,9 +137,9 @@ func (r *Recovery) Run(ctx context.Context) {
 }
 
 func (r *Recovery) startWork(ctx context.Context, jobs *jobs) error {
-	// Check for lost commits before r.track writes a heartbeat. When a loss is detected, the lost period is taken to
-	// start at the newest heartbeat in the database. If we wrote a new heartbeat first, that period would start too
-	// late, and recovery would miss the lost commits.
+	// Check for lost commits before r.track writes a heartbeat. After a loss, recovery searches for payments from the
+	// time of the newest heartbeat in the database. A heartbeat written after the loss would make that search start
+	// too late, and miss the lost payments.
 	if r.witness != nil {
 		if err := r.witness.CheckInIfOverdue(ctx); err != nil {
 			return err
@@ -183,8 +187,9 @@ func (j *jobs) start(ctx context.Context, name string, job func() error) {
 	})
 }
 
-// Recover does all recovery work that is due, and returns when it is done. Even outside a recovery window, it writes
-// the heartbeat and looks up the payments that were found only in a provider's statement.
+// Recover does all recovery work that is due, and returns when it is done. Two jobs run even outside a recovery
+// window: writing the heartbeat, and querying the payments and refunds that a provider's statement lists but the
+// database lacks.
 func (r *Recovery) Recover(ctx context.Context) error {
 	if err := r.CheckIn(ctx); err != nil {
 		return err
@@ -218,8 +223,9 @@ func (r *Recovery) recoverNode(ctx context.Context, node string) error {
 	return err
 }
 
-// track queues a provider look-up for each order in the recovery window of one database node. It returns that window,
-// and the providers' event lists that recovery must read.
+// track checks whether a database node has an open recovery window. If so, it queues a look-up for each order that may
+// have a lost payment, and returns the window and the provider accounts whose events recovery must read. Otherwise it
+// writes the heartbeat.
 func (r *Recovery) track(ctx context.Context, node string) (lossWindow, []eventList, error) {
 	lists, names := r.listEventLists(), map[bool][]string{true: {}, false: {}}
 	for _, list := range lists {

@@ -12,8 +12,8 @@ import (
 // record of that retry.
 type retriableRefund struct {
 	Row *payments.MovementRow
-	// Retries has one entry for each retry that may have been lost. The entry lists the references that this retry
-	// could have used.
+	// Retries[i] lists the references that the (i+1)th attempt after Row could have used. Recovery does not know how
+	// many of these attempts were made.
 	Retries [][]string
 }
 
@@ -27,7 +27,7 @@ type foundRefund struct {
 // o.refunds. It reports whether the provider responded.
 func (o *orderSearch) listRefunds(ctx context.Context, charge payments.Movement) bool {
 	if list, _ := o.findEventList(charge.Account, charge.Provider); list.required {
-		return true // A required event list reports every refund.
+		return true // Recovery must read this account's event list anyway, and that list has every refund.
 	}
 	lister, ok := o.service.Adapter(charge.Account, charge.Provider).(psp.RefundLister)
 	if !ok {

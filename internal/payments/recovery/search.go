@@ -46,9 +46,9 @@ func (o *orderSearch) run(ctx context.Context, installation string) {
 		lost := lost
 		lost.Provider = name
 		group.Go(func() error {
-			// A provider whose calls have been timing out would delay a request or reconciler that waits for this
-			// search. So the order's first search skips that provider if anyone is waiting, and lists it in
-			// Unchecked. Later searches do not skip it, because their purpose is to query the unchecked providers.
+			// If a request or the reconciler is waiting, skip a provider whose calls have been timing out, and add it
+			// to Unchecked. Do so only in the order's first search, because later searches exist to query the
+			// unchecked providers.
 			skipped := name == o.except || o.isAwaited() && o.plan.Unchecked == nil && o.pacerOf(account, name).isHanging()
 			if skipped || !allHold(func() bool { return o.queryKnown(ctx, name) }, func() bool { return o.searchLost(ctx, installation, lost) }) ||
 				o.mayLag(lost, began) {
@@ -79,9 +79,9 @@ func allHold(checks ...func() bool) bool {
 	return !failed.Load()
 }
 
-// mayLag reports whether "no payment found" is too early to trust, so that the provider must be queried again later. A
-// completed payment may take psp.Policy.QueryLag to show in status queries. So mayLag is true if the search found no
-// payment and began less than QueryLag after the loss of commits was detected.
+// mayLag reports whether the provider must be queried again later, because a payment may not be visible yet. A payment
+// can take psp.Policy.QueryLag to show in status queries. So mayLag is true if the order has no known payment and the
+// search began less than QueryLag after the loss of commits was detected.
 func (o *orderSearch) mayLag(lost payments.Movement, began time.Time) bool {
 	provider, configured := o.service.Provider(lost.Account, lost.Provider)
 	if !configured || o.dryRun || o.plan.Window.DetectedAt == nil {
@@ -95,8 +95,9 @@ func (o *orderSearch) mayLag(lost payments.Movement, began time.Time) bool {
 		!slices.ContainsFunc(o.plan.Charges, func(row *payments.MovementRow) bool { return row.Movement().Status == payments.Succeeded })
 }
 
-// queryKnown queries the order's charges that are still in the database, because later changes to them may be lost. It
-// returns false if the provider must be queried again.
+// queryKnown queries the provider about the order's charges that are still in the database. Their rows may be out of
+// date: for example, the commit that marked one as paid may be lost. It returns false if the provider must be queried
+// again.
 func (o *orderSearch) queryKnown(ctx context.Context, provider string) bool {
 	for _, row := range o.plan.Charges {
 		m := row.Movement()
@@ -123,9 +124,10 @@ func (o *orderSearch) queryKnown(ctx context.Context, provider string) bool {
 	return true
 }
 
-// searchLost looks for charges whose rows were lost, by querying each reference that the order may have used. If the
-// provider's references cannot be derived, it waits for the provider's event list instead. Queries are preferred
-// because a list may be incomplete: Alipay's may lack payments that were settled to a bank account.
+// searchLost looks for charges whose rows were lost, by querying each reference that the order may have used. Some
+// providers, such as Stripe, have no references that can be computed from the order ID. For those, it waits for the
+// provider's event list instead. Queries are preferred because a list may be incomplete: Alipay's may lack payments
+// that were settled to a bank account.
 func (o *orderSearch) searchLost(ctx context.Context, installation string, lost payments.Movement) bool {
 	provider, configured := o.service.Provider(lost.Account, lost.Provider)
 	if !configured {
@@ -182,8 +184,9 @@ func (o *orderSearch) searchLost(ctx context.Context, installation string, lost 
 	}
 }
 
-// referenceForm describes one series of references that an order's charges may have used. The series starts with
-// first, unless that is empty, and continues with references that are derived from stem.
+// referenceForm describes one series of references that an order's charges may have used. The series starts with the
+// plain reference in the field first, if that is set. Each other reference is the field stem plus a suffix (see
+// payments.DeriveReference).
 type referenceForm struct{ method, first, stem string }
 
 func listReferenceForms(provider psp.Provider, prefix string, lost payments.Movement) (forms []referenceForm) {
@@ -227,8 +230,10 @@ func (o *orderSearch) queryStatus(ctx context.Context, m payments.Movement) (psp
 }
 
 // query asks the provider about the reference of m, and adds any payment that it finds to o.Payments. It returns
-// InDoubt if the provider gave no result. The flag "derived" means that the reference comes from
-// payments.DeriveReference, so a payment under it is ours.
+// InDoubt if the provider must be queried again.
+//
+// Set derived if the reference comes from payments.DeriveReference. Only this installation produces such a reference,
+// so a payment under it counts as ours even without a mark.
 func (o *orderSearch) query(ctx context.Context, m payments.Movement, derived bool) psp.Verdict {
 	found, responded := o.queryStatus(ctx, m)
 	if !responded {

@@ -18,16 +18,16 @@ import (
 )
 
 const (
-	// checkInTime is the timeout of one call of payments.check_in. After a database crash, payonce servers have only a
-	// short time to make that call and confirm their writes. One unresponsive connection must not use up that time.
+	// checkInTime is the timeout of one check-in (see Witness). After a database crash, each server has only a short
+	// time to check in and report that its commits survived. One unresponsive connection must not use up that time.
 	checkInTime = 3 * time.Second
-	// overdueAfter is how long a check-in (see Witness) stays valid. With an older check-in, the server must check in
-	// again before it claims a key. Restoring a database takes longer than overdueAfter, so a check-in always comes
-	// between a restore and the next claim. Requests rarely wait for this, because the server checks in every second.
+	// overdueAfter is how long a check-in stays valid. Once that time has passed, the server must check in again
+	// before it claims a key. Restoring a database takes longer than overdueAfter, so a check-in always comes between
+	// a restore and the next claim. Requests rarely wait for this, because the server checks in every second.
 	overdueAfter = 3 * time.Second
-	// keptReceipts is how many of its latest writes a server remembers. A crash loses only the newest commits, so
-	// older writes need no check. But the server cannot tell which of its concurrent writes committed last. To be
-	// safe, it remembers far more writes than can run at the same time.
+	// keptReceipts is the most writes that a server remembers. A crash loses only the newest commits, so only the
+	// latest writes need a check. But concurrent writes may commit in a different order than the server sees. So the
+	// limit is far above the number of writes that can run at the same time.
 	keptReceipts = 8192
 
 	checkInSQL = `SELECT c.state, c.beat_at
@@ -74,12 +74,12 @@ func (w *Witness) Note(receipt payments.Receipt) {
 	w.noted++
 }
 
-// CheckInIfOverdue implements payments.Witness.
+// CheckInIfOverdue implements payments.Witness. It checks in if the latest check-in failed or is older than
+// overdueAfter.
 //
-// Suppose that the database is restored from a copy taken after a clean shutdown. It shows no sign of a crash, so it
-// cannot tell that commits are missing. Behind a connection pooler, this server does not even lose its connections.
-// The only sign is that this server's periodic calls of payments.check_in failed during the restore. So unless such a
-// call has succeeded recently, CheckInIfOverdue makes one.
+// This detects a restore from a copy that was taken after a clean shutdown. Such a database shows no sign of a crash,
+// and behind a connection pooler this server does not even lose its connections. All that the server notices is that
+// its periodic check-ins fail during the restore.
 func (w *Witness) CheckInIfOverdue(ctx context.Context) error {
 	if until := w.inContactUntil.Load(); !w.regular.Load() || until != nil && time.Now().Before(*until) {
 		return nil

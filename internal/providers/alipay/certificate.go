@@ -134,10 +134,12 @@ func (c *certificates) ensureLoaded(ctx context.Context, number string) error {
 }
 
 // check verifies a downloaded certificate, whose SN must equal the given number. A certificate with the same key as
-// the configured one is accepted. One with a new key must meet two conditions:
-//   - It has the same name as the configured one, because Alipay's roots also cover every merchant's certificate.
+// the configured one is accepted. One with a new key must meet three conditions:
+//   - It has the same name as the configured one. A valid chain is not enough, because every merchant's certificate
+//     also chains to Alipay's roots.
 //   - Its issuer is signed directly by a root. With longer chains, a merchant could use its own certificate to sign
 //     one in Alipay's name.
+//   - Both it and its issuer are within their validity periods.
 func (c *certificates) check(chain []*x509.Certificate, number string, now time.Time) error {
 	switch {
 	case len(chain) == 0 || !isRSA(chain[0]) || certificateSN(chain[0]) != number:
@@ -195,9 +197,8 @@ func (e certificateError) Error() string { return string(e) }
 // downloading is the context key that marks a certificate download, whose response needs no certificate.
 type downloading struct{}
 
-// prepared is a transport that reads which certificate signed each response, and calls ensureLoaded for it before the
-// SDK verifies the response. Otherwise the SDK would download the certificate itself, and it trusts whatever it
-// downloads.
+// prepared is a transport that loads a response's signing certificate, with ensureLoaded, before the SDK verifies the
+// response. Otherwise the SDK would download an unknown certificate itself, and trust it without any check.
 type prepared struct {
 	certificates *certificates
 	next         http.RoundTripper

@@ -51,9 +51,9 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (resul
 	return result.Blame(blamedField(result.Code, request))
 }
 
-// queryAfterRejection queries a trade after a rejection that an earlier payment could have caused, such as "already
-// paid" or "payment code used up". If it finds a payment, the result's Mark tells the caller whether that payment is
-// ours.
+// queryAfterRejection queries the trade after Alipay has rejected a charge with an error such as "already paid" or
+// "payment code used up". Such an error may mean that an earlier try succeeded. If the query finds a payment, the
+// result's Mark tells the caller whether that payment is ours.
 func (p *Provider) queryAfterRejection(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
 	status := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
 	if status.Verdict == psp.NotFound {
@@ -65,9 +65,9 @@ func (p *Provider) queryAfterRejection(ctx context.Context, request psp.ChargeRe
 	return status
 }
 
-// examineTakenReference handles a rejection which says that a trade with our merchant reference already exists. It
-// queries that trade, even a closed one, because a closed trade may have been paid and refunded. If the trade is
-// unpaid and belongs to another charge, the result says that our charge needs a new reference.
+// examineTakenReference queries the existing trade when Alipay rejects a charge because its reference is taken. The
+// query is needed even if the rejection says "closed", because Alipay also closes a trade that was paid and refunded.
+// If the trade is unpaid and belongs to another charge, the result says that our charge needs a new reference.
 func (p *Provider) examineTakenReference(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
 	status := p.queryAfterRejection(ctx, request, rejection)
 	switch {
@@ -90,8 +90,8 @@ func subjectOf(request psp.ChargeRequest) string {
 	return strings.ToValidUTF8(subject[:min(len(subject), maxSubject)], "") // truncation may split a character
 }
 
-// createParams adds op_buyer_open_id, which the SDK lacks. That field identifies the buyer when the payment is made in
-// a mini program other than the application that signs the request.
+// createParams adds op_buyer_open_id, which the SDK lacks. That field identifies a buyer who pays in a mini program
+// whose app ID is not the configured PAYONCE_ALIPAY_APP_ID.
 type createParams struct {
 	sdk.TradeCreate
 

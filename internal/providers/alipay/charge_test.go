@@ -301,9 +301,10 @@ func TestEmptyFieldsAreLeftOut(t *testing.T) {
 	}
 }
 
-// The precreate call returns a QR code. If its response is lost, no buyer has the code, so no money can move. A query
-// then reports "not found", and the retry may use the same reference. The test also covers a successful response that
-// lacks the QR code, which leaves the charge in doubt.
+// The precreate call returns a QR code. If that response is lost, nobody can scan the QR code, so no money can move. A
+// query reports "not found", and the retry may use the same reference.
+//
+// The last case is a successful response without a QR code, which leaves the charge in doubt.
 func TestLostCode(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, func(_ *alipay.Config, o *pspsim.Options) { o.Buyer = pspsim.BuyerWaits })

@@ -32,8 +32,9 @@ func (t *transcoded[A]) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(toUTF8(text), &t.node)
 }
 
-// charsetFixer is a transport that adds the charset to the URL, where Alipay's own SDKs put it. It also
-// converts unsigned responses to UTF-8, because the SDK parses those itself.
+// charsetFixer is a transport that adds the charset to the URL, where Alipay's own SDKs put it. It also converts
+// unsigned responses to UTF-8. The type transcoded cannot do that, because the SDK parses an unsigned response without
+// using it.
 type charsetFixer struct{ next http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.

@@ -13,9 +13,9 @@ import (
 // Close implements psp.Provider. It queries the trade first, because the trade may be paid already, or may belong to
 // another system that used the same reference.
 //
-// Alipay has two calls that end a trade. alipay.trade.close never moves money. alipay.trade.cancel refunds the trade
-// if the buyer has paid by the time it arrives. So the cancel call is a last resort. It is used only for a
-// payment-code trade that Alipay does not know or refuses to close.
+// Alipay has two calls that end a trade. Close prefers alipay.trade.close, which never moves money. The other call,
+// alipay.trade.cancel, refunds the trade if the buyer has just paid. Close uses it only for a payment-code trade that
+// Alipay does not know or refuses to close.
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	status := p.Query(ctx, trade)
 	if (status.Verdict != psp.Pending && status.Verdict != psp.NotFound) || isForeign(status.Mark, trade.Mark) {
@@ -75,8 +75,8 @@ func (p *Provider) closeTrade(ctx context.Context, trade psp.Trade) (result psp.
 // cancelTrade cancels a payment-code trade: Alipay closes the trade, or refunds it if the buyer has just paid
 // (opendocs.alipay.com/open/00f7nv).
 //
-// The call also succeeds for a trade that Alipay does not know. But the debit may still be on its way, and Alipay does
-// not promise to reject it. So the result in that case is NotFound, which is not a final failure.
+// If Alipay does not know the trade, it still reports success, but cancelTrade returns NotFound instead of a final
+// failure. The debit may still be on its way, and Alipay does not promise to reject it.
 func (p *Provider) cancelTrade(ctx context.Context, trade psp.Trade) (result psp.Result) {
 	ctx, call := watchCall(ctx)
 	defer call.annotate(&result)

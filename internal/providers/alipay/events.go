@@ -43,8 +43,8 @@ type logEntry struct{ number, refundID string }
 // so it includes a new refund of an old trade. Each entry's trade is then queried, because the log lacks our mark, and
 // because some entries are only fees or transfers.
 func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
-	// Some events report only a trade's refunded total, without a refund ID. They are applied last, so that they add
-	// only the amount that the refunds with an ID do not cover.
+	// Some events report only a trade's refunded total, without a refund ID. Apply them last, so that no refund counts
+	// twice. For example, after a refund of 30 with an ID, a total of 100 adds only the remaining 70.
 	var totals []psp.Notification
 	for end := clock.Now().Add(time.Second); since.Before(end); since = since.Add(logSpan) {
 		entries, err := p.readAccountLog(ctx, since, since.Add(min(logSpan, end.Sub(since))))
@@ -80,8 +80,8 @@ func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(p
 func (p *Provider) ListLag() time.Duration { return queryLag }
 
 // readAccountLog lists the distinct entries of the period [from, to), oldest first. It skips payments that the caller
-// has already recorded, unless the log shows that they were fully refunded. Such a refund may have no reference, and
-// can then be found only by querying its payment.
+// has already recorded, except those that the log shows as fully refunded. A full refund may have no reference of its
+// own, so the only way to find it is to query the payment.
 func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]logEntry, error) {
 	var items []sdk.AccountLogItem
 	for page := 1; len(items) == (page-1)*logPageSize; page++ {

@@ -27,8 +27,8 @@ const (
 //
 // Links and QR codes get an absolute time_expire, because no API call can close a link or code that was never opened.
 //
-// The methods "create" and "pay" get the order's own expiry or a relative timeout_express. Their limit must not depend
-// on the current time, because a resent request must be identical to the first.
+// A resent "create" or "pay" request must be identical to the first, so these methods avoid a time_expire computed
+// from the current time. "pay" gets a relative timeout_express. "create" gets either that or the order's own expiry.
 func (p *Provider) setExpiry(trade *sdk.Trade, request psp.ChargeRequest) time.Time {
 	now, method := clock.Now(), methodOf(request)
 	longest, timeout := latest, request.Fields[fieldTimeout]
@@ -85,9 +85,8 @@ func payableUntil(request psp.ChargeRequest, now time.Time, longest time.Duratio
 
 // linkExpired reports whether the trade's QR code or link can no longer be opened.
 //
-// trade.ExpiresAt is normally the link's expiry. If the result of Charge was lost, the field may hold the order's
-// expiry instead. The link can outlive the order, because every link lasts at least shortestLink. So the charge must
-// also be older than shortestLink.
+// It checks the charge's age as well as trade.ExpiresAt. If the result of Charge was lost, that field may hold the
+// order's expiry instead of the link's. A link lasts at least shortestLink, even if its order expires sooner.
 func linkExpired(trade psp.Trade) bool {
 	if trade.ExpiresAt.IsZero() {
 		return clock.Now().Sub(trade.StartedAt) >= qrCodeTTL+psp.CloseGrace

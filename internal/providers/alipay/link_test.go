@@ -114,10 +114,10 @@ func TestLinkFields(t *testing.T) {
 }
 
 // A link that was never opened cannot be closed, and without an expiry it could be paid for days. So every link and QR
-// code is sent with an absolute expiry.
+// code is sent with a fixed end time (time_expire).
 //
-// The method "create" gets an absolute expiry only if its order has one. An expiry computed from the current time
-// would make a resent request differ from the first.
+// The method "create" sends time_expire only if the order has an expiry to copy. A value computed from the current
+// time would make a resent request differ from the first.
 func TestEachOrderEnds(t *testing.T) {
 	t.Parallel()
 	g := newGateway(t, map[string]string{

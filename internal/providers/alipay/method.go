@@ -10,7 +10,7 @@ import (
 
 // These are the limits of alipay.trade.create (docs.open.alipay.com/api_1/alipay.trade.create). The amount must be
 // 0.01 to 100,000,000 yuan. The subject must not contain "/", "=" or "&", and its length must be at most 256. Alipay
-// names no unit for that length, so we count bytes, which is the stricter reading.
+// does not say whether that means bytes or characters. We count bytes, which is safe in both cases.
 const (
 	maxSubject = 256
 	maxAmount  = 100_000_000_00
@@ -42,9 +42,12 @@ const (
 	fieldQRWidth   = "qrcode_width"
 )
 
-// These are the payment methods. With "create", a known buyer pays inside Alipay. With "pay", the buyer shows a
-// payment code, and with "precreate", the buyer scans a QR code. "page" and "wap" are Alipay's desktop and mobile
-// pages. With "app", the merchant's app opens the Alipay wallet.
+// These are the payment methods:
+//   - create: the request names the buyer's Alipay account, and that buyer pays inside Alipay.
+//   - pay: the buyer shows a payment code.
+//   - precreate: the buyer scans a QR code.
+//   - page and wap: the buyer pays on Alipay's desktop or mobile page.
+//   - app: the merchant's app opens the Alipay wallet.
 const (
 	methodCreate    = "create"
 	methodPay       = "pay"

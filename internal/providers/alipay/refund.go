@@ -46,9 +46,9 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) (resul
 
 const refundSuccess = "REFUND_SUCCESS"
 
-// QueryRefund implements psp.Provider. Alipay omits refund_status for a refund that failed or never arrived,
-// and may also omit it for ten seconds after a refund has arrived. NotFound therefore means only that the
-// refund may be resent with the same reference and amount
+// QueryRefund implements psp.Provider. A result of NotFound does not prove that the refund failed. Alipay omits
+// refund_status for a refund that failed or never arrived, but may also omit it for ten seconds after a refund has
+// arrived. After NotFound, it is safe to resend the refund with the same reference and amount
 // (docs.open.alipay.com/api_1/alipay.trade.fastpay.refund.query).
 func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) (result psp.Result) {
 	ctx, call := watchCall(ctx)

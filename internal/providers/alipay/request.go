@@ -15,8 +15,8 @@ func send[A any](ctx context.Context, p *Provider, param sdk.Param) (*A, error) 
 	return response.node, err
 }
 
-// given wraps a request so that its empty fields are omitted. The SDK would send some of them, and Alipay may reject
-// an empty product_code or operator_id.
+// The type given wraps a request and omits its empty fields from the JSON. The SDK would send some empty fields, and
+// Alipay may reject an empty product_code or operator_id.
 type given struct{ sdk.Param }
 
 // MarshalJSON writes the biz_content.

@@ -109,8 +109,8 @@ var (
 	exportPeriod  = regexp.MustCompile(`起始日期[:：](\S+) (\S{8}).*终止日期[:：](\S+) (\S{8})`)
 )
 
-// readExportTitle reads the account and period from the title of a portal export. The
-// period includes only whole days, because an export may begin and end at any time of day.
+// readExportTitle reads the account and period from the title of a portal export. An export may begin and end at any
+// time of day. If it covers only part of its first or last day, that day is left out of the returned period.
 func readExportTitle(line string) (account string, period statements.Period) {
 	if found := exportAccount.FindStringSubmatch(line); found != nil {
 		account = found[1]

@@ -35,8 +35,8 @@ type Trouble struct {
 	// Do says how to fix the problem, and where to do that in the provider's console. If Do is empty, the default
 	// advice for Kind is shown.
 	Do string
-	// Affects names the Function that the problem breaks, such as Charging. It is zero if the problem breaks
-	// everything, or something that has no Function constant.
+	// Affects names the one Function that the problem breaks, such as Charging. It is zero if the problem breaks the
+	// whole account. It is also zero if the broken feature has no Function constant.
 	Affects Function
 	// Code and RequestID are the provider's, if it responded.
 	Code, RequestID string

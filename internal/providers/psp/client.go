@@ -42,8 +42,8 @@ func IsAddress(text string) bool {
 // NewClient returns an adapter's HTTP client, which is a copy of base, or of http.DefaultClient if base is nil. The
 // client limits response sizes, and adds ErrUnsent to the error of a request that was certainly not sent.
 //
-// It follows no redirects, because a request's content should not go to another host. Also, if the redirect's target
-// were unreachable, the request would be reported as unsent although the first host received it.
+// The client does not follow redirects, for two reasons. A request's content should not go to another host. And a
+// failure to connect to the second host would yield ErrUnsent, although the first host has received the request.
 func NewClient(base *http.Client) *http.Client {
 	if base == nil {
 		base = http.DefaultClient
@@ -75,9 +75,11 @@ var errConnectTimeout = errors.New("the connection attempt timed out")
 
 type unsentMarker struct{ next http.RoundTripper }
 
-// RoundTrip adds ErrUnsent to an error only if connecting failed, and no earlier try of this request got a connection.
-// Any other request may have been sent. RoundTrip also applies the connect timeout, provided that the next transport
-// reports its connection attempts through httptrace.
+// RoundTrip adds ErrUnsent to the error if connecting failed and no earlier try of this request got a connection.
+// After any other error, the provider may have received the request.
+//
+// RoundTrip also applies the connect timeout. That works only if the next transport reports its connection attempts
+// through httptrace.
 func (m unsentMarker) RoundTrip(request *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(request.Context())
 	timeout, _ := ctx.Value(connectTimeoutKey{}).(time.Duration)

@@ -13,10 +13,11 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// ListProgress lets ListEvents retry individual provider calls and run several at once. It also remembers the entries
-// that were read, so that a later call of ListEvents need not read them again. If the context has no ListProgress,
-// ListEvents makes one provider call at a time and does not retry. Concurrent calls of ListEvents must not share a
-// ListProgress.
+// ListProgress lets ListEvents retry individual provider calls and run several at once. It also caches the event that
+// ListEvents found for each list entry, so that a later call of ListEvents need not look that entry up again.
+// Concurrent calls of ListEvents must not share a ListProgress.
+//
+// If the context has no ListProgress, ListEvents makes one provider call at a time and does not retry.
 type ListProgress struct {
 	// Retries is how many times a failed call is repeated before ListEvents gives up.
 	Retries int
@@ -76,8 +77,9 @@ func RetryListCall(ctx context.Context, call func() error) error {
 	return err
 }
 
-// ReadListEntry runs the look-ups for one list entry with the retries of RetryListCall, and caches the result under
-// the given key. A result without an event is not cached, because the provider may not have known the entry yet.
+// ReadListEntry calls read to look up one list entry, and retries as RetryListCall does. It caches the result under
+// key. A result of EventOther (nothing to apply) is not cached, because a later look-up may find an event that the
+// provider does not show yet.
 func ReadListEntry(ctx context.Context, key string, read func() (Notification, error)) (n Notification, err error) {
 	progress := progressOf(ctx)
 	progress.mu.Lock()

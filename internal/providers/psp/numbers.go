@@ -15,18 +15,20 @@ type Numbers struct {
 	// Separator goes between the order ID and the suffix in a derived reference. payonce derives a reference when it
 	// cannot use the plain order ID, for example for an order's second charge.
 	Separator string
-	// DerivedDebits gives every direct debit a derived reference instead of the plain order ID. It is for a provider
-	// that returns our mark only after payment. Another system on the account might use the same order ID as its
-	// reference. payonce could not tell that system's unpaid debit from its own, and might reverse it.
+	// DerivedDebits gives every direct debit a derived reference instead of the plain order ID. Set it for a provider
+	// that returns our mark only after payment. Without the mark, payonce could mistake another system's unpaid debit
+	// under the same order ID for its own, and reverse it.
 	DerivedDebits bool
 }
 
 // suffixLength is how many characters the SQL function payments.derive_reference appends to make a derived reference.
 const suffixLength = 6
 
-// For returns two values from which an order's references are made. `first` is the reference for the order's first
-// charge: the prefix plus the order ID, or "" if the provider would not accept that text. `stem` is the start of every
-// derived reference. Both begin with the prefix, which separates systems that share a provider account.
+// For returns the two values from which an order's references are made. `first` is the plain reference: the prefix
+// plus the order ID, or "" if the provider would not accept that text. `stem` plus a suffix gives a derived reference.
+// The prefix separates systems that share a provider account.
+//
+// For the zero Numbers, `first` is the charge ID and `stem` is empty.
 func (n Numbers) For(prefix, orderID, chargeID string) (first, stem string) {
 	if n.Max == 0 {
 		return chargeID, ""
@@ -38,8 +40,9 @@ func (n Numbers) For(prefix, orderID, chargeID string) (first, stem string) {
 	return first, stem[:min(len(stem), n.Max-len(n.Separator)-suffixLength)] + n.Separator
 }
 
-// GuessOrderID extracts the order ID from a derived reference. The guess is wrong if Numbers.For had to shorten
-// the order ID or remove characters from it. The result is empty if the reference is not a derived one.
+// GuessOrderID extracts the order ID from a derived reference. It returns "" unless the reference has the form prefix,
+// order ID, separator, suffix. The guess is wrong if Numbers.For had to shorten the order ID or remove characters from
+// it, or if a plain reference happens to have that form.
 func (n Numbers) GuessOrderID(prefix, reference string) string {
 	stem, hasPrefix := strings.CutPrefix(reference[:max(len(reference)-suffixLength, 0)], prefix)
 	if orderID, hasSeparator := strings.CutSuffix(stem, n.Separator); hasPrefix && hasSeparator {

@@ -16,9 +16,9 @@ type Policy struct {
 	// ChargeWindow and RefundWindow are the in-flight windows. During this time, a direct debit or a refund with an
 	// unknown result may still take effect, and "not found" proves nothing.
 	ChargeWindow, RefundWindow time.Duration
-	// LostRefundWait is how long a refund request may take to reach the provider. After the database has lost commits,
-	// a refund whose row is gone may be in flight for this long. RefundWindow can be longer, because it also allows
-	// for a provider that responds with an error and completes the refund later.
+	// LostRefundWait is how long a refund request may take to reach the provider. If the database loses a refund's
+	// row, the request may still be on its way for this long. LostRefundWait covers only that travel time.
+	// RefundWindow may be longer, because a provider can also respond with an error and complete the refund later.
 	LostRefundWait time.Duration
 	// ResendCharge and ResendRefund say that the provider de-duplicates charges or refunds by their reference. payonce
 	// may then resend such a request during its in-flight window.
@@ -26,17 +26,17 @@ type Policy struct {
 	// CancelAfter is the age at which the reconciler calls Close for a direct debit whose result is still unknown.
 	// Zero means never.
 	CancelAfter time.Duration
-	// QueryLag is how long it may take until a status query shows a completed direct debit. After the database has
-	// lost commits, an order may therefore seem unpaid although it is paid. So payonce waits this long before it sends
-	// a direct debit for such an order.
+	// QueryLag is how long a completed direct debit may take to show in status queries. If the database has just lost
+	// the record of such a debit, a query can miss it too. So after a loss of commits, payonce waits this long before
+	// it sends a direct debit for an order that seems unpaid.
 	QueryLag time.Duration
-	// BankDebits says that the provider's payment page lets a buyer start a bank debit, whose money takes days to
-	// arrive. To avoid a second payment, payonce sends no direct debit for the same order until the provider confirms
-	// that the page is closed.
+	// BankDebits says that a buyer on the provider's payment page can pay from a bank account, which takes days to
+	// complete. To avoid a second payment, payonce does not charge a card or payment code for the same order until the
+	// provider confirms that the page is closed.
 	BankDebits bool
-	// CancelRefunds means that cancelling a charge refunds it if the buyer has paid by the time the cancel arrives.
-	// ReportsCancelRefunds means that the provider then sends a webhook for a full refund. `make generate` copies both
-	// fields into the SQL function list_providers.
+	// CancelRefunds says what happens if the buyer pays just before payonce's cancel arrives: if it is true, the
+	// provider refunds the payment. ReportsCancelRefunds means that the provider also sends a webhook for that full
+	// refund. `make generate` copies both fields into the SQL function list_providers.
 	CancelRefunds, ReportsCancelRefunds bool
 	// RefundGap is the least time between two refunds of one payment.
 	RefundGap time.Duration
@@ -46,11 +46,11 @@ type Policy struct {
 	// QueriesPerSecond limits each server's background calls to one account, such as those of the reconciler and of
 	// recovery. Zero means that the provider publishes no limit, so a default applies.
 	QueriesPerSecond int
-	// Currencies lists the only currencies that the provider accepts. When recovery searches for a lost payment in
-	// another currency, it skips this provider. With an empty list, recovery searches here for every currency.
+	// Currencies lists the only currencies that the provider accepts. Recovery skips this provider when it searches
+	// for a lost payment in any other currency. An empty list means that no currency is ruled out.
 	Currencies []string
-	// ReferenceMethods is for a provider whose reference format depends on the payment method. Recovery must search
-	// for a lost charge in every format. It always tries the default format, and also that of each method listed here.
+	// ReferenceMethods lists the payment methods whose references have a different format from the provider's default.
+	// Recovery searches for a lost charge in the default format and in each of these formats.
 	ReferenceMethods []string
 }
 

@@ -21,7 +21,8 @@ type EventLister interface {
 // flight.
 type DebitLister interface {
 	// ListDebits returns the direct debits created since a time, oldest first. It includes only those that carry
-	// payonce's Mark and are paid or can still be paid. Unlike the event list, this list must not lag.
+	// payonce's Mark and are paid or can still be paid. A new debit must appear in this list at once, whereas
+	// EventLister.ListEvents may lag.
 	ListDebits(ctx context.Context, since time.Time) ([]Trade, error)
 }
 

@@ -18,13 +18,14 @@ type Verifiable interface {
 type RoundTrip struct {
 	// Live means that real money may move. It is false only if the settings are certainly those of a sandbox.
 	Live bool
-	// Paid is the test charge that gets paid. Its currency is empty if the user must choose one. Unpaid has the method
-	// and fields of a second test charge, which nobody pays.
+	// Paid is the test charge that the buyer pays. Its currency is empty if the user must choose one. Unpaid is the
+	// request for a second test charge, which is closed without being paid.
 	Paid, Unpaid ChargeRequest
-	// NeedsShop means that the Paid charge returns no QR code or link, so only the shop's own app or page can complete
-	// it.
+	// NeedsShop means that the test payment can be made only in the shop's own app or page, because its charge returns
+	// no QR code or link.
 	NeedsShop bool
-	// PaymentCode is set if the buyer pays by showing a payment code. Paid then has a placeholder for the code.
+	// PaymentCode is set if the buyer pays by showing a payment code. In that case, the request in the field Paid
+	// holds a placeholder instead of a real code.
 	PaymentCode *PaymentCodeTest
 	// WebhookURLs are where the provider is known to send its webhooks.
 	WebhookURLs []string
@@ -32,12 +33,11 @@ type RoundTrip struct {
 	WebhookAdvice string
 	// Advice says what to change after a charge or refund was rejected with one of these codes.
 	Advice map[string]string
-	// NoClose, NoRefundWebhook and NoStatement each say why a step of the test does not apply, and are empty if it
-	// does. NoClose is about closing a charge. NoRefundWebhook is about receiving a refund's webhook. NoStatement is
-	// about downloading a statement.
+	// NoClose, NoRefundWebhook and NoStatement each hold a reason to skip one step of the test: closing a charge,
+	// receiving a refund's webhook and downloading a statement, respectively. An empty string does not skip the step.
 	NoClose, NoRefundWebhook, NoStatement string
-	// DoubtfulList is set if this account's event list may fail or miss a payment despite correct settings. It gives
-	// the reason.
+	// DoubtfulList, if set, says why EventLister.ListEvents may fail or miss a payment on this account even with
+	// correct settings. If that happens, the step is reported as not checked instead of failed.
 	DoubtfulList string
 	// StatementAge is how many days old the newest available statement is: 0 for today's, 1 for yesterday's.
 	StatementAge int
