@@ -53,8 +53,9 @@ func TestAbandonedChangeOfMethodReleasesTheStockOfAWaitingOrder(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)
 	chargeSecond := p.reserveLastItem()
-	// Simulate a change of payment method that was never finished. Charge A is open, and charge B has failed. The
-	// server died while it was closing A in order to start charge C. The stock stays reserved for one more minute.
+	// Simulate a crash during a change of payment method. The order's first charge is still open, and a second one has
+	// failed. The server died before it could close the first charge and start a third. The stock stays reserved for
+	// one more minute.
 	p.exec(`UPDATE payments.orders SET status = 'pending', open_charge_id = NULL, fast_path = false, due_at = expires_at,
 		reserved_until = now() + interval '1 minute' WHERE order_id = 'order1'`)
 	p.advance(10 * time.Second)

@@ -61,9 +61,9 @@ func TestUnfundedBankTransferIsCancelledWithItsOrder(t *testing.T) {
 	p.expectOrder("status", "closed")
 }
 
-// The buyer gets a Stripe page, switches to an Alipay link, and then pays by card. The Stripe page is still payable at
-// that point, and must be closed before the card is debited. The Alipay link cannot be closed, because Alipay has no
-// trade for a link that nobody has opened. The card must be debited anyway.
+// The buyer gets a Stripe page, switches to an Alipay link, and then pays by card. payonce must close the Stripe page,
+// which is still payable, before it debits the card. It cannot close the Alipay link, because Alipay knows nothing of
+// a link until someone opens it. That must not block the debit.
 func TestDebitGoesAheadAfterTwoPagesWereChecked(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, bankDebitMethods, func(t *testing.T, p *purchase) {

@@ -22,10 +22,11 @@ func (h *harness) buyerOf2C2P(orderID, action string) {
 	h.buyer("2c2p", orderID, action)
 }
 
-// FF-51: if the buyer pays too much or too little, a case opens. If the buyer pays the right amount, the order is
-// paid, even after the page has expired, after a decline or after an unclear result.
+// Fault pattern FF-51: if the buyer pays too much or too little, a case opens. The right amount pays the order, even
+// if it follows the page's expiry, a decline or an unclear result.
 //
-// Each scenario runs with and without webhooks, except that a payment on an expired page needs its webhook.
+// The scenarios run with and without webhooks. The late payment runs only with webhooks, because payonce does not
+// query a charge that has ended.
 func TestPaidOtherwiseThanAsked(t *testing.T) {
 	t.Parallel()
 	for _, told := range []bool{true, false} {
@@ -70,9 +71,9 @@ func TestPaidOtherwiseThanAsked(t *testing.T) {
 	}
 }
 
-// A refund succeeds, but days later the buyer's bank returns the money. The order goes back to paid, and a case
-// opens. This must work with old and new versions of Stripe's webhooks. Old versions report the failure only with
-// the event charge.refund.updated.
+// A refund succeeds, but days later the buyer's bank sends the money back to Stripe. The order becomes paid again, and
+// a case opens. The test uses an old and a new version of Stripe's webhooks, because old versions report this failure
+// only with the event charge.refund.updated.
 func TestRefundThatBounces(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"2023-10-16", "2025-08-27.basil"} {

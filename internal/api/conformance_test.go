@@ -55,8 +55,8 @@ var description = sync.OnceValues(func() (described, error) {
 // conforming fails the test if the API sends a response that openapi.yaml does not
 // describe, or accepts a request that openapi.yaml does not allow.
 //
-// Requests and responses are validated only when the test ends. All tests share one slow validator, so validating in
-// the handler would make a response wait for other tests.
+// Validation is deferred until the test ends. The validator is slow and shared by all tests, so calling it in the
+// handler would delay responses.
 func conforming(t testing.TB, next http.Handler) http.Handler {
 	t.Helper()
 	document, err := description()

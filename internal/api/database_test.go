@@ -148,8 +148,8 @@ func TestLostDatabaseResponses(t *testing.T) {
 		wire, appURL := wired(t, db.AppURL)
 		h := setupOn(t, db.URL, appURL, afterwards(func() { wire.lose.Store(1) }))
 		h.arm("charge", "error_before", 1)
-		// The response to the database call that releases the key is lost. The server repeats the call and finds the
-		// key gone. It cannot know whether its first call released the key or another request took the key over, so
+		// The database releases the key, but its response is lost. When the server repeats the call, it no longer
+		// holds the key. It cannot tell whether it released the key itself or another request took the key over, so
 		// the test accepts any error status. The client's retry then succeeds.
 		require.GreaterOrEqual(t, h.charge("k1", chargeBody("order-1", 1000)).status, 400)
 		require.Empty(t, h.keyState("k1"))

@@ -39,8 +39,8 @@ func (h *harness) bank(provider, number, action string) {
 	h.tellSim("/buyer", map[string]string{"provider": provider, "out_trade_no": number, "action": action}, &struct{}{})
 }
 
-// FF-50: the buyer's bank takes the money back, and the merchant wins or loses. The
-// order, the case, the events and the ledger are checked at each step.
+// Fault pattern FF-50: the buyer's bank takes the money back, and the merchant wins or loses the dispute. Each step
+// checks the order's disputed amount, its cases and its events.
 func TestDisputeFF50(t *testing.T) {
 	t.Parallel()
 	h := setup(t, withNotifications())

@@ -34,8 +34,8 @@ type parameters map[string]parameter
 // readList authenticates a list request and reads its query parameters. If ok is false, it has already written the
 // error response.
 //
-// The parameters are read in alphabetical order. That matters for "before" and "cursor", which both set where the page
-// starts: "cursor" is read later, and wins.
+// If a request has both "before" and "cursor", then "cursor" decides where the page starts. This relies on reading the
+// parameters in alphabetical order.
 func (api *API) readList(w http.ResponseWriter, r *http.Request, known parameters) (merchant string, limit int, ok bool) {
 	if merchant, ok = api.authenticate(w, r); !ok {
 		return "", 0, false

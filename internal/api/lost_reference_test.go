@@ -10,8 +10,8 @@ import (
 )
 
 // A statement lists a payment that the database has lost, and whose webhook never arrived. Alipay's query response
-// lacks the mark that would prove that the payment is ours. payonce can still recognize the payment by its reference,
-// because it computes references from the merchant's name and the order ID.
+// lacks the mark that would prove that the payment is ours. But the payment's reference was derived from the
+// merchant's name and the order ID. payonce derives it again, and accepts the payment if the two references match.
 func TestDerivedReferenceProvesAStatementsPaymentOurs(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ merchant, status string }{
@@ -41,8 +41,8 @@ func TestDerivedReferenceProvesAStatementsPaymentOurs(t *testing.T) {
 }
 
 // The buyer has paid, but the database has lost the order. Alipay omits the mark, so payonce cannot prove that the
-// payment is ours. The shop creates a payment page for the order, which gets the same reference as the lost payment,
-// and then sends the buyer's payment code. That code must not be debited, or the buyer would pay twice.
+// payment is ours. The shop creates a payment page for the order, and that page gets the lost payment's reference.
+// Next, the shop tries to charge the buyer's payment code. payonce must refuse, or the buyer would pay twice.
 func TestUnprovenPaymentStopsASecondDebit(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, alipayCode)

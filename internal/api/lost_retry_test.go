@@ -79,8 +79,8 @@ func TestRecoveryFindsTheLostRetryOfARefund(t *testing.T) {
 }
 
 // Attempt 1 of a refund is declined, attempt 2 is accepted, and the database loses both. A day later, the client
-// retries. Stripe and 2C2P have no record of attempt 1, and have forgotten its idempotency key. If payonce sent
-// attempt 1 again, they would make a second refund. It must find attempt 2 instead.
+// retries. payonce must find attempt 2 at the provider, and not send attempt 1 again. Stripe and 2C2P would treat
+// attempt 1 as a new refund: they do not store a declined refund, and have forgotten its idempotency key by then.
 func TestRefundWhoseAttemptsAreAllLostIsNotPaidAgain(t *testing.T) {
 	t.Parallel()
 	for status, methods := range map[string][]payMethod{"succeeded": buyerMethods, "pending": delayedRefundMethods} {
@@ -150,7 +150,7 @@ func (p *purchase) loseRefundsUnnoticed() {
 	p.ageLoss(25 * time.Hour)
 }
 
-// ageLoss is like age, but also backdates the time at which payonce detected that the database had lost commits.
+// ageLoss advances time by d, as p.age does. It also backdates the moment when payonce detected the lost commits.
 func (p *purchase) ageLoss(d time.Duration) {
 	p.t.Helper()
 	p.age(d)
@@ -196,9 +196,9 @@ func TestHeldRefundListsOnceAndSaysWhenToRetry(t *testing.T) {
 }
 
 // The buyer pays an order twice, with payments A and B. payonce credits A to the order, and the shop refunds 300 of A.
-// The database then loses all of this. The recovery credits B to the order, so A becomes the extra payment. The buyer
-// is owed all of A anyway, so the 300 already repaid from A is not a refund of the order. When the shop retries its
-// refund, payonce must therefore take 300 from B.
+// The database then loses all of this, and the recovery credits B to the order instead. When the shop retries its
+// refund, payonce must refund 300 of B. The earlier 300 does not count, because A has become an extra payment, which
+// the buyer must get back in full anyway.
 func TestLostRefundOfAnOrderPaidTwiceGoesToTheOtherPayment(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)

@@ -72,8 +72,8 @@ func TestPaymentReversedByTheCancelConfirmsNothing(t *testing.T) {
 	}
 }
 
-// hideTradeOnce makes Alipay's next status query report "not found". payonce then ends the charge with Alipay's cancel
-// call, not its close call. Unlike a close, a cancel also reverses a payment.
+// hideTradeOnce makes Alipay's next status query report "not found". payonce then cancels the charge at Alipay instead
+// of closing it. The difference is that cancelling also returns the money if the buyer has paid.
 func (p *purchase) hideTradeOnce() {
 	p.t.Helper()
 	require.NoError(p.t, p.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "query", Fault: "stale", DelayMS: 600_000}))

@@ -51,8 +51,8 @@ func TestReferenceWithoutMoreQRCodesIsReplaced(t *testing.T) {
 	require.NotEqual(t, "order1", p.expect(p.tap("k1"), http.StatusCreated).field(t, "number"))
 }
 
-// precededCharge is a provider that sends its first charge request twice, and returns the second response. This
-// simulates an earlier attempt with the same reference, whose row the database has lost.
+// precededCharge is a provider that sends its first charge request twice, and returns the second response. To payonce,
+// it looks as if an earlier attempt had used the same reference and the database had lost that attempt.
 type precededCharge struct {
 	psp.Provider
 	once *sync.Once

@@ -97,8 +97,8 @@ func stripeCharge(orderID, method string) string {
 	return fmt.Sprintf(`{"order_id":%q,"provider":"stripe","payment_method":%q,"amount":1000,"currency":"CNY"}`, orderID, method)
 }
 
-// FF-45: the buyer leaves a Stripe card payment unauthenticated, tries Alipay, is declined there, and then pays by
-// card. At no time may two of these charges be payable.
+// Fault pattern FF-45: the buyer starts a Stripe card payment, but does not finish the bank's authentication. The
+// buyer then tries Alipay, is declined, and pays with another card. At no time may two of these charges be payable.
 func TestRefusalElsewhereOpensNoSecondTrade(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -402,9 +402,9 @@ func (c providerCase) late(t *testing.T, provider string) {
 	require.Equal(t, 1, h.charges("order1"))
 }
 
-// again uses the given function to retry a request until it gets 201. The simulator is still delaying the original
-// request, and applies it after the retry has succeeded. For Stripe, the original is applied first, because Stripe
-// refuses a retry while the original is still running.
+// again calls do until it returns 201. Use it to retry a request that the simulator is delaying. The delayed request
+// is applied after the retry has succeeded, except at Stripe. There it is applied first, because Stripe refuses a
+// retry while the original request is running.
 func (h *harness) again(provider string, do func() answer) {
 	h.t.Helper()
 	if provider == "stripe" {
@@ -503,8 +503,9 @@ func (c providerCase) anotherTab(t *testing.T, provider string) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox"))
 }
 
-// anotherTabLater starts a charge with key k1, and repeats the request with the new keys k2 and k3. k3 was left
-// claimed by a server that died. Both repeats must return k1's charge, so that the buyer has only one charge to pay.
+// anotherTabLater starts a charge, and then sends the same request under two new keys. The first of these is unused.
+// The second was claimed by a server that then died. Both requests must return the original charge, so that the buyer
+// cannot pay twice.
 func (c providerCase) anotherTabLater(t *testing.T, provider string) {
 	h := setup(t, func(o *setupOptions) { o.sim.ManualBuyer = true })
 	body := c.body(t, provider, "order1", 1000)

@@ -243,8 +243,8 @@ func TestReconcilerRunsUntilItIsStopped(t *testing.T) {
 	<-stopped
 }
 
-// Alipay does not respond, and many of its charges are due. The other providers' charges
-// must still be queried.
+// Thirty Alipay charges are waiting for a status query, and Alipay does not respond. The reconciler must still query a
+// WeChat Pay charge.
 func TestSilentProviderKeepsTheOthersWaitingForNothing(t *testing.T) {
 	t.Parallel()
 	limits := payments.Policy{Lease: time.Hour, TTL: time.Hour, EventTTL: time.Hour, Deadline: 30 * time.Minute}

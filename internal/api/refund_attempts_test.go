@@ -27,9 +27,9 @@ func TestStripeRefundStaysInDoubtAfterAServerError(t *testing.T) {
 	p.expectCases()
 }
 
-// A refund request gets an error, but takes effect a day later, after the client's retry has succeeded. At Stripe the
-// retry needs a new reference, so the buyer is refunded twice and a case must open. The other providers get the same
-// reference, and refund once.
+// A refund request gets an error. A day later the client's retry succeeds, and then the first request takes effect
+// too. For Stripe, payonce has to send the retry under a new reference, so the buyer is refunded twice and a case must
+// open. For the other providers it reuses the reference, so the buyer is refunded once.
 func TestRefundAppliedAfterItsWindowIsAccountedFor(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, buyerMethods, func(_ *testing.T, p *purchase) {

@@ -168,8 +168,8 @@ func TestRefundThatAnOperatorReleasedIsNotResent(t *testing.T) {
 // Refund r2 is queued behind r1. Reconciler A claims r2 but is slow, so reconciler B claims it too. A's request then
 // fails. That failure must not erase the record that B's request is in flight.
 //
-// The fencing token cannot tell A from B here. It changes only when an idempotency key is taken over, and r2's key was
-// completed when the refund was queued.
+// The fencing token is no protection here, because A and B hold the same one. A token changes only when an idempotency
+// key is taken over, and r2's key was already completed when the refund was queued.
 func TestLateReconcilerDoesNotHideTheRequestOfItsSuccessor(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)

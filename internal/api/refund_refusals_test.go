@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// These are each provider's codes for three refusals of a refund: the balance is too low, the refund period is over,
-// and the money has already been returned. WeChat Pay has no code of its own for the third.
+// These are the providers' codes for refusing a refund because the balance is too low, the refund period is over, or
+// the money has already been returned. repaidCodes omits WeChat Pay, which has no specific code for that reason.
 var (
 	lowBalanceCodes = map[string]string{"alipay": "ACQ.SELLER_BALANCE_NOT_ENOUGH", "wechat": "NOT_ENOUGH", "stripe": "balance_insufficient", "2c2p": "46"}
 	lateRefundCodes = map[string]string{"alipay": "ACQ.TRADE_HAS_FINISHED", "wechat": "TRADE_OVERDUE", "stripe": "charge_not_refundable", "2c2p": "54"}

@@ -29,8 +29,8 @@ func refundBody(orderID, refundID string, amount int) string {
 	return fmt.Sprintf(`{"order_id":%q,"refund_id":%q,"amount":%d}`, orderID, refundID, amount)
 }
 
-// paidOrder creates an order whose status is paid. It drops the charge's response, so that payonce queries Alipay and
-// learns of the payment without a webhook.
+// paidOrder creates an order and pays it. The simulator drops Alipay's response to the charge. That makes payonce
+// query Alipay, so the order is paid without waiting for a webhook.
 func (h *harness) paidOrder(orderID string, amount int) {
 	h.t.Helper()
 	h.arm("charge", "drop_after", 1)
@@ -157,9 +157,9 @@ func (l lateRefunds) QueryRefund(ctx context.Context, request psp.RefundRequest)
 	return l.Provider.QueryRefund(ctx, request)
 }
 
-// The provider makes a refund but responds with an error, and status queries do not find the refund. Only a webhook
-// reports it, either before or after the key is released. A retry with the same key must not refund again, even though
-// the client gave no refund ID.
+// The provider makes a refund but responds with an error. Status queries do not find the refund, so payonce would
+// eventually release the idempotency key. A webhook reports the refund, before that release in one run and after it in
+// the other. A retry with the same key must not refund again, even though the client gave no refund ID.
 func TestRefundReportedAfterItsKeyWasReleased(t *testing.T) {
 	t.Parallel()
 	for _, before := range []bool{false, true} {
@@ -322,9 +322,9 @@ func (failingLater) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
 	return psp.Result{Verdict: psp.Terminal, Code: "insufficient_funds"}
 }
 
-// WeChat Pay holds a refund to a closed card until the merchant names another
-// destination. One case opens, whether a webhook or a status query reports that, but none
-// opens if the money has already arrived.
+// If the buyer's card is closed, WeChat Pay holds the refund until the merchant names another destination. payonce may
+// learn of this from a webhook, a status query or both, and must open exactly one case. It must open none if it
+// already knows that the money has arrived.
 func TestRefundThatCannotReachTheBuyer(t *testing.T) {
 	t.Parallel()
 	told := func(event psp.Event, state string) psp.Notification {
@@ -376,9 +376,9 @@ func (undelivered) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
 	return psp.Result{Verdict: psp.Pending, TradeNo: "5030", Code: "ABNORMAL", Undelivered: true}
 }
 
-// An order was paid at a provider that has since been removed from the settings. A new
-// refund leaves no unresolved attempt behind, and the log reports an earlier refund that
-// is in doubt.
+// Two orders were paid with Alipay, and a refund of the first is in doubt. Alipay is then removed from the settings. A
+// refund of the second order must get 503 and leave no work for the reconciler. The reconciler must log that it cannot
+// query the refund that is in doubt.
 func TestRefundAtAProviderThatWasRemoved(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -409,8 +409,9 @@ func TestRefundAtAProviderThatWasRemoved(t *testing.T) {
 	require.Contains(t, log.String(), `their provider is not configured","provider":"alipay","number":1}`)
 }
 
-// Stripe reports a refund made in its dashboard, and that refund's failure, under its own ID. The two webhooks may
-// arrive in either order, and may be repeated. A refund that failed does not count as refunded.
+// A refund is made in Stripe's dashboard, and later fails. Stripe sends a webhook for each of these events, with a
+// refund ID that Stripe chose. The webhooks may arrive in either order, and may be repeated. The failed refund must
+// not count as refunded.
 func TestRefundPastUsThatFails(t *testing.T) {
 	t.Parallel()
 	event := func(kind psp.Event, key, number string) psp.Notification {
@@ -465,9 +466,9 @@ func (h *harness) stripeEvent(id, kind, object string) {
 	require.Equal(h.t, http.StatusOK, got.status, got.body)
 }
 
-// Stripe sends a webhook for each refund, and also webhooks with the charge's refunded total. Here 300 is refunded in
-// Stripe's dashboard and then 200 through payonce, but the webhooks for the 300 arrive last. The sum must be 500. Both
-// refunds then fail, and an outdated total of 500 arrives. The sum must stay 0.
+// Stripe's webhooks report both single refunds and the charge's refunded total. Here 300 is refunded in Stripe's
+// dashboard, and then 200 through payonce. The webhooks for the 300 arrive last, and payonce must count 500 as
+// refunded. Then both refunds fail. payonce must count 0, even after a late webhook reports the old total of 500.
 func TestRefundsInStripesDashboardAmongOurs(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -545,8 +546,9 @@ func TestFF12_OneKeyOnTwoPaths(t *testing.T) {
 	require.Equal(t, http.StatusOK, shown.status, "a key on GET is ignored")
 }
 
-// A new refund of an order is refused while an earlier one has no result, because it could be the same refund under
-// another key (FF-39). The clients retry, and only three of their 20 refunds fit into the payment.
+// Twenty clients each request a refund of 300 from one payment of 1000, so exactly three must succeed. The clients
+// have to retry, because payonce refuses a new refund while an earlier one has no result. The new one could be the
+// same refund under another key (fault pattern FF-39).
 func TestRefundsInParallelNeverExceedTheCapture(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

@@ -89,9 +89,10 @@ func (p *purchase) obey(refusal answer) {
 	p.expect(p.chargeAmount("replacement", "order2", 1000), http.StatusCreated, "status", "succeeded")
 }
 
-// Each row of the table in checkChargeRefusals brings the order into one state. The shop then makes every request that
-// could be refused, with the row's payment method and with a card, and follows the advice of each refusal. Finally the
-// buyer pays every charge that is still payable. At most one order may end up paid.
+// A shop that follows the advice in payonce's error responses must not charge the buyer twice. checkChargeRefusals
+// puts an order into various states, and sends requests that are refused. If a refusal advises a new order, the shop
+// creates and pays one. Finally the buyer pays every charge that is still payable. At most one of the two orders may
+// be paid.
 func TestObeyingARefusalNeverChargesTwice(t *testing.T) {
 	t.Parallel()
 	checkChargeRefusals(t, firstOfEachProvider)

@@ -13,8 +13,8 @@ func (p *purchase) applyRetention(after time.Duration) {
 	p.t.Helper()
 	p.age(after)
 	p.exec("UPDATE payments.deferred_erasures SET stored_at = (stored_at AT TIME ZONE 'UTC' - $1::interval) AT TIME ZONE 'UTC'", after)
-	// p.age has backdated the orders' created_at. But if an order has fast_path set, erase_old_orders reads the
-	// order's age from the timestamp inside its charge's ID, which p.age cannot change. So clear fast_path.
+	// Clear fast_path, so that erase_old_orders uses the created_at that p.age has backdated. For a fast-path order,
+	// it would use the timestamp inside the charge's ID, which p.age cannot change.
 	p.exec("UPDATE payments.orders SET fast_path = false")
 	p.exec("UPDATE payments.installation SET erased_until = (erased_until AT TIME ZONE 'UTC' - $1::interval) AT TIME ZONE 'UTC'", after)
 	for p.sum("SELECT payments.erase_old_orders('24 hours')::int") == 1 {

@@ -81,9 +81,9 @@ func TestAnotherInstallationsRefundChangesNothing(t *testing.T) {
 	}
 }
 
-// An unscanned QR code has no transaction ID, so the request to close it names only our reference. If that request
-// arrives late, it can close another installation's charge that has the same reference. A reference prefix prevents
-// that.
+// Two payonce installations share an Alipay account, and use the same order ID. One of them closes an unscanned QR
+// code. Such a code has no transaction ID, so the request names only the reference. If the request arrives late, it
+// closes the other installation's charge, unless a prefix makes their references differ.
 func TestLateCloseEndsAnotherInstallationsChargeOnlyWithoutAPrefix(t *testing.T) {
 	t.Parallel()
 	opensTrade := payMethod{"alipay mini program", "alipay", "create", `,"buyer_id":"2088102146225135"`}

@@ -15,8 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// FF-33: a commit that waits for an unavailable standby keeps its locks. A request that meets such a
-// lock is told that the database is unavailable, not that the order is busy.
+// Fault pattern FF-33: a commit that waits for an unavailable standby keeps its locks. A request that needs one of
+// those locks must be told that the database is unavailable, not that the order is busy.
 func TestFF33_LockedByACommitThatWaits(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable())

@@ -30,8 +30,9 @@ func TestQueryEndsTheDoubtAfterAStoredError(t *testing.T) {
 }
 
 // Stripe responds to a refund with an error, and replays that error to each retry with the same idempotency key.
-// Stripe may still make the refund at any time, so payonce must not resend it under a new key. If such a resend
-// failed, the shop might repay the buyer by bank transfer. The first request could then pay the buyer a second time.
+// Stripe may still make the refund later, so payonce must leave it in doubt and not resend it under a new key.
+// Otherwise the resend could fail, the shop could repay the buyer by bank transfer, and Stripe could still make the
+// first refund.
 func TestFullRefundIsNotSentPastAStoredError(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, stripeElement)

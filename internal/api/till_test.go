@@ -319,8 +319,8 @@ func TestPaymentThatWinsTheRaceIsNotReversed(t *testing.T) {
 	p.expectPaidOnce()
 }
 
-// One server sees the payment, but stores that result only after another server has sent a reversal. The order must
-// not become paid, whether the result is stored before or after the reversal returns the money.
+// Server A learns that the buyer has paid. Before A stores that result, server B sends a reversal. The order must not
+// become paid, whether A stores the result before or after the reversal takes effect.
 func TestReportOfAPaymentThatLosesTheRaceConfirmsNothing(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, codeWithPassword)
@@ -384,8 +384,9 @@ func TestLostConfirmationIsNotReversed(t *testing.T) {
 	})
 }
 
-// payonce sends a reversal, which is delayed, and the buyer pays. A failover loses the record of the reversal, so
-// payonce marks the order as paid. When the reversal then returns the money, a case must tell an operator.
+// The buyer takes too long to enter the password, so payonce asks the provider to reverse the charge. That request is
+// delayed, and the buyer pays. A failover loses the record of the request, so payonce marks the order as paid. When
+// the reversal finally returns the money, a case must open.
 func TestLostReversalThatReturnsAPaymentOpensACase(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, codeWithPassword)
@@ -429,9 +430,9 @@ func TestPaymentCodeNeverHasTheOrderIDAsItsReference(t *testing.T) {
 	require.Regexp(t, "^order1-[a-z2-7]{6}$", p.start().field(t, "number"))
 }
 
-// Charge A of an order was declined, and charge B is waiting for the buyer's password. A failover loses both. A new
-// charge would get A's reference, and the provider would accept it while B can still be paid. So payonce itself must
-// refuse the new charge, or the buyer could pay twice.
+// Charge A of an order was declined, and charge B is waiting for the buyer's password. A failover loses both. payonce
+// would treat a new charge as the order's first, and give it A's reference. The provider would accept that charge
+// while B is still payable. So payonce itself must refuse it, or the buyer could pay twice.
 func TestSecondCodeWaitsForTheLostPasswordPrompt(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, codeWithPassword)

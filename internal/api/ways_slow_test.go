@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// FF-38: one order stays locked for a long time while 200 requests wait for it. Other
-// orders can still be paid meanwhile.
+// Fault pattern FF-38: one order stays locked for a long time while 200 requests wait for it. Other orders can still
+// be paid meanwhile.
 func TestFF38_OneLockedOrder(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

@@ -295,8 +295,8 @@ func TestRefundWithoutAnIDOfALongOrderID(t *testing.T) {
 	require.Equal(t, 500, h.sum("SELECT sum(amount) FROM payments.refunds"))
 }
 
-// FF-27, over the providers' own protocols: the buyer pays with both Alipay and WeChat Pay.
-// The second payment is acknowledged and stored, and opens a case.
+// Fault pattern FF-27, tested with the providers' own protocols: the buyer pays with both Alipay and WeChat Pay. The
+// second payment is acknowledged and stored, and opens a case.
 func TestFF27_AlipayAndWeChatBothPay(t *testing.T) {
 	t.Parallel()
 	h := setup(t, withProvider(only("alipay", func(p psp.Provider) psp.Provider { return unclosable{p} })))
@@ -345,9 +345,11 @@ func TestFF27_SecondPaymentAtOneProvider(t *testing.T) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox WHERE kind = 'order_confirmation'"))
 }
 
-// Refunding the second payment does not refund the order, even if the refund's webhook is the first report of that
-// payment. The case is resolved once the whole payment is refunded. The test covers both styles of webhook: Alipay
-// reports the refunded total, whereas WeChat Pay and Stripe report each refund, Stripe more than once.
+// An order is paid twice, and the second payment is refunded. The order must stay paid, even if payonce first learns
+// of that payment from the refund's webhook. The second_payment case is resolved once that payment is fully refunded.
+//
+// "totals" imitates Alipay, whose webhooks report the refunded total. "parts" imitates WeChat Pay and Stripe, whose
+// webhooks report single refunds. One refund is reported twice, as Stripe does.
 func TestRefundOfASecondPaymentLeavesTheOrderPaid(t *testing.T) {
 	t.Parallel()
 	type step struct {
@@ -493,8 +495,8 @@ func TestUnpaidTradeIsNoCase(t *testing.T) {
 }
 
 // A failover lost the order or its charge. Webhooks then report two payments, t1 and t2, and each opens a case. The
-// client retries the charge, and the provider responds that t1 has paid it. So t1 pays the order, and its case must be
-// resolved, or somebody might refund it. The case of t2 stays open.
+// client retries the charge, and the provider responds that it is already paid, by t1. payonce must credit t1 to the
+// order and resolve t1's case, so that no operator refunds t1 by mistake. The case for t2 stays open.
 func TestPaymentOfALostOrderIsFoundAgain(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"unknown_order", "unknown_charge"} {

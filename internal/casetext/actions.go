@@ -49,8 +49,8 @@ func (a Action) mayRepay() bool {
 	return a.IsIrreversible() && a != EndCharge || a == CompareRefunds || a == ComparePayments || a == CheckRepayment
 }
 
-// usualActions has the default action for each kind of case. Each action must agree with that kind's text in the map
-// cases. For a kind that is not listed, the action is Investigate.
+// usualActions has the default action for each kind of case. Kinds that are not listed get Investigate. Keep these
+// actions consistent with the advice texts in cases.go.
 var usualActions = map[string]Action{
 	"second_payment": RefundAtProvider, "paid_twice": RefundAtProvider, "refund_failed": RefundAgain, "dispute": ContestOrAccept,
 	"paid_after_close": DeliverOrRefund, "oversold": DeliverOrRefund, "fraud_warning": DeliverOrRefund, "charge_stuck": EndCharge,
@@ -169,8 +169,8 @@ var revisedSteps = map[Action]i18n.Text{
 	},
 }
 
-// repayExtraOutside is the advice for RepayOutside if the case is about an extra payment. The operator must not record
-// that bank transfer, because it would count as a refund of the payment that paid the order.
+// repayExtraOutside tells the operator to return an extra payment by bank transfer. It warns against recording the
+// transfer on the order, where it would count as a refund of the order's own payment.
 var repayExtraOutside = i18n.Text{
 	"The extra payment[ {trade_no}] can no longer be refunded, because you lost a dispute over part of it. {gone} of it has gone back to the buyer. " +
 		"Unless a refund or dispute of the order's own payment has made up for the rest, pay {left} by bank transfer. Do not record that transfer on the order.\nClose this case.",

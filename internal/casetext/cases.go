@@ -444,9 +444,9 @@ func (c Case) provider() string {
 		return provider
 	}
 	if c.Kind == "refund_undelivered" && !providers.Describe(c.Provider).HoldsUndeliveredRefunds {
-		// The case is about a refund that a provider is holding because it cannot reach the buyer. The order's
-		// provider never holds refunds. So the refund must belong to an extra payment, made at a provider that does
-		// hold them.
+		// A provider is holding a refund that it could not deliver, but the order's provider never does that. The
+		// refund must therefore be for an extra payment made elsewhere. Return the first provider that can hold
+		// refunds.
 		for _, d := range providers.All() {
 			if d.HoldsUndeliveredRefunds {
 				return d.Name

@@ -38,8 +38,8 @@ type browser struct {
 	complaints []string
 }
 
-// newBrowser starts a browser with its own profile. It collects the errors and content security policy violations in
-// the browser's console, and quiet fails the test if there are any.
+// newBrowser starts a browser with its own profile, and collects script errors and content security policy violations.
+// Call b.quiet to assert that there were none.
 func newBrowser(t *testing.T) *browser {
 	t.Helper()
 	ctx := browsertest.New(t, chromedp.WindowSize(1200, 800), chromedp.Flag("lang", "en-US"), chromedp.Flag("hide-scrollbars", true))

@@ -30,8 +30,8 @@ type caseCard struct {
 	Token        string
 }
 
-// advisesRefund reports whether a case's advice is to refund the payment that paid the order. The refund form on the
-// order page can refund no other payment.
+// advisesRefund reports whether a case advises refunding the order's own payment, as opposed to an extra payment. The
+// refund form on the order page cannot refund an extra payment.
 func advisesRefund(one operator.Case, action casetext.Action) bool {
 	return action == casetext.RefundAgain || action == casetext.DeliverOrRefund || one.Kind == "unknown_payment"
 }

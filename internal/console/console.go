@@ -179,8 +179,8 @@ type snapshot struct {
 	cost time.Duration
 }
 
-// A snapshot is reused for the duration freshFor, or for costFactor times as long as it took to read, whichever is
-// longer. All open pages share the snapshot, so many pages put no more load on the database than one page.
+// A snapshot is reused for max(freshFor, costFactor * the time it took to read). All open pages share it, so opening
+// more pages does not read it more often.
 const (
 	freshFor   = time.Second
 	costFactor = 20

@@ -268,8 +268,8 @@ func operatorInAConsole(t *testing.T, program string) {
 	b.quiet()
 }
 
-// ask requests a status query for an order, and asserts what the page shows afterwards. The server
-// also queries by itself; if its query came first, ask waits for that result.
+// ask clicks an order's status query button, checks the notice, and waits until the page shows the given state. It
+// skips the notice check if the server was already running a query of its own.
 func (b *browser) ask(orderID, notice, state string) {
 	b.t.Helper()
 	b.submit("form:has(input[value='" + orderID + "']) button")

@@ -24,10 +24,12 @@ type orderBody struct {
 	Refunded *timeline.Line
 	Cases    []caseCard
 	Open     []openWork
-	// Refund is the refund form. It is nil if nothing is refundable or the user may not refund.
+	// Refund is the refund form. It is nil if nothing is refundable, the user is read-only, or this console cannot
+	// send refunds.
 	Refund *refundForm
 	// Repayment is the form that records money returned in another way, such as by bank transfer. It is nil if the
-	// order is unpaid or fully refunded, or if the user is read-only.
+	// order is unpaid or the user is read-only. It is also nil for a fully refunded order, except to show a rejected
+	// form.
 	Repayment *repaymentForm
 	Days      []day
 	Events    []outbox.Delivery

@@ -44,7 +44,7 @@ type refundForm struct {
 	Left money.Money
 	// seenLeft is the amount that was refundable when the form was shown.
 	seenLeft int64
-	// Warnings has a message for each open case whose advice may conflict with this refund.
+	// Warnings tells the operator about open cases for which this refund may be the wrong action.
 	Warnings []string
 }
 
@@ -163,9 +163,9 @@ func (c *Console) refund(v *visit) error {
 	}
 	refundID := chooseRefundID(order, form.ID, amount.Amount)
 	if chosen, _ := refundOf(order, refundID); chosen.Status == "failed" {
-		// The form matches a failed refund, and normally retries it. But the buyer may have received that amount
-		// since, for example by bank transfer, and a retry is then refused. In that case, assume that the operator
-		// intends an additional refund, and send it under a new ID.
+		// The form would retry a failed refund. If the buyer has already received that money in another way, such as
+		// by bank transfer, the retry would be refused. So assume that the operator wants an additional refund, and
+		// use a new ID.
 		if isReplaced, err := c.desk.IsRefundReplaced(ctx, order, refundID); err != nil {
 			return err
 		} else if isReplaced {
@@ -214,9 +214,9 @@ func chargeOf(order operator.Order, id string) operator.Movement {
 
 // chooseRefundID returns the refund ID to use for a submitted form.
 //
-// If an earlier refund of the same amount has failed, the form counts as its retry and reuses its ID. With a new ID,
-// the buyer would be refunded twice if the shop also retried the failed refund. Among several failed refunds, one with
-// an open case is chosen first.
+// If an earlier refund of the same amount has failed, it returns that refund's ID, so that the form retries it. With a
+// new ID, the buyer would be refunded twice if the shop also retried the failed refund. If several refunds match, it
+// prefers one with an open case.
 func chooseRefundID(order operator.Order, formID string, amount int64) string {
 	if made, ok := refundOf(order, formID); ok {
 		return made.RefundID
@@ -236,7 +236,8 @@ func chooseRefundID(order operator.Order, formID string, amount int64) string {
 	return formID
 }
 
-// refundOf finds a refund by its refund ID, or by the ID of the console form that last submitted it.
+// refundOf finds a refund of the order. id is either the refund's ID, or the ID of the console form that sent the
+// refund's latest attempt.
 func refundOf(order operator.Order, id string) (operator.Movement, bool) {
 	for _, refund := range order.Refunds {
 		if (refund.RefundID == id || refund.IdempotencyKey == keyPrefix+id) && !refund.Superseded {

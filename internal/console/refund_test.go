@@ -102,8 +102,7 @@ func TestRefundForAReplacedOneHasItsOwnID(t *testing.T) {
 	h.paidOrder(ann, "order-1")
 	h.declineRefund()
 	for _, reference := range []string{"T1", "T2"} {
-		// Do not add a cast to this call. Citus forwards a function call to the merchant's worker only if the
-		// statement contains nothing else.
+		// Do not cast this call's result. Citus forwards only a bare SELECT f(...) to the merchant's worker.
 		require.Contains(t, h.one(`SELECT payments.operator_record_repayment('shop', 'order-1', $1, 100, 'Ann', 'card closed')`, reference), `"recorded"`)
 	}
 	require.Equal(t, http.StatusConflict, h.post("/v1/refunds", "shops-own-retry", refundOfTheShop))

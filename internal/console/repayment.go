@@ -99,7 +99,7 @@ func (v *visit) renderReversal(status int, body repaymentBody) error {
 	return v.render(status, "repayment_reverse", v.text("repayment_reverse_title", body.Amount.String()), body)
 }
 
-// confirmReversal asks why a recorded repayment is to be reversed.
+// confirmReversal shows the page on which an operator gives the reason for undoing the record of a repayment.
 func (c *Console) confirmReversal(v *visit) error {
 	return c.findRepayment(v, v.r.URL.Query(), func(body repaymentBody) error { return v.renderReversal(http.StatusOK, body) })
 }

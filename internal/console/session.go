@@ -121,8 +121,8 @@ const sessionCookie = "payonce_console"
 // cookieFor builds a console cookie. If its lifetime is zero, the cookie lasts until the browser closes. If the
 // lifetime is negative, the cookie is deleted.
 //
-// The cookie's name gets the __Host- prefix, so that other hosts in the same domain cannot set it. The prefix requires
-// TLS, so it is omitted on a loopback address.
+// The cookie's name starts with "__Host-", which tells browsers not to let other hosts in the domain set it. Browsers
+// accept such a name only over TLS, so the prefix is omitted on a loopback address.
 func cookieFor(r *http.Request, name, value string, life time.Duration) *http.Cookie {
 	cookie := &http.Cookie{ //nolint:gosec // Secure is off only on a loopback address
 		Name: cookieName(r, name), Value: value, Path: "/", MaxAge: int(life.Seconds()), HttpOnly: true,

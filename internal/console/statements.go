@@ -35,7 +35,7 @@ type statementsBody struct {
 	Uploads []*reconciliation.Books
 }
 
-// Month returns the month that the page shows, or the month of the day that it shows.
+// Month returns the month that contains the page's period, which is a day or a whole month.
 func (b statementsBody) Month() string { return statements.MonthOf(b.Period.First).String() }
 
 // MaxUpload is the limit of an uploaded file, in bytes.

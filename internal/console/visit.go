@@ -53,12 +53,12 @@ type visit struct {
 	// reverse proxy authenticated the user.
 	login   *sessions
 	session session
-	// formToken is the value of formCookie, which every form must repeat.
+	// formToken is the CSRF token from formCookie. A submitted form must contain the same value.
 	formToken string
 	form      url.Values
 	// upload reads the rest of a statement upload. parseForm has already read its first field, the form token.
 	upload *multipart.Reader
-	// repayment is the form to show again after it was refused.
+	// repayment holds a rejected repayment form, so that the page can show it again.
 	repayment repaymentForm
 }
 

@@ -1,5 +1,5 @@
-// Package textfile reads text files as editors save them: with a byte order
-// mark, in UTF-16, or in UTF-8.
+// Package textfile reads text files in the encodings that editors use, such as UTF-8 or UTF-16, with or without a byte
+// order mark.
 package textfile
 
 import (

@@ -93,12 +93,11 @@ func (l *Layout) CheckWorkers() error {
 	return nil
 }
 
-// Collect calls the list function for all nodes concurrently and interleaves their rows. It fails only if every node
-// fails.
+// Collect calls list for all nodes concurrently and interleaves their rows. It fails if it cannot look up the nodes,
+// or if every node fails.
 //
-// Once a node has failed, later calls of Collect do not wait for it. They call the function for that node in the
-// background, until one such call succeeds. Those background calls discard their rows, so the function must not claim
-// the rows that it returns: nobody would process them.
+// After a node fails, Collect stops waiting for it. It calls list for that node in the background instead, and
+// discards the rows, until a call succeeds. So list must not claim work: nobody would process the discarded rows.
 func Collect[T any](ctx context.Context, l *Layout, list func(ctx context.Context, node string) ([]T, error)) ([]T, error) {
 	nodes, err := l.Nodes(ctx)
 	if err != nil {

@@ -15,9 +15,8 @@ import (
 // Address is where the server listens, host:port.
 func (c *Cluster) Address() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(c.port)) }
 
-// Replicate starts a hot standby of c in options.DataDir. The argument "name" identifies the standby in
-// synchronous_standby_names. The standby connects to c at the address "through", such as a proxy, or directly if
-// "through" is empty.
+// Replicate starts a hot standby of c in options.DataDir. name is the standby's name in synchronous_standby_names.
+// through is the address of a proxy between the standby and c, or empty for a direct connection.
 func (c *Cluster) Replicate(ctx context.Context, name, through string, options Options) (*Cluster, error) {
 	options.Database = c.options.Database
 	if options.Logger == nil {

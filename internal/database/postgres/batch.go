@@ -16,17 +16,18 @@ import (
 const (
 	// memberTimeout limits each statement of a batch, but not the commit.
 	//
-	// A batch takes locks for many calls, so it cannot follow the usual lock order and may deadlock. The batch should
-	// then be the side that gives up. This limit is therefore shorter than the lock_timeout of a single call (250 ms),
-	// and far shorter than deadlock_timeout.
+	// A batch takes locks for many calls, so it cannot follow the usual lock order and may deadlock with a single
+	// call. The batch should time out first, so that the single call succeeds. This limit is therefore shorter than a
+	// single call's lock_timeout (250 ms), and far shorter than deadlock_timeout.
 	//
 	// The limit is set as statement_timeout, because the SQL functions would override a lock_timeout with their own.
 	memberTimeout = 100 * time.Millisecond
 	// When a batch's connection fails, pgx asks PostgreSQL to cancel the batch. cancelWithin limits the wait for that.
 	cancelWithin = 250 * time.Millisecond
 
-	// Batches must not run on Citus. A batch is an explicit transaction, in which Citus runs functions on the
-	// coordinator. payonce would then miss a worker's warning that a commit has not reached its standby.
+	// Batches must not run on Citus. A worker warns when a commit has not reached its standby, and payonce needs that
+	// warning. But a batch is an explicit transaction, so Citus would run its functions on the coordinator and hide
+	// the warning.
 	//
 	// So when openBatchSQL finds Citus, it aborts the batch by setting statement_timeout to the invalid value
 	// noBatches. Every batch makes this check, because Citus may be installed after payonce has started.
@@ -35,7 +36,7 @@ const (
        CASE WHEN pg_catalog.to_regclass('pg_catalog.pg_dist_partition') IS NULL THEN $1::text ELSE '` + noBatches + `' END, true)`
 )
 
-// runBatch runs a lane's calls in one transaction and wakes their callers.
+// runBatch runs l.calls in one transaction and wakes their callers.
 func (b *Batcher) runBatch(l *lane) {
 	scanErrors, err := b.commitBatch(l)
 	b.closeLane(l, err)
@@ -48,7 +49,7 @@ func (b *Batcher) runBatch(l *lane) {
 	}
 }
 
-// commitBatch runs a lane's calls in one transaction. It gives the calls their result rows only after the commit is
+// commitBatch runs l.calls in one transaction. It gives the calls their result rows only after the commit is
 // confirmed.
 func (b *Batcher) commitBatch(l *lane) (scanErrors []error, err error) {
 	calls := l.calls

@@ -12,8 +12,8 @@ import (
 	"sync"
 )
 
-// Ports are chosen from this range, which is below Linux's ephemeral ports (32768 to 60999, ip_local_port_range). The
-// kernel therefore never gives one of them to a server that listens on port 0.
+// Ports are chosen from this range, which is below Linux's default ephemeral ports (32768 to 60999). The kernel
+// therefore does not give one of them to a server that listens on port 0.
 const first, last = 10_000, 32_767
 
 // reserved holds the sockets that reserve this process's ports, so that the garbage collector does not close
