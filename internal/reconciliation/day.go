@@ -20,15 +20,15 @@ type Day struct {
 	Provider, Account, Currency string
 	// Disputes are chargebacks less their reversals.
 	Payments, Refunds, Disputes, Payout Sum
-	// Other sums the remaining changes of the balance, such as transfers.
-	// Others sums the payments and refunds that other programs made on the same provider account.
+	// Other sums our lines of kind statements.Other, such as transfers.
+	// Others sums the lines of other programs that use the same provider account.
 	Other, Others Sum
 	// Coupons is the part of our payments, net of refunds, that the merchant funded through coupons.
 	Coupons int64
 	// Converted is the amount that currency conversion moved into or out of this currency.
 	Converted int64
-	// Fees is the total that the provider kept as fees on our statement lines. It includes Tax, the tax on those fees,
-	// and is reduced by Withheld, the withholding tax. Lines of other programs on the same account do not count.
+	// Fees is the net amount that the provider kept: its own fees + Tax - Withheld. Tax is the tax on the provider's
+	// fees, and Withheld is withholding tax. All three leave out the lines of other programs.
 	Fees, Tax, Withheld statements.Amount
 	// OthersNet is the net change of the balance from other programs' lines, and Net is the change from all lines.
 	OthersNet, Net statements.Amount

@@ -15,12 +15,12 @@ import (
 	"github.com/payonce/payonce/internal/statements"
 )
 
-// Figure is one named amount in a report: a sum of a Day, or a term of a Balance.
+// Figure is one named amount in a report, such as a Day's "refunds" or a Balance's "opening_balance".
 type Figure struct {
 	// Name is in lower case, with underscores.
 	Name string
-	// Amount is a decimal number. Lines is the number of statement lines in the
-	// figure, or nil if the figure has no count.
+	// Amount is a decimal number. Lines is how many statement lines add up to Amount. It is nil for figures whose
+	// lines are not counted, such as fees.
 	Amount string
 	Lines  *int64
 }
@@ -47,7 +47,7 @@ func (d Day) Figures() []Figure {
 	}
 }
 
-// Figures lists the terms of the balance check.
+// Figures lists the amounts that explain the closing balance, in the order of a report.
 func (b Balance) Figures() []Figure {
 	var figures []Figure
 	add := func(name string, amount statements.Amount) {
@@ -156,7 +156,8 @@ func (r Report) WriteJSON(out io.Writer) (err error) {
 	return err
 }
 
-// WriteCSV writes each sum, finding and difference as a row of one table.
+// WriteCSV writes the report as one table. Each figure, amount in transit and difference gets a row. So does each
+// account's status, such as "not reconciled", together with the reasons.
 func (r Report) WriteCSV(out io.Writer) error {
 	sheet, err := csvexport.New(out,
 		"day", "provider", "time zone", "currency", "what", "order", "number", "trade number", "what to do", "lines", "statement", "payonce", "account",

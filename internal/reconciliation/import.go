@@ -32,8 +32,8 @@ type File struct {
 	Period statements.Period
 	// Replaces is the import that this file corrects, or 0.
 	Replaces int64
-	// SameAccount is the user's confirmation that a funds report belongs to the account that receives the payments.
-	// It matters only if the report itself names no account; see ErrStrayFunds.
+	// SameAccount is the user's confirmation that this file, a funds report (a list of balance changes), is for the
+	// account that receives the payments. It matters only if the file names no account; see ErrStrayFunds.
 	SameAccount bool
 	// WithoutTotals, Limits and Progress are as in statements.Reader.
 	Limits        statements.Limits
@@ -61,9 +61,9 @@ type Imported struct {
 	Changed int64
 	// LastDay is the last day that the file's lines or its period cover.
 	LastDay time.Time
-	// A file that was exported in a different time zone than the provider's lacks some hours of its declared period.
-	// Shift is the length of that gap, or zero. It is positive for a gap at the end of the period, and negative for a
-	// gap at the start. PartialDay is the day with the gap, which stays incomplete.
+	// Shift is how much of the declared period the file lacks, because it was exported in another time zone than the
+	// provider's. It is positive if the last hours are missing, negative if the first hours are, and otherwise zero.
+	// PartialDay is the day that lacks those hours, and so stays incomplete.
 	Shift      time.Duration
 	PartialDay time.Time
 }
@@ -218,9 +218,9 @@ func endedDays(provider string, days []time.Time) []time.Time {
 	return slices.DeleteFunc(append([]time.Time{}, days...), func(day time.Time) bool { return !day.Before(current) })
 }
 
-// findOwnAccount decides which merchant account is ours, in a file that has the lines of several accounts. That is the
-// account in the provider's configuration, if any line belongs to it. Otherwise it is the account that the file itself
-// names. For a file with a single account, findOwnAccount returns "".
+// findOwnAccount decides which merchant account is ours, in a file that has the lines of several accounts. It prefers
+// the account in the provider's configuration. If that account has no lines in the file, it returns Statement.Account.
+// For a file with a single account, it returns "".
 func (b *Books) findOwnAccount(ctx context.Context, file *statements.File) (string, error) {
 	if !file.Format.SharedFiles {
 		return "", nil

@@ -118,8 +118,8 @@ func TestOrderOfImportsDoesNotMatter(t *testing.T) {
 		for i := range 6 { // the second file of each day overlaps the first
 			day := noon.AddDate(0, 0, i/2)
 			s.Pay(provider, fmt.Sprint("tea", i), 1000, day, true)
-			// Remove Stripe's payout line. The simulator's payout grows with each payment, so the two files of a
-			// day would disagree on it.
+			// Each day's statement is downloaded twice, once after each payment. Remove Stripe's payout line, because
+			// the simulator's payout grows with each payment and would differ between the two files.
 			files = append(files, regexp.MustCompile(`(?m)^txn.*,payout,.*\n`).ReplaceAll(s.Download(provider, day), nil))
 		}
 		s.Commit()

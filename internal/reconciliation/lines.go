@@ -163,17 +163,17 @@ func (w *lineWriter) add(ctx context.Context, e statements.Entry) error {
 	return w.flush(ctx)
 }
 
-// isMirrored reports whether an entry of a funds report, which lists the changes of the account's balance, repeats a
-// line of the payments report.
+// isMirrored reports whether e comes from a funds report (the provider's list of balance changes), and is a payment,
+// refund or fee that the provider's payments report also lists.
 func isMirrored(e statements.Entry) bool {
 	return e.Format.Funds && (e.Kind == statements.Payment || e.Kind == statements.Refund || e.Kind == statements.Fee && e.Number != "")
 }
 
 // identify returns the key by which the same line is recognized in another import. The key has two parts:
 //   - A hash of the line's provider IDs. If the line has no ID of its own, the hash includes its day and currency.
-//   - The number of earlier lines in this file with the same hash, which keeps identical lines apart.
+//   - The number of earlier lines in this file with the same hash. Two identical lines thus get different keys.
 //
-// repeated is true if the line has an ID of its own, and an earlier line of the file had the same ID.
+// repeated is true if the line has an ID of its own, and an earlier line of the file had the same hash.
 func (w *lineWriter) identify(e statements.Entry) (key [16]byte, repeated bool) {
 	parts := []string{e.Format.Provider, w.books.Account, e.ID}
 	if !e.Format.UniqueIDs {

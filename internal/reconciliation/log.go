@@ -38,8 +38,8 @@ const (
 )
 
 // logRow is a row of the log, the export that lists each movement of a period. A row is one movement or a sum of
-// movements. Most sums cover the whole period and have no Day. The exception is an adjustment, which shows how one day
-// of a signed-off month has changed.
+// movements. A total covers the whole period and has no Day. An adjustment has a Day, and shows how that day has
+// changed since its month was signed off (closed).
 type logRow struct {
 	Type                                                   string
 	Day, At                                                time.Time
@@ -64,8 +64,8 @@ SELECT 'repayment' AS type, day, at, provider, account, merchant, kind, order_id
        0::bigint AS fee, 0::bigint AS tax, 0::bigint AS withheld
   FROM payments.statement_list_repayments(...)`)
 
-// forEachLogRow yields the rows of the log in this order: the movements of a period, their totals, the changes to
-// months that are signed off, the recorded repayments, and the totals of those repayments.
+// forEachLogRow yields the rows of a period's log in this order: the movements, their totals, the rows from
+// listLogAdjustments, the repayments, and their totals.
 func (b *Books) forEachLogRow(ctx context.Context, period statements.Period, each func(logRow) error) error {
 	totals, repaid := logTotals{}, logTotals{}
 	var adjustments, repayments []logRow

@@ -55,8 +55,8 @@ type signedLog struct {
 	Signed, Present   []logSum
 }
 
-// listLogAdjustments returns the rows that show how the period has changed since its months were signed off. The first
-// rows give the period's totals at the time of the sign-off. The remaining rows give the change on each day. Accounts
+// listLogAdjustments returns the log rows for changes that were made after a month was signed off (closed). The first
+// rows give the period's totals as they were at sign-off. The remaining rows give the change on each day. Accounts
 // without a change get no rows.
 func (b *Books) listLogAdjustments(ctx context.Context, period statements.Period) ([]logRow, error) {
 	signed, changes := logTotals{}, logTotals{}

@@ -23,8 +23,8 @@ const defaultMaxLookUps = 1_000_000
 var errUnmatchable = i18n.Errorf(i18n.Text{"matching needs the columns", "对账需要以下列"})
 
 // identity holds the kind and IDs of one transaction, taken from the report that payonce downloads from the provider.
-// It fills in what a line of an imported file lacks. It has no amounts, because the amounts to reconcile must come
-// from the imported file.
+// They replace those of the same line in an imported file, which may be missing or misleading. Amounts are left out,
+// because the amounts to reconcile must come from the imported file.
 type identity struct {
 	kind                                                                 statements.Kind
 	number, tradeNo, refundNo, refundTradeNo, mark, orderID, cardCountry string
@@ -61,9 +61,9 @@ func (b *Books) findDownloader(format *statements.Format) psp.Statements {
 	return nil
 }
 
-// lookUpLines downloads the provider's own reports for the file's days, and finds each line of the file in them.
-// This supplies the IDs and kinds that the file lacks. For example, Stripe's balance history export has no
-// PaymentIntent IDs, may give a refund the ID of its charge, and labels a dispute as an "adjustment".
+// lookUpLines finds the IDs and kind of each line of an imported file, by downloading the provider's own reports for
+// the dates of those lines. For example, Stripe's balance history export needs this: it has no PaymentIntent IDs, may
+// give a refund the ID of its charge, and labels a dispute as an "adjustment".
 func lookUpLines(ctx context.Context, adapter psp.Statements, file *statements.File, limit int) (identities, error) {
 	all, days := identities{}, map[time.Time]bool{}
 	_, err := file.Read(func(e statements.Entry) error {

@@ -66,7 +66,7 @@ func TestStripeExportsWithoutPaymentIntentsMatch(t *testing.T) {
 	require.Contains(t, i18n.Chinese.Explain(err), "可能属于其他账户")
 	require.Empty(t, s.OpenCases())
 
-	// payonce asks Stripe only for the missing IDs. The amounts come from the file, so a changed amount opens a case.
+	// The look-up at Stripe supplies no amounts. Those come from the file, so a changed amount opens a case.
 	_, err = importText(s, strings.ReplaceAll(report, "-30.00", "-31.00"), reconciliation.File{})
 	require.NoError(t, err)
 	require.Len(t, s.OpenCases(), len(planted)+1)

@@ -57,8 +57,8 @@ func TestWhatALineMeans(t *testing.T) {
 	for _, test := range []struct {
 		name, state string
 		rows        []string
-		// want is the match result of each line. cases are the cases that are open an hour later, when payonce has
-		// stopped waiting for the result of a status query.
+		// want lists the match result of each line. cases lists the kinds of case that must be open an hour later,
+		// when payonce has stopped waiting for the result of a status query.
 		want, cases string
 	}{
 		{"no metadata", "", []string{paid, refunded}, "ok ok", ""},

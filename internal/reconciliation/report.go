@@ -27,15 +27,16 @@ type AccountReport struct {
 	Provider, Account string
 	// Totals has the sums of the period, one for each currency.
 	Totals []Day
-	// MissingDays are the days without a complete statement. MissingFundsDays are the days without a funds report,
-	// which lists the changes of the balance. MissingFundsDays stays empty if the account has no funds report for any
-	// day.
+	// MissingDays are the days without a complete statement. MissingFundsDays are the days that have one, but lack a
+	// funds report: the provider's separate file of balance changes. MissingFundsDays is empty if no funds report has
+	// supplied a balance.
 	MissingDays, MissingFundsDays []time.Time
 	Awaited                       []Awaited
 	Balances                      []Balance
-	// Transit lists the amounts in transit, up to the report's limit.
+	// Transit lists payments and refunds whose money the provider booked in another period, or has not booked yet. The
+	// list is cut off at the report's limit.
 	Transit []Transit
-	// SignOffs lists the sign-offs and reopenings of the month that contains the period, oldest first.
+	// SignOffs records each time that somebody signed off or reopened the period's month, oldest first.
 	SignOffs []SignOff
 	// Adjustments are the figures that have changed since the sign-off. AdjustedDays are the days whose sums have
 	// changed.
@@ -54,8 +55,8 @@ type AccountReport struct {
 	sums                                          []sumRow
 }
 
-// Awaited sums the unmatched items of one kind that do not count as discrepancies yet, because their match may still
-// arrive.
+// Awaited sums the items of one kind and currency that are still waiting for a statement line or for an attempt's
+// result. They do not count as discrepancies yet.
 type Awaited struct {
 	// Kind is one of:
 	//   - "payment" or "refund": payonce has recorded it, but no statement lists it yet.

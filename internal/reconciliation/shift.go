@@ -51,12 +51,11 @@ func keepZoneOffset(offset time.Duration) time.Duration {
 	return offset
 }
 
-// findShift estimates by how much the file's time range differs from the declared period, which runs from start to
-// end. For example, a day's export may run from 16:00 on the previous day to 16:00. It is then 8 hours early, and the
-// result is +8 hours. A file that is late gives a negative result.
+// findShift estimates how much earlier the file's time range is than the declared period, which runs from start to
+// end. For example, it returns 8 hours if a day's export runs from 16:00 on the previous day to 16:00. The result is
+// negative if the file's range is later than the period.
 //
-// An early file cannot have lines in the period's last hours, nor a late file in its first hours. If the file has such
-// a line, the result is zero.
+// The result is zero if a line contradicts the estimate. In the example, a line at 20:00 on the declared day would.
 func (c *coverage) findShift(start, end time.Time) time.Duration {
 	early, late := c.offset, -c.offset
 	if before := start.Sub(c.first); before <= maxZoneOffset {
@@ -77,7 +76,7 @@ func (c *coverage) findShift(start, end time.Time) time.Duration {
 
 // measureShift detects a file that was exported in another time zone than the provider's; see findShift. Such a
 // file lacks some hours of its first or last day, and the payments of those hours would wrongly count as missing.
-// It checks only files that a person imports with a declared period, and whose format has no totals.
+// The check runs only if a person imports the file and says which period it covers, and if its format has no totals.
 func (b *Books) measureShift(ctx context.Context, file File, opened *statements.File, lookedUp identities) (time.Duration, error) {
 	if file.Period.IsZero() || file.downloaded || opened.Format.Totals != nil {
 		return 0, nil
@@ -108,7 +107,9 @@ SELECT payments.statement_estimate_offset(p_provider => $1::text, p_account => $
 	return seen.findShift(startOf(file.Period.First), startOf(file.Period.Last.AddDate(0, 0, 1))), nil
 }
 
-// dropShiftedDay finds the day that a shifted file covers only in part, marks that day as incomplete, and returns it.
+// dropShiftedDay marks the period's last day as incomplete if shift is positive, or its first day if shift is
+// negative. The file lacks some hours of that day (see findShift). It returns the day, or the zero time if shift is
+// zero.
 func (r *importRecord) dropShiftedDay(period statements.Period, shift time.Duration) (day time.Time) {
 	switch {
 	case shift > 0:

@@ -59,8 +59,8 @@ func (r *Report) readSignOffs(ctx context.Context, b *Books) error {
 // SignOff locks a reconciled month against changes, and stores its figures. An empty provider means all providers. If
 // any of them is not reconciled, none is locked. It returns the names of the providers that it locked.
 //
-// If b.Account is empty, SignOff covers only the provider accounts that the environment variables configure. This
-// differs from Report, where an empty b.Account means all accounts.
+// An empty b.Account selects only the provider accounts that the environment variables configure. It does not mean
+// "all accounts", as it does for Report.
 func (b *Books) SignOff(ctx context.Context, provider string, month statements.Period, actor, note string) ([]string, error) {
 	return b.recordSignOff(ctx, month, SignOff{Provider: provider, Actor: actor, Reason: strings.TrimSpace(note), SignedOff: true})
 }

@@ -57,8 +57,8 @@ SELECT (SELECT count(*) FROM payments.statement_lines) + (SELECT count(*) FROM p
 		"SET default_transaction_isolation = 'repeatable read'")
 	require.NoError(t, err)
 	for range 2 { // FF-54
-		// The import is delayed twice, each time for longer than the 1-second timeouts above, and must still succeed.
-		// First it waits for a lock that another import holds. Then it pauses while reading the file.
+		// The import must survive two delays that exceed the 1-second timeouts above. First it waits for the import
+		// lock, which `other` holds. Then it pauses while reading the file.
 		other, err := conn.Begin(t.Context())
 		require.NoError(t, err)
 		_, err = other.Exec(t.Context(), "SELECT pg_advisory_xact_lock(7215500982130664)")

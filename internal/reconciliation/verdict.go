@@ -108,8 +108,8 @@ var transitKinds = map[string]i18n.Text{
 	"payment": {"1 payment", "1笔收款"}, "payments": {"%d payments", "%d笔收款"}, "refund": {"1 refund", "1笔退款"}, "refunds": {"%d refunds", "%d笔退款"},
 }
 
-// TransitNotes describes the amounts in transit, with one sentence for each sum. Such amounts do not keep a period
-// from being reconciled.
+// TransitNotes summarizes the account's Transits in sentences such as "In transit: 2 refunds, 30.00 CNY." A Transit
+// does not keep a period from being reconciled.
 func (a *AccountReport) TransitNotes(language i18n.Language) []string {
 	var notes []string
 	for _, s := range a.transitSums {
@@ -144,8 +144,8 @@ func (a *AccountReport) History(locale i18n.Locale) []string {
 }
 
 // describeFigures returns a sentence about the figures that were stored with a sign-off, and the values for its
-// placeholders. The values are nil if no sentence is needed. For example, the report already shows the figures of a
-// sign-off that is still in force.
+// placeholders. Nil values mean that no sentence is needed: either there are no totals, or the sign-off is still in
+// force and the report already shows them.
 func (s SignOff) describeFigures(locale i18n.Locale, inForce bool) (i18n.Text, i18n.Facts) {
 	switch {
 	case s.SignedOff && s.FiguresAt == nil:

@@ -30,9 +30,9 @@ type Config struct {
 	StopWithin time.Duration
 	// Fees is the agreed fee schedule, in the syntax of --fees.
 	Fees string
-	// AllowUnlisted applies to Citus, where charges are normally refused for a merchant that is not in the merchants
-	// file. Such merchants share provider accounts, and a distributed database cannot keep their references unique.
-	// AllowUnlisted accepts those charges, so that the API's tests also run on Citus. No flag sets it.
+	// AllowUnlisted lets merchants that are not in the merchants file make charges on Citus. It exists so that the
+	// API's tests can run there, and no flag sets it. Those charges are normally refused, because unlisted merchants
+	// all use the same provider accounts, and Citus cannot keep references unique across merchants.
 	AllowUnlisted bool
 	// Tracing is nil if tracing is off.
 	Tracing *tracing.Tracing

@@ -85,8 +85,8 @@ var (
 // marksSeen collects evidence about the separators that a file uses.
 type marksSeen struct {
 	point, comma string
-	// likelyComma means that an ambiguous amount suggests that the decimal separator is a comma. In 1.234 EUR, for
-	// example, the point probably separates thousands. This guess is used only if no amount is unambiguous.
+	// likelyComma is a guess that the decimal separator is a comma, for a file in which no amount settles the
+	// question. For example, 1.234 EUR sets it: euros have two decimals, so the point probably separates thousands.
 	likelyComma bool
 }
 
@@ -200,8 +200,8 @@ func (m decimalMarks) read(text string) (Amount, error) {
 	return Amount(value), nil
 }
 
-// scientific parses an amount such as 1.0000E+02. It fails unless the digits give the amount to two decimal places.
-// For example, 1.23E+03 fails, because a spreadsheet may have rounded it from 1234.56.
+// scientific parses an amount such as 1.0000E+02, which is 100.00. The text must spell out every digit down to the
+// hundredths. For example, 1.23E+03 fails, because a spreadsheet may have rounded it from 1234.56.
 func (m decimalMarks) scientific(text string) (Amount, error) {
 	mantissa, exponent, _ := strings.Cut(strings.ToUpper(text), "E")
 	_, digits, _ := strings.Cut(mantissa, m.decimal)

@@ -32,9 +32,9 @@ type Entry struct {
 	Kind   Kind
 	// At is in the provider's time zone.
 	At time.Time
-	// For some exports, the merchant chooses the time zone. If the line gives its time in both zones, ExportOffset is
-	// how far the merchant's zone is ahead of the provider's. ZoneUnknown means that the line gives one time without a
-	// zone, so At may really be in the merchant's zone.
+	// For some exports, the merchant chooses the time zone. ExportOffset is how far that zone is ahead of the
+	// provider's. It is set if the line has a time column for each of the two zones. ZoneUnknown means that the line
+	// has a single time without a zone, so At may really be in the merchant's zone.
 	ExportOffset time.Duration
 	ZoneUnknown  bool
 	// CardCountry is the ISO 3166 code of the country that issued the card, if the line has it.
@@ -65,7 +65,8 @@ type Entry struct {
 	// are in SettledCurrency.
 	SettledCurrency string
 	Settled         Amount
-	// Fee is all that the provider kept: its own fee, plus the Tax on that fee, minus the Withheld tax.
+	// Fee is the net amount that the provider kept: its own fee + Tax - Withheld. Tax is the tax on the provider's
+	// fee, and Withheld is withholding tax.
 	Fee, Tax, Withheld Amount
 	// Balance is the account's balance after the entry, if HasBalance.
 	Balance    Amount
@@ -151,8 +152,9 @@ func IsFormattedNumber(text string) bool {
 	return strings.ContainsAny(text, ",.'’ \u00a0\u202f") && formattedNumber.MatchString(text)
 }
 
-// isRounded recognizes a long numeric ID that a spreadsheet rounded to 15 significant digits. It requires at least
-// 25 digits, so that ten or more trailing zeros remain, which is too unlikely in a real ID.
+// isRounded recognizes a long numeric ID that a spreadsheet rounded, by keeping 15 digits and setting the rest to
+// zero. Only IDs of 25 digits or more count. Rounding leaves those with at least ten zeros at the end, which a real ID
+// is very unlikely to have.
 func isRounded(number string) bool {
 	return len(number) >= 25 && len(strings.TrimRight(number, "0")) <= 15 && strings.Trim(number, digits) == ""
 }

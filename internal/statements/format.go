@@ -84,8 +84,8 @@ type Format struct {
 	Columns  map[Field][]string
 	Required []Field
 	// FreeText names the columns that may contain an unquoted separator, such as a product name with a comma. Times
-	// names the columns that hold dates. To find where such a text ends, the reader looks for a split that leaves
-	// dates in the date columns and amounts in the amount columns.
+	// names the columns that hold dates. If a row has too many cells, the reader rejoins the free text so that the
+	// dates and amounts after it land in their own columns.
 	FreeText, Times []string
 	// Positions is used instead of Columns for a file without column names. It gives each field's column, counted
 	// from 1. IsFirstRecord recognizes such a file by its first record.

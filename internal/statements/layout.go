@@ -20,7 +20,7 @@ type layout struct {
 	firstLine int
 	marks     decimalMarks
 	dates     dateOrder
-	// amounts are those of the current entry.
+	// amounts holds the parsed amounts of the row that is being read, by field.
 	amounts  [fields]Amount
 	progress func(done float64)
 }
@@ -100,8 +100,8 @@ func (l *layout) learnNotation() error {
 
 const progressLines = 10_000
 
-// forEachRow calls the given function for every non-empty record. A file is read twice. The argument "pass" is 0 the
-// first time and 1 the second, and is used only to report progress.
+// forEachRow calls the given function for every non-empty record. pass is used only to report progress. It is 0 when
+// learnNotation scans the rows, and 1 when they are read again as entries.
 func (l *layout) forEachRow(pass int, each func(Row) error) error {
 	text, err := l.part.open()
 	if err != nil {

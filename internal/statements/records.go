@@ -108,9 +108,9 @@ func (r *records) end() error {
 	return io.EOF
 }
 
-// cut splits a line into cells. In a WeChat Pay line, every cell starts with a backtick. A separator without a
-// following backtick is therefore part of a product name, and does not split the cell. The exception is the last cell:
-// there, the text after such a separator is a note that somebody added, and is dropped.
+// cut splits a line into cells. In a WeChat Pay line, every cell starts with a backtick, so cut splits only where a
+// backtick follows the separator. Other separators are text, such as a comma in a product name. In the last cell,
+// however, a separator starts a note that somebody appended to the line, and cut drops that note.
 func (r *records) cut(text string) []string {
 	if !strings.HasPrefix(text, "`") {
 		return strings.Split(text, r.separator)

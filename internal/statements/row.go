@@ -80,15 +80,16 @@ func (r Row) isTruncated() bool {
 	if r.unterminated == "" || strings.HasSuffix(r.unterminated, `"`) && strings.Count(r.unterminated, `"`)%2 == 0 {
 		return false
 	}
-	// The file ends without a line break, so its last cell may have been cut short. If that cell is a time, kind,
-	// state, line ID, currency or amount, no other check would notice, so the row counts as truncated.
+	// The file ends without a line break, so its last cell may have been cut short. A shortened time, kind, state,
+	// line ID, currency or amount could still look valid. So the row counts as truncated if it ends in one of those
+	// fields, other than NetField.
 	f := Field(slices.Index(r.at[:], len(r.cells)-1))
 	return f >= 0 && (f < AccountField || f >= AmountField && f != NetField)
 }
 
 // joinFreeText repairs a row that has too many cells, because a free-text column contains unquoted separators. It
-// tries joining none, one, two or more of the following cells back into that column. It keeps the version in which the
-// most dates and amounts land in their own columns.
+// joins the pieces of that text back into one cell. To decide how many cells are pieces, it tries each count, and
+// picks the one that puts the most dates and amounts in their own columns.
 func (l *layout) joinFreeText(cells []string) []string {
 	for at, name := range l.names {
 		surplus := len(cells) - len(l.names)

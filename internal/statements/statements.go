@@ -18,8 +18,7 @@ type Statement struct {
 	Format *Format
 	// Account is the provider's number of the merchant account, if the file has it.
 	Account string
-	// Accounts lists the merchant accounts that have lines in the file. It is set only if the format has
-	// SharedFiles.
+	// Accounts lists the merchant accounts that have lines in the file. It is empty unless Format.SharedFiles is true.
 	Accounts []string
 	// Period is the range of days that the file states, if any.
 	Period  Period

@@ -82,8 +82,8 @@ func (t *Tally) check(totals ...Total) error {
 	return nil
 }
 
-// Expect records totals that a file states above the entries that they sum. New totals end the previous group of
-// entries, so Expect first checks that group against its own totals.
+// Expect records totals that a file states above a group of entries, to be checked when that group ends. It first
+// checks the totals from the previous call, because their group ends here.
 func (t *Tally) Expect(r Row, totals ...Total) error {
 	err := t.checkExpected()
 	t.expected, t.expectedLine = totals, r.line

@@ -2,7 +2,7 @@
 // PostgreSQL and the connections between them. It then waits for all work to finish, and compares the providers' ledger
 // with the database to find out whether anybody paid twice, paid for nothing, or got a false response.
 //
-// The same seed gives the same actions at the same times, but not the same interleaving.
+// The same seed gives the same actions at the same times, but concurrent work may still run in a different order.
 package chaos
 
 import (
@@ -75,8 +75,8 @@ type world struct {
 
 	mu   sync.Mutex
 	paid []purchase
-	// wavered holds the orders whose buyer changed the payment method, opened a second tab or cancelled. In these
-	// orders, a charge that got 201 may never have been paid.
+	// wavered holds the orders whose buyer changed the payment method, opened a second tab or cancelled. The checker
+	// allows such an order to stay unpaid, even if one of its charges got 201.
 	wavered map[string]bool
 }
 

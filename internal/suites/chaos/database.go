@@ -85,7 +85,7 @@ func (d *database) open(ctx context.Context, servers int) error {
 	for range servers {
 		links := make([]*toxiproxy.Proxy, d.failover.places())
 		for place := range links {
-			// Until a PostgreSQL server is started in this slot, the slot's proxy points to a closed port.
+			// The proxy points to a closed port until its PostgreSQL server has been started.
 			links[place] = toxiproxy.NewProxy(d.api, fmt.Sprintf("server %d to place %d", len(d.links), place), "127.0.0.1:0", freeport.Closed())
 		}
 		links[0].Upstream = d.places[0].Address()
@@ -123,7 +123,7 @@ func (d *database) folder() (string, error) {
 	return folder, nil
 }
 
-// makeStandby creates a standby in the slot that the primary does not use, and points that slot's proxies to it. The
+// makeStandby creates a standby, stores it in d.places beside the primary, and points the standby's proxies to it. The
 // caller holds mu, unless nothing else is running yet.
 func (d *database) makeStandby(ctx context.Context) error {
 	place := 1 - d.primary
@@ -188,8 +188,8 @@ func addToxic(link *toxiproxy.Proxy, kind, stream string, attributes map[string]
 // ownerURL returns the URL for connecting directly to the primary, without proxies, as the owner of the schemas.
 func (d *database) ownerURL() string { return d.places[d.primary].URL() }
 
-// serverURL returns a payonce server's database URL. The URL lists the hosts of the primary and of the standby, if
-// any. Each is reached through that payonce server's own relay and proxy.
+// serverURL returns a payonce server's database URL. It has one host for the primary, and one for the standby, if any.
+// Each host is a relay that only this payonce server uses, and that forwards to PostgreSQL through a proxy.
 func (d *database) serverURL(server int) string {
 	hosts := make([]string, 0, len(d.links[server]))
 	for _, front := range d.relays[server] {

@@ -132,8 +132,8 @@ var providerFaults = map[string][]string{
 }
 
 // armProvider makes a provider's next calls fail or respond late. A delay may be longer than payonce's timeout for the
-// call, so the money can move after payonce has already queried the status. No delay reaches twice that timeout,
-// because payonce assumes that a call has taken effect by then.
+// call, so the money can move after payonce has already queried the status. Delays stay below twice the timeout,
+// because payonce assumes that a call cannot take effect later than that.
 func (m *monkey) armProvider(context.Context) {
 	op := []string{"charge", "charge", "charge", "query", "query", "refund"}[m.random.IntN(6)]
 	faults := providerFaults[op]

@@ -31,8 +31,8 @@ var makeDueSQL = []string{
 	testenv.UpdateUnlockedSQL("payments.outbox", "due_at = now()", "due_at > now() AND delivered_at IS NULL AND withdrawn_at IS NULL"),
 }
 
-// endWindowsSQL shortens the in-flight window, which can last a day, to 20 seconds. If an attempt is still in doubt 20
-// seconds after it was sent, the statement moves its send time back by 25 hours. This is safe because no injected
+// endWindowsSQL ends an attempt's in-flight window early. If the attempt is still in doubt 20 seconds after it was
+// sent, its send time moves back by 25 hours, because a window can last a day. This is safe because no injected
 // provider delay comes close to 20 seconds.
 var endWindowsSQL = testenv.UpdateUnlockedSQL("payments.movements", "sent_at = sent_at - interval '25 hours'",
 	"status = 'in_doubt' AND sent_at BETWEEN now() - interval '1 hour' AND now() - interval '20 seconds'")

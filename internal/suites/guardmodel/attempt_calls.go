@@ -10,9 +10,9 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// The SQL statements of an attempt, by pair: the two SQL functions that begin and end the attempt. The statements share
-// one set of named arguments. The argument @handle identifies the claim. For lockPair, it is the ticket that
-// enter_request returned. For the other pairs, it is the fencing token.
+// These maps hold the SQL statements of an attempt for each pair of functions that begins and ends it. All statements
+// use the same named arguments. @handle identifies the claim: it is the ticket from enter_request for lockPair, and
+// the fencing token for the other pairs.
 var (
 	claimStatements = map[pair]string{
 		rowPair: `SELECT outcome, recovered, status, headers::jsonb, body, fence, downstream_key

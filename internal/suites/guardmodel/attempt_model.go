@@ -26,7 +26,7 @@ type attemptState struct {
 	state
 
 	hasEffects bool
-	// locked means that another session has called enter_request for request 1, and still holds the key's lock.
+	// locked means that another session holds the key's lock. It has called enter_request with requestOf(0, 1).
 	locked bool
 }
 

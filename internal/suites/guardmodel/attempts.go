@@ -45,10 +45,9 @@ type attemptCase struct {
 	ending *ending
 }
 
-// listAttemptCases returns two groups of cases:
-//   - Cases that only claim the key, for every combination of route, initial state and request.
-//   - Cases that claim the key and then end the attempt, in every possible way. Their key starts as absent, in doubt,
-//     or completed and expired.
+// listAttemptCases returns the cases for each route. Some cases only claim the key: one for each initial state and
+// request. The others claim the key and then end the attempt, with each ending from listEndings. In those, the key
+// starts as absent, in doubt, or completed and expired.
 func listAttemptCases() (cases []attemptCase) {
 	states := initialStates()
 	for _, r := range []route{
@@ -131,8 +130,8 @@ func (c attemptCase) check(ctx context.Context, owner, app, other *pgx.Conn) err
 	return err
 }
 
-// install writes the key's row for this state. If s.locked is set, a second session (`other`) also locks the key for
-// test request 1, and uses a different lease length than the attempt under test.
+// install writes the key's row for this state. If s.locked is set, the session `other` also locks the key, by calling
+// enter_request with requestOf(0, 1). Its lease length differs from that of the attempt under test.
 func (s attemptState) install(ctx context.Context, owner, other *pgx.Conn) error {
 	if s.locked {
 		request := requestOf(0, 1)
@@ -165,8 +164,9 @@ func describeKey(ctx context.Context, owner *pgx.Conn) (key string, err error) {
 	return key, err
 }
 
-// listEndings returns the endings to try: HTTP statuses of each kind and all explicit results, each in every
-// transaction state. It omits the endings that the route's functions do not accept.
+// listEndings returns the endings to try. A handler either names its result, such as "success", or lets its HTTP
+// status decide ("by_status"). Both forms are tried in every transaction state, unless the route's functions do not
+// accept the combination.
 func (r route) listEndings() (endings []ending) {
 	for _, transaction := range []string{"none", "open", "committing", "ended"} {
 		for _, status := range []int{200, 306, 307, 399, 400, 408, 429, 499, 500, 503} {

@@ -8,9 +8,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// steppedClock installs a fake clock that a test can set. By itself, the clock advances only by one microsecond per
-// reading. A test can therefore make a lease end at the exact moment when a claim reads the clock. The functions under
-// test differ from the real ones only in their clock and their lock timeout (see cloneStepped).
+// steppedClock is the SQL that installs a fake clock, which a test can set. Real time does not move this clock, but
+// each read adds one microsecond. A test can therefore make a lease end at the exact moment when a claim reads the
+// clock. cloneStepped makes the guard's functions use it, and turns off their lock timeout.
 const steppedClock = `
 CREATE SCHEMA proof;
 GRANT USAGE ON SCHEMA proof TO payonce_app;
@@ -32,7 +32,7 @@ BEGIN
     PERFORM setval('proof.microseconds', 0);
 END $$;`
 
-// epoch is hour 0 of the stepped clock.
+// epoch is the time at which the fake clock starts, which the tests call hour 0.
 var epoch = time.Date(2030, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // clockReaders are the guard functions that read the clock.

@@ -12,10 +12,12 @@
 //   - State machine: long random sequences of calls, generated with rapid and
 //     compared result by result.
 //   - Attempts: each pair of functions that begins and ends a request, such as
-//     open_request and close_request. They run from every state of a key and with
-//     every kind of handler result, with and without their fast paths.
-//   - Different keys: transactions that each use their own key, in every order.
-//     None may make another fail, even under SERIALIZABLE.
+//     open_request and close_request. The first is called in every state of a key,
+//     and the second with every kind of handler result. Both run with and without
+//     their fast paths.
+//   - Different keys: transactions that each write their own key, in every order.
+//     None may make another fail, even under SERIALIZABLE. Replays and takeovers
+//     can cause such a failure, and are covered by TestSerializableReads instead.
 //   - A suite of directed tests, Run, for every target that the guard claims to
 //     work on: PostgreSQL 15 to 18 (package versions), all query exec modes of
 //     pgx, and PgBouncer in transaction mode.

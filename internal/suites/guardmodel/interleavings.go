@@ -75,7 +75,7 @@ func interleave(ctx context.Context, target Target, plans []plan, copies int) (e
 	return int(total.Load()), nil
 }
 
-// worker runs plans in a database with a stepped clock.
+// worker runs plans in a database whose clock the test controls (see steppedClock).
 type worker struct {
 	*stepper
 	explored int
@@ -108,7 +108,7 @@ func (w *worker) explore(ctx context.Context, p plan) error {
 	}
 }
 
-// schedule tracks one run of a plan, in which the sessions take their steps in one particular order.
+// schedule is the state of one run, in which a plan's sessions take their steps in one particular order.
 type schedule struct {
 	*worker
 	plan
@@ -309,8 +309,8 @@ func (s *schedule) end(ctx context.Context, i int, rollBack bool) error {
 	return s.settle(ctx)
 }
 
-// fail ends a session whose transaction failed. Only a serialization failure above READ COMMITTED is accepted, and the
-// transaction then counts as having had no effect.
+// fail handles an error in session i's transaction. A serialization failure is allowed under REPEATABLE READ and
+// SERIALIZABLE: the session rolls back and takes no more steps. Any other error is returned.
 func (s *schedule) fail(ctx context.Context, i int, err error) error {
 	if s.level == pgx.ReadCommitted || guard.SQLState(err) != serializationFailure {
 		return err
@@ -360,9 +360,9 @@ func (s *schedule) observe(ctx context.Context, sql string, arguments ...any) er
 
 func (s *schedule) note(i int, what string) { fmt.Fprintf(&s.log, "  session %d: %s\n", i, what) }
 
-// chooser tries every sequence of choices, depth first, one sequence per run. Runs are not fully repeatable, because
-// two sessions that are unblocked together may continue in either order. So when a run repeats the choices of the
-// previous run, it may find fewer options at the same point.
+// chooser tries every sequence of choices, depth first, one sequence per run. Two sessions that are unblocked together
+// may continue in either order, so runs are not fully repeatable. If an option from the previous run no longer exists,
+// pick takes the last option that does.
 type chooser struct {
 	path  []choice
 	depth int
@@ -383,7 +383,7 @@ func (c *chooser) pick(of int) int {
 	return at.picked
 }
 
-// next advances to the next path, and returns false if there is none.
+// next prepares the sequence of choices for the next run. It returns false once all sequences have been tried.
 func (c *chooser) next() bool {
 	c.path = c.path[:c.depth]
 	c.depth = 0

@@ -76,17 +76,17 @@ func TestOldSnapshot(t *testing.T) {
 // TestSerializableReads documents a serialization failure that the guard cannot avoid under SERIALIZABLE.
 //
 // A replay, conflict, mismatch or takeover reads the key through the index, and PostgreSQL records that as a read of
-// the whole index page. This alone causes no failure. A failure needs three transactions on one index page:
-//   - A reads the page.
-//   - B reads the page and also writes to it, through a takeover or a claim of another key.
-//   - C writes to the page.
+// the whole index page. This alone causes no failure. A failure needs three transactions that use the same index page:
+//   - reader reads the page.
+//   - middle reads the page and also writes to it, through a takeover or a claim of another key.
+//   - writer writes to the page.
 //
-// One of the three must then retry. The test calls them reader, middle and writer.
+// One of the three must then retry.
 func TestSerializableReads(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		// middle makes the calls of the transaction that both reads and writes the index page (B in the comment
-		// above). state is the SQLSTATE that this transaction's commit must return, or "" if the commit must succeed.
+		// middle makes the calls of the middle transaction. state is the SQLSTATE that its commit must return, or ""
+		// if the commit must succeed.
 		middle func(d desk, tx guard.DB)
 		state  string
 	}{
@@ -102,9 +102,9 @@ func TestSerializableReads(t *testing.T) {
 			d := newDesk(t, newTarget(t))
 			_, err := d.owner.Exec(t.Context(), `ALTER TABLE guard.idempotency_keys SET (fillfactor = 100)`)
 			require.NoError(t, err)
-			// This test needs the takeover to write to the index, which happens if the row moves to another table
-			// page. So insert the claim with its lease already ended. Ending the lease with an UPDATE would leave a
-			// dead row version, and the takeover could reuse that space and stay on the page.
+			// The takeover must write to the index, and it does so if its UPDATE moves the row to another table page.
+			// So insert the claim with its lease already ended. Ending the lease afterwards would leave a dead row
+			// version, whose space would let the row stay on its page.
 			_, err = d.owner.Exec(t.Context(), `INSERT INTO guard.idempotency_keys
 				(scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
 				VALUES ($1, 'dead', $2, $3, 1, now(), now(), now(), now() + interval '1 hour')`,

@@ -43,9 +43,9 @@ type call struct {
 	fence    int64
 	response int
 	hour     int
-	// since is the simulated hour in which the call began. The test may move the simulated clock forward before the
-	// call's transaction ends, so the call may have read the clock in this earlier hour or, after waiting for a lock,
-	// in a later one. The model needs both possibilities, because a lease starts at the time that the call read.
+	// since is the simulated hour in which the call began. The test may advance the clock while the call is running,
+	// for example while it waits for a lock. A lease that the call takes may then start in either the old hour or the
+	// new one, and the model must allow both.
 	since int
 }
 
@@ -204,9 +204,9 @@ func stepPurge(s state, a answer) []state {
 	return next
 }
 
-// atEachReading returns the possible next states after a call that reads the clock. Suppose that the call began in
-// simulated hour 0, and it is now hour 1. The call may have read either time, so `change` computes one state for each.
-// If `explained` is false, the call's result violates the contract, and no state is returned.
+// atEachReading returns the possible next states after a call that reads the clock. If the clock has moved since the
+// call began, the model cannot tell whether the call saw the old hour or the new one. It then applies `change` once
+// for each hour. If `explained` is false, the call's result violates the contract, and no state is returned.
 func (c call) atEachReading(s state, explained bool, change func(next *state, now int)) []state {
 	if !explained {
 		return nil

@@ -169,8 +169,8 @@ func (o *overlap) exploreWhole(ctx context.Context) error {
 	return o.explore(ctx, slices.Repeat(ownKeyPrograms()[:1], len(o.sessions)))
 }
 
-// exploreAll runs every combination of the single-call programs. The claim-and-complete program has the most steps, so
-// it is not combined with the others, and runs only in exploreWhole.
+// exploreAll runs exploreWhole, and then every combination of three programs that make one call each. The program that
+// both claims and completes has the most steps, so it is left out of those combinations.
 func (o *overlap) exploreAll(ctx context.Context) error {
 	programs := ownKeyPrograms()
 	if err := o.exploreWhole(ctx); err != nil {

@@ -14,7 +14,7 @@ import (
 
 // TestFF11_PgBouncer runs the suite through PgBouncer in transaction mode, where each transaction may get a different
 // server connection (fault pattern FF-11). Older versions of PgBouncer, including Debian 12's 1.18, do not support
-// named prepared statements in that mode. The test therefore uses pgx exec modes that do without them.
+// named prepared statements in that mode. The test therefore uses pgx exec modes that send only unnamed statements.
 func TestFF11_PgBouncer(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeExec, pgx.QueryExecModeCacheDescribe} {

@@ -69,7 +69,7 @@ func TestAnswersWaitForTheStandby(t *testing.T) {
 		require.ErrorContains(t, <-failed, "SQLSTATE 01000", sql)
 		require.Equal(t, expected, answer, sql)
 	}
-	// This order is still unpaid, so reading it need not wait for the standby.
+	// Unlike the calls above, reading a pending order reports no final result, so it does not wait for the standby.
 	var status string
 	require.NoError(t, asking.QueryRow(t.Context(), "SELECT status FROM payments.get_order('s', 'open')").Scan(&status))
 }

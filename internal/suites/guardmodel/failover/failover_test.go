@@ -141,7 +141,7 @@ type request struct {
 	send func() (int, string)
 	// done returns how many times the request's work was done.
 	done func() int
-	// before is the count that done returned before the test stopped the standby.
+	// before is the value of done() from before the test stopped the standby.
 	before int
 }
 
