@@ -16,8 +16,8 @@ const lockWait = 400 * time.Millisecond
 // request is never forwarded. A retry would later find that key in doubt, so the claim is cancelled in the background.
 func (p *Proxy) claim(ctx context.Context, attempt *guard.Attempt) (guard.Result, error) {
 	result, err := attempt.Open(ctx, p.claims.For(attempt.Key))
-	// The SQL call fails quickly if it has to wait for a lock, such as a migration's, so retry it. Do not start a try
-	// that could run past the deadline, because after such a timeout we would not know whether the key was claimed.
+	// The SQL call times out quickly if it has to wait for a lock, such as a migration's. Retry it while there is time
+	// for another full wait. If ctx expired during a call, we would not know whether the key was claimed.
 	for deadline, _ := ctx.Deadline(); postgres.IsLockTimeout(err) && time.Until(deadline) > lockWait; {
 		result, err = attempt.Open(ctx, p.claims.For(attempt.Key))
 	}

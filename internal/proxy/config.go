@@ -82,8 +82,8 @@ type Rule struct {
 	FingerprintFields []string    `yaml:"fingerprint_fields"`
 
 	Scope Scope `yaml:"scope"`
-	// Anonymous accepts requests that do not identify their caller, meaning that they have neither the scope's header
-	// nor a cookie. All such requests share one scope.
+	// Anonymous accepts requests that have neither a cookie nor the header that Scope uses to identify the caller. All
+	// such requests share one scope.
 	Anonymous bool `yaml:"anonymous"`
 
 	// StoreHeaders names the response headers to store and replay, besides those that are stored by default.

@@ -103,7 +103,8 @@ func downstreamKey(request guard.Request) string {
 	return uuid.NewHash(sha256.New(), uuid.Nil, []byte(name), 8).String()
 }
 
-// handleResponse ends the claim before any part of the upstream's response reaches the client.
+// handleResponse stores the upstream's response, releases the key or leaves the key in doubt. It runs before any part
+// of the response reaches the client.
 func (x *exchange) handleResponse(response *http.Response) error {
 	keepOwnRequestID(x.w, response)
 	if response.StatusCode < http.StatusOK || response.StatusCode > 599 {

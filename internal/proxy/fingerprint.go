@@ -26,9 +26,11 @@ func requestPath(r *http.Request) string {
 	return path
 }
 
-// fingerprint hashes the parts of a request that a retry must repeat: the query string and the body. The rule may
-// select only some JSON fields of the body. With the mode Raw and no query string, the result is the body's SHA-256.
-// The other modes fall back to Raw if the body is not JSON, is ambiguous JSON, or has none of the selected fields.
+// fingerprint hashes the parts of a request that a retry must repeat: the query string and the body, without any
+// multipart boundary. In the mode Raw, a request without a query string gets the plain SHA-256 of that body.
+//
+// The other modes hash the body, or its selected fields, as canonical JSON. They fall back to Raw if parseExactJSON
+// rejects the body, or if it has none of the selected fields.
 func (r *Rule) fingerprint(request *http.Request, body []byte) []byte {
 	form, query := "", request.URL.RawQuery
 	body = removeBoundary(request.Header.Get("Content-Type"), body)
@@ -73,8 +75,8 @@ func (r *Rule) canonical(body []byte) ([]byte, error) {
 	return canonical, nil
 }
 
-// errNoField means that a body has none of the selected fields. The method fingerprint then hashes the raw body,
-// because otherwise all such bodies would count as the same request.
+// errNoField means that a body has none of the selected fields. Rule.fingerprint then hashes the raw body, because
+// otherwise all such bodies would count as the same request.
 var errNoField = errors.New("the body has none of the fingerprint_fields")
 
 // selectFields returns a JSON object that maps each pointer to its value. A missing field is left out, so that it

@@ -35,9 +35,9 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 		if err != nil || claim.Outcome != guard.Mismatch || r.Header.Get("Content-Encoding") == "" {
 			return claim, err
 		}
-		// The key may have been stored by an earlier version of the proxy, which hashed the body without decompressing
-		// it. So claim again with the hash of the compressed body. One call could try both hashes, but downstreamKey
-		// needs attempt.Hash to be the hash that matched.
+		// The hash of the decompressed body did not match. An earlier version of the proxy may have stored the key,
+		// and it hashed bodies while they were still compressed. So claim again with that hash. This is a separate
+		// call because downstreamKey needs attempt.Hash to be the hash that matched.
 		attempt.Hash = rule.fingerprint(r, body)
 		return p.claim(bounded, attempt)
 	})
@@ -51,8 +51,8 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 		respondWithoutClaim(w, r, claim)
 		return
 	}
-	// The outcome is Claimed or InDoubt, and the metrics count both as a claim. For InDoubt, they also record a
-	// takeover of the key, and an attempt that ended immediately.
+	// The outcome is Claimed or InDoubt. The metrics count InDoubt as a claim that takes the key over and then ends
+	// immediately.
 	p.metrics.Claim(metrics.Proxied, string(guard.Claimed))
 	if claim.Recovered {
 		p.metrics.TakeOver(metrics.Proxied, metrics.Request)

@@ -43,9 +43,9 @@ type end struct {
 	action  Action
 }
 
-// ends lists the default action for each upstream status, and the first match applies. A status is listed before its
-// class if it needs a different action. For example, a 4xx response is normally stored. But 429 means that the work
-// was not done, and 408 means that it may have been done.
+// ends lists the default action for each upstream status. The first match applies, so an exception such as 429 comes
+// before its class, 4xx. A 429 releases the key because the work was not done. A 408 leaves the key in doubt because
+// the work may have been done.
 var ends = []end{
 	{"307", is(http.StatusTemporaryRedirect), Release},
 	{"308", is(http.StatusPermanentRedirect), Release},

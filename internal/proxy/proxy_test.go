@@ -457,8 +457,8 @@ func TestAnswerThatCannotBeStored(t *testing.T) {
 	require.Len(t, s.upstream.requests("lost"), 1)
 }
 
-// FF-35: the upstream times out while a call to extend the lease is on its way. That call must not keep the key in
-// progress: a retry gets outcome_unknown without waiting for the lease to expire.
+// FF-35: the upstream times out while a call to extend the lease is still on its way to the database. That late call
+// must not renew the lease. A retry must get outcome_unknown immediately, not key_in_progress.
 func TestRetryAfterATimeoutDoesNotWaitForTheLease(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
@@ -481,8 +481,8 @@ type forgetful struct {
 	net.Conn
 	made atomic.Bool
 	lose *atomic.Int64
-	// target is the text that a call must contain to lose its response. Without this filter, an unrelated background
-	// call could use up the count of responses to lose.
+	// target is the text that a call must contain for its response to be lost. Without this filter, an unrelated
+	// background call could lose its response instead of the call under test.
 	target string
 	hit    atomic.Bool
 }

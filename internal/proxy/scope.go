@@ -121,8 +121,8 @@ func (s Source) extract(header http.Header, anonymous bool) (string, error) {
 	case s.From == FromOptionalHeader:
 		return "", nil
 	case len(header.Values("Cookie")) > 0:
-		// The header is missing, but the upstream may identify this caller by its cookie. In the shared anonymous
-		// scope, such a caller could get another caller's responses, so the request has no scope.
+		// The header is missing, but the upstream may identify this caller by its cookie. Reject the request even if
+		// anonymous requests are allowed: they all share one scope, so this caller could get another's responses.
 		return "", fmt.Errorf("%w: the header %s is missing, and a cookie does not count", errNoScope, s.Name)
 	case anonymous:
 		return "anonymous", nil

@@ -107,7 +107,7 @@ type sentWatch struct {
 	uses []use
 }
 
-// use records a connection that was assigned to the request, and how many bytes had been written to it before.
+// use records a connection that the request got, and the connection's count of written bytes at that moment.
 type use struct {
 	conn   *countedConn
 	before int64
@@ -131,9 +131,8 @@ func (s *sentWatch) watch(ctx context.Context) context.Context {
 
 // isUnsent reports whether it is certain that no byte of the request was written.
 //
-// Pass true for "ended" if the transport returned an error by itself, which means that it has stopped writing. Pass
-// false if the request was cancelled. The transport may still be writing a cancelled request, so that request counts
-// as sent if it ever got a connection.
+// The argument "ended" is true if the transport failed without the request being cancelled, so it has stopped writing.
+// After a cancellation it may still be writing, so a cancelled request counts as sent if it ever got a connection.
 func (s *sentWatch) isUnsent(ended bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

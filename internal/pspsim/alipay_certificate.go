@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// AlipayCertificates are the certificate files that Alipay issues to an application that uses certificates instead
-// of a plain key pair. They certify the Alipay keys in Keys.
+// AlipayCertificates are the files that Alipay issues to an application that uses certificates instead of a plain key
+// pair. App and Alipay certify the merchant's and Alipay's public keys from the type Keys.
 type AlipayCertificates struct {
 	// App holds the file appCertPublicKey_….crt, Alipay holds alipayCertPublicKey_RSA2.crt, and Root holds
 	// alipayRootCert.crt.
@@ -28,8 +28,8 @@ type AlipayCertificates struct {
 	seller                 string
 
 	mu sync.Mutex
-	// current is the SN (see alipayNumber) of the certificate that Alipay signs with. all maps each SN to a
-	// certificate that can be downloaded.
+	// current identifies the certificate that Alipay signs with, by its SN (see alipayNumber). The map "all" holds the
+	// certificates that can be downloaded, by SN.
 	current string
 	all     map[string]string
 	keys    map[string]*rsa.PrivateKey
@@ -82,8 +82,8 @@ const (
 	AnotherMerchant
 	// AnotherRoot is a certificate from a fake authority with the same name as the real one.
 	AnotherRoot
-	// AnotherSigner is a certificate that a merchant has signed. The merchant's own certificate chains to Alipay's
-	// root.
+	// AnotherSigner is a certificate that a merchant issued in Alipay's name. It still chains to Alipay's root,
+	// through the merchant's own certificate.
 	AnotherSigner
 )
 
@@ -184,9 +184,8 @@ func alipayNumber(certificate *x509.Certificate) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// checkCertificates verifies the two certificate SNs in a request. A request with neither
-// is accepted, because an application that has just switched to certificates may still sign
-// with its key pair.
+// checkCertificates verifies a request's app_cert_sn and alipay_root_cert_sn. A request with neither is accepted,
+// because an application that has just switched to certificates may still send requests without them.
 func (g *alipayGateway) checkCertificates(form url.Values) alipayNode {
 	own, root, files := form.Get("app_cert_sn"), form.Get("alipay_root_cert_sn"), g.options.AlipayCertificates
 	subCode := ""

@@ -85,8 +85,8 @@ func (g *alipayGateway) message(t *trade, e event) (message, error) {
 	}, nil
 }
 
-// orCreated returns the given time, or the trade's creation time if the given time is zero. An event has no time if it
-// has not happened, but a test can still request its webhook through POST /notify.
+// orCreated returns moment, or the trade's creation time if moment is zero. For example, a test can use POST /notify
+// to request the payment webhook of an unpaid trade, whose paidAt is zero.
 func orCreated(t *trade, moment time.Time) time.Time {
 	if moment.IsZero() {
 		return t.createdAt

@@ -69,8 +69,8 @@ func (g *alipayGateway) pageOf(c alipayContent, form url.Values, page alipayPage
 	if refused != nil {
 		return "", refused
 	}
-	// A test can skip time in the simulator, but the shop computed the link's expiry from the real clock. So add the
-	// time skipped since the link was signed to the current time before comparing it with the expiry.
+	// The shop computed the link's expiry from the real clock, but a test can advance the simulator's clock. Only the
+	// time that was skipped after the link was signed counts toward its expiry.
 	signedAt, _ := time.ParseInLocation(time.DateTime, form.Get("timestamp"), alipayZone)
 	ends, passed := c.ends(alipayLongest), g.passedSince(signedAt)
 	if clock.Now().Add(passed).After(ends) {

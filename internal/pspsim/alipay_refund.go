@@ -64,8 +64,8 @@ func (g *alipayGateway) queryRefund(c alipayContent, _ url.Values) alipayNode {
 		return alipayRefusal("ACQ.INVALID_PARAMETER", "参数无效")
 	}
 	made, ok := t.findRefund(c.OutRequestNo)
-	// POST /notify can send a webhook for a partial refund that was never made. A query finds that refund as if it
-	// were real.
+	// A test can use POST /notify to send a webhook for an invented partial refund. A query for that refund must agree
+	// with the webhook, so report the refund as successful.
 	if invented, err := g.requestedEvent(t, eventRefundPartial); !ok && err == nil && invented.refund.number == c.OutRequestNo {
 		made, ok = invented.refund, true
 	}

@@ -183,10 +183,9 @@ func (g *alipayGateway) precreate(c alipayContent, form url.Values) alipayNode {
 // by the buyer.
 const AlipayCodeNoPassword = "29"
 
-// payCode debits the payment code that the buyer shows. It refuses an invalid scene, an invalid payment code, and any
-// request that g.charge refuses. An accepted request gets status code 10003 if the buyer has yet to enter a password,
-// and otherwise 10000 (success). A debit can still be rolled back after the code 10000, so only a trade_status proves
-// the payment (opendocs.alipay.com/open/00f7ns).
+// payCode debits the payment code that the buyer shows. If it accepts the request, the response's field "code" is
+// 10003 while the buyer has yet to enter a password, and otherwise 10000 (success). Even after 10000, the debit can be
+// rolled back, so only a trade_status proves the payment (opendocs.alipay.com/open/00f7ns).
 func (g *alipayGateway) payCode(c alipayContent, form url.Values) alipayNode {
 	switch {
 	case c.Scene != "bar_code" && c.Scene != "wave_code":

@@ -7,9 +7,8 @@ type answer struct {
 	status int
 	header http.Header
 	body   []byte
-	// isList is true for a page of a list. Normally, any response that contains a QR code or link lets the buyer pay
-	// with it. A list does not if the shop has already received another usable code for the same order, because the
-	// shop would not show the listed code to the buyer.
+	// isList is true if the response is a page of a list. A QR code or link in a list does not always count as
+	// delivered to the shop: see writeResponse.
 	isList bool
 }
 
@@ -21,10 +20,9 @@ func (a answer) write(w http.ResponseWriter) {
 	_, _ = w.Write(a.body)
 }
 
-// cutConnection sends the first bytes of a response and then closes the connection.
-// Without those bytes, an HTTP client may assume that a reused connection was closed
-// while idle, and retry the request by itself. Go's client does so for a GET and for any
-// request with an Idempotency-Key.
+// cutConnection sends the first bytes of a response and then closes the connection. If it sent nothing, an HTTP client
+// could assume that a reused connection was closed while idle, and retry automatically. Go's client does so for a GET
+// and for any request with an Idempotency-Key.
 func cutConnection(w http.ResponseWriter) {
 	conn, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {

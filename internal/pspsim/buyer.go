@@ -14,8 +14,8 @@ import (
 // Buyer is how the simulated buyer behaves.
 type Buyer string
 
-// These are the buyer behaviors. A buyer who acts by itself waits until the QR code or link has reached the shop in
-// a response. Only BuyerEager does not wait for that.
+// These are the buyer behaviors. If a payment needs a QR code or link from the shop, the automatic buyers act only
+// after a response has delivered it to the shop. BuyerEager is the exception.
 const (
 	// BuyerAtOnce pays while the response is on its way, so the webhook may arrive first.
 	BuyerAtOnce Buyer = "at-once"
@@ -30,11 +30,11 @@ const (
 	BuyerTwice Buyer = "twice"
 	// BuyerLate pays just as the shop's request to close the trade arrives.
 	BuyerLate Buyer = "late"
-	// BuyerDriven does nothing until a test calls Simulator.Act. Unlike with BuyerWaits, a Stripe card is debited
-	// immediately, without waiting for authentication.
+	// BuyerDriven does nothing until a test calls Simulator.Act. It differs from BuyerWaits at Stripe: an ordinary
+	// card is debited immediately, whereas BuyerWaits makes it wait for authentication.
 	BuyerDriven Buyer = "driven"
-	// BuyerEager pays a QR code or link even if the response that contains it is lost, which no person could do. It
-	// lets a test treat every method as a direct debit: the money has moved, and the shop does not know.
+	// BuyerEager pays a QR code or link even if the response that contains it is lost, which no person could do. With
+	// any payment method, a lost response then means that money has moved without the shop knowing.
 	BuyerEager Buyer = "eager"
 )
 
@@ -140,9 +140,8 @@ func (s *Simulator) after(d time.Duration, do func()) {
 	})
 }
 
-// givenUp handles the shop's request to close a trade: a buyer with the behavior BuyerLate pays at that moment. It is
-// called just before the close is applied. It is also called when Alipay rejects the close because the QR code has not
-// been scanned. The caller holds mu.
+// givenUp makes a BuyerLate pay just before the shop's request to close the trade is applied. At Alipay, this also
+// happens if that request is rejected because nobody has scanned the QR code yet. The caller holds mu.
 func (s *Simulator) givenUp(t *trade) {
 	if s.buyerOf(t) == BuyerLate && t.payable() && !s.isUnseen(t) {
 		_ = s.buyerPays(t)
@@ -187,9 +186,9 @@ func (s *Simulator) buyerCancels(t *trade) error {
 	return nil
 }
 
-// ownActions is implemented by a provider that has more buyer actions than paying and cancelling. act applies an
-// action to a trade and sends its webhook, under the simulator's lock. kind is the status that POST /buyer returns.
-// ok is false if the action is unknown, or if the trade's state does not allow it.
+// ownActions is implemented by a provider that supports extra actions in POST /buyer, such as a chargeback. act
+// applies the action to a trade and sends its webhook, under the simulator's lock. POST /buyer returns kind in its
+// JSON field "status". ok is false if the action is unknown, or if the trade's state does not allow it.
 type ownActions interface {
 	act(t *trade, action string) (kind string, ok bool)
 }

@@ -10,13 +10,14 @@ import (
 type undeliveredCode struct {
 	trade *trade
 	buyer Buyer
-	// code is the text that writeResponse searches each response for. It may appear in the first response, in a
-	// replay or in the response to a status query.
+	// code is the QR code or link as text. writeResponse looks for it in every response body, because a replay or a
+	// status query can deliver it too.
 	code []byte
 }
 
-// offerOnDelivery offers a trade to its buyer once a response that contains the given text reaches the shop. That text
-// is what the buyer needs in order to pay, such as a link or a client secret. The caller holds mu.
+// offerOnDelivery lets the buyer act on a trade once the shop has received a response that contains code. The code is
+// what the buyer needs in order to pay, such as a link or a client secret. BuyerEager, BuyerWaits and BuyerDriven do
+// not wait for that response. The caller holds mu.
 func (s *Simulator) offerOnDelivery(t *trade, code string) {
 	switch buyer := s.buyerOf(t); buyer {
 	case BuyerEager, BuyerWaits, BuyerDriven:
@@ -39,8 +40,9 @@ func (s *Simulator) isUnseen(t *trade) bool {
 	return slices.ContainsFunc(s.unseen, func(u undeliveredCode) bool { return u.trade == t })
 }
 
-// isReplaced reports whether the order of trade t has a trade that the buyer can use instead. That is a payable or
-// paid trade at the same provider, whose QR code or link has reached the shop. The caller holds mu.
+// isReplaced reports whether the buyer has no need for t, because the same order has a usable trade at the same
+// provider. A trade is usable if it is payable or paid, and its QR code or link has reached the shop. The caller holds
+// mu.
 func (s *Simulator) isReplaced(t *trade) bool {
 	return slices.ContainsFunc(s.trades, func(other *trade) bool {
 		return other.provider == t.provider && other.outTradeNo == t.outTradeNo && !s.isUnseen(other) && (other.payable() || other.status == paid)
@@ -58,9 +60,9 @@ func (s *Simulator) writeResponse(w http.ResponseWriter, r *http.Request, respon
 	if r.Context().Err() == nil {
 		s.unseen = slices.DeleteFunc(s.unseen, func(u undeliveredCode) bool { return !u.trade.payable() })
 		for _, u := range slices.Clone(s.unseen) {
-			// The response that first carried a QR code or link may have been lost. The shop can still see that code
-			// when it lists payments. A list does not count as a delivery if the order already has another usable
-			// code, because the shop then has no reason to show the lost code to the buyer.
+			// A shop that lost the response with a QR code or link can still find that code by listing its payments.
+			// But if the shop has already received another usable code for the order, it would not show the lost one
+			// to the buyer. In that case, the list does not count as a delivery.
 			if bytes.Contains(response.body, u.code) && s.isUnseen(u.trade) && (!response.isList || !s.isReplaced(u.trade)) {
 				s.forgetCodes(u.trade)
 				s.offerTo(u.buyer, u.trade)

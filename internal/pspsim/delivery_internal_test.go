@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The response with a trade's first QR code is still on its way when the simulator applies a delayed request, which
-// creates a second code. The first code must still reach the buyer.
+// A trade gets a second QR code, from a delayed request, before the response with its first code has reached the shop.
+// When that response arrives, the buyer must still be able to pay with the first code.
 func TestLostCodeDoesNotHideOneOnItsWay(t *testing.T) {
 	t.Parallel()
 	s := New(Options{Buyer: BuyerAtOnce, Quiet: true})

@@ -270,7 +270,8 @@ func (s *Simulator) perform(c call) (a answer, cut bool) {
 	return a, false
 }
 
-// recordDecline records on the trade that its refund was declined, so that a checker can see it.
+// recordDecline notes on the trade that an injected fault declined its refund. Tests read this as RefundDeclined in
+// the result of Simulator.Trades.
 func (s *Simulator) recordDecline(c call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

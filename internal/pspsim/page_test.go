@@ -153,8 +153,8 @@ func TestBuyers(t *testing.T) {
 	require.Contains(t, answer, "haggles")
 }
 
-// PUT /buyer can set the buyer's behavior for only the orders whose IDs have a given prefix. Here the buyers of "TEA"
-// orders wait, except for "TEA-7". All other buyers pay immediately.
+// PUT /buyer can set the buyer's behavior for the orders whose IDs have a given prefix, and the longest prefix wins.
+// Here the buyer of TEA-1 waits, but the buyers of TEA-7 and order-1 pay immediately.
 func TestBuyersOfSomeOrders(t *testing.T) {
 	t.Parallel()
 	f := setup(t, pspsim.Options{})

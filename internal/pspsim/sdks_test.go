@@ -16,9 +16,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// drives runs a Node.js program that checks the simulator with the third-party
-// libraries in its folder's package-lock.json. The program prints a line for each
-// check that passed, and the argument "things" is the expected number of lines.
+// drives runs a Node.js program that checks the simulator with the third-party libraries in its folder's
+// package-lock.json. The program prints a line for each check that passed. The test fails unless the number of lines
+// equals `things`.
 func drives(t *testing.T, folder, program string, things int, environment ...string) {
 	t.Helper()
 	printed, err := exec.CommandContext(t.Context(), "../../scripts/npm-packages.sh", folder, "path").Output()

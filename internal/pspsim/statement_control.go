@@ -19,18 +19,18 @@ import (
 type Difference struct {
 	Provider   string `json:"provider"`
 	OutTradeNo string `json:"out_trade_no"`
-	// Difference is one of these discrepancies:
-	//   - missing leaves the payment out.
-	//   - refund_missing leaves its refunds out.
-	//   - amount or fee reports too high an amount or fee.
-	//   - late books the payment on the next day.
-	//   - disputed books a chargeback.
-	//   - refunded refunds half of the payment, as if in the provider's dashboard.
+	// Difference selects the discrepancy:
+	//   - "missing" leaves the payment out of the statements.
+	//   - "refund_missing" leaves its refunds out.
+	//   - "amount" overstates its amount, and "fee" overstates its fee.
+	//   - "late" books the payment on the next day.
+	//   - "disputed" books a chargeback, at Stripe and 2C2P.
+	//   - "refunded" returns half of the payment, like a refund made in the provider's dashboard.
 	//
 	// Three more values stand for events that are normal at a provider:
-	//   - coupon makes the merchant fund a tenth of the payment, at Alipay and WeChat Pay.
-	//   - converted makes Stripe settle the payment in EUR.
-	//   - debit_failed makes Stripe reverse the payment a day later.
+	//   - "coupon" makes the merchant fund a tenth of the payment, at Alipay and WeChat Pay.
+	//   - "converted" makes Stripe settle the payment in EUR.
+	//   - "debit_failed" makes Stripe reverse the payment a day later.
 	Difference string `json:"difference"`
 }
 

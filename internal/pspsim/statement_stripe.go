@@ -9,8 +9,8 @@ import (
 // stripeDisputeFee is what a dispute costs: docs.stripe.com/disputes/how-disputes-work.
 const stripeDisputeFee = 1500
 
-// books adds Stripe's own bookings to those of a payment: its pending and failed refunds, the reversal of each
-// failed refund, and its dispute with the fee.
+// books adds the statement lines that are specific to Stripe: the payment's pending and failed refunds, the reversal
+// of each failed refund, and any dispute with its fee.
 func (a *stripeAPI) books(t *trade, booked []booking) []booking {
 	for _, r := range a.refunds {
 		if r.trade != t {
@@ -38,8 +38,7 @@ func (a *stripeAPI) books(t *trade, booked []booking) []booking {
 	return booked
 }
 
-// paidElsewhere creates the intent for a payment that was booked without an API
-// request.
+// paidElsewhere creates the intent for a payment that a test adds with Simulator.Pay.
 func (a *stripeAPI) paidElsewhere(t *trade) {
 	number := "pi_" + fingerprint(a.nextNumber(), t.outTradeNo)[:24]
 	t.tradeKey, t.tradeNo = tradeKey{stripeName, number}, number
@@ -50,8 +49,8 @@ func (a *stripeAPI) paidElsewhere(t *trade) {
 	a.intents[number] = &stripeIntent{trade: t, stripeParams: stripeParams{metadata}, phase: stripeNeedsMethod}
 }
 
-// refundedElsewhere creates the refund object for a refund that was booked without an
-// API request.
+// refundedElsewhere creates the refund object for a refund that a test adds with Simulator.GiveBack or
+// Simulator.Differ.
 func (a *stripeAPI) refundedElsewhere(t *trade, made refund, number string) {
 	asked := stripeParams{map[string][]string{}}
 	if number != "" {

@@ -7,8 +7,8 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// books adjusts a payment's bookings for 2C2P. A payment that was voided before settlement has none. A chargeback
-// adds a booking, unless the chargeback has been rejected.
+// books adjusts a payment's statement lines for 2C2P. A payment that was voided before settlement has no lines. A
+// chargeback adds a line, unless the chargeback has been rejected.
 func (a *twoctwopAPI) books(t *trade, booked []booking) []booking {
 	if a.invoices[t].voided {
 		return nil
@@ -23,8 +23,7 @@ func (a *twoctwopAPI) books(t *trade, booked []booking) []booking {
 	return booked
 }
 
-// paidElsewhere creates the invoice record for a payment that was booked without an API
-// request.
+// paidElsewhere creates the invoice record for a payment that a test adds with Simulator.Pay.
 func (a *twoctwopAPI) paidElsewhere(t *trade) {
 	a.invoices[t] = &twoctwopInvoice{asked: twoctwopClaims{"userDefined2": t.attach}}
 }

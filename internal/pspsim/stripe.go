@@ -112,9 +112,9 @@ type stripeEndpoint struct {
 
 func stripeOp(op string) func(stripeParams) string { return func(stripeParams) string { return op } }
 
-// stripeCreateOp returns the operation name of a request that creates an intent. The simulator counts requests and
-// injects faults by that name. It is "charge" if the request also confirms the intent, or if the buyer will pay it
-// with its client_secret. It is "create" if the merchant's server still has to confirm the intent.
+// stripeCreateOp classifies a request that creates an intent, for counting requests and injecting faults (Fault.Op).
+// It returns "charge" if the request also confirms the intent, or if the buyer will pay with its client_secret. It
+// returns "create" if the merchant's server still has to confirm the intent.
 func stripeCreateOp(p stripeParams) string {
 	if p.confirms() || p.forBuyer() {
 		return opCharge
@@ -122,10 +122,10 @@ func stripeCreateOp(p stripeParams) string {
 	return "create"
 }
 
-// forBuyer reports whether the intent is meant for the buyer to pay in the browser, with its client_secret. No
-// Stripe parameter says so, so the simulator infers it: an intent for the Payment Element names neither a payment
-// method nor payment method types (docs.stripe.com/payments/accept-a-payment). Any other intent, and one with
-// manual confirmation, waits for the merchant's server to confirm it.
+// forBuyer reports whether the buyer will confirm the intent in the browser, with its client_secret. Otherwise the
+// merchant's server must confirm it. Stripe has no parameter for this, so the simulator assumes the browser if the
+// intent looks like one for the Payment Element: it has no payment method, no payment method types and no manual
+// confirmation (docs.stripe.com/payments/accept-a-payment).
 func (p stripeParams) forBuyer() bool {
 	return p.Get("payment_method") == "" && p.Get("confirmation_method") != "manual" &&
 		len(p.types()) == 0
@@ -247,8 +247,9 @@ func (a *stripeAPI) serve(endpoint stripeEndpoint) http.HandlerFunc {
 // once executes a request, or replays the response that is stored for its idempotency key. Only POST requests use the
 // key.
 //
-// An injected fault may cut the connection before the request is applied. The key then stays in progress until the
-// execute function has applied the request and passed the response to store.
+// The execute function returns the response, and whether an injected fault cuts the connection. After a cut, the key
+// stays in progress until the request has been applied, which may happen later. execute reports that by calling its
+// store callback with the response to replay.
 func (a *stripeAPI) once(r *http.Request, id string, execute func(store func(answer)) (answer, bool)) (answer, bool) {
 	key := r.Header.Get("Idempotency-Key")
 	if key == "" || r.Method != http.MethodPost {

@@ -17,7 +17,8 @@ const (
 // eventNeedsFunds reports a voucher or a bank transfer that waits for its buyer's money.
 const eventNeedsFunds = "needs_funds"
 
-// act implements ownActions. It performs an action of the buyer, of a bank or of Stripe itself.
+// act implements ownActions. It simulates something that the buyer, a bank or Stripe does to the payment, such as
+// declining it or failing its refund.
 func (a *stripeAPI) act(t *trade, name string) (kind string, ok bool) {
 	i := a.intents[t.number]
 	switch name {
@@ -130,7 +131,7 @@ func (a *stripeAPI) sendReceipt(i *stripeIntent) bool {
 	return true
 }
 
-// endNewestRefund moves one of the intent's refunds to the final status end.last. It picks the newest refund for which
+// endNewestRefund makes a refund succeed or fail, as end.last specifies. It picks the intent's newest refund for which
 // that change is possible. A successful refund can still fail within 30 days (docs.stripe.com/refunds#failed-refunds).
 func (a *stripeAPI) endNewestRefund(i *stripeIntent, end stripeRefundEnd) bool {
 	for _, r := range slices.Backward(a.refunds) {

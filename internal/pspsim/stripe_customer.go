@@ -25,9 +25,9 @@ func (a *stripeAPI) addCustomer(r stripeParams) string {
 // stripeToken is a ConfirmationToken.
 type stripeToken struct {
 	method string
-	// The shop's page can give Stripe.js the payment method types in either of two parameters. types is the one that
-	// it used: "payment_method_types", "allowed_payment_method_types" or empty for neither. The intent that this token
-	// confirms must use the same parameter.
+	// types names the parameter in which the shop's page gave Stripe.js the payment method types. It is
+	// "payment_method_types", "allowed_payment_method_types", or empty if the page gave none. The intent that this
+	// token confirms must use the same parameter.
 	types string
 	// usage is the setupFutureUsage option of the Elements. The intent's setup_future_usage must be the same.
 	usage string

@@ -43,8 +43,9 @@ func stripeDescription(t *testing.T) *description {
 	return d
 }
 
-// nullable rewrites OpenAPI's "nullable" as JSON Schema. It also lets an expandable field be any string or object.
-// These fields refer to other objects, so without that change each schema would pull in all the others.
+// nullable rewrites OpenAPI's "nullable" as JSON Schema. It also loosens Stripe's expandable fields, which hold either
+// another object or its ID, to accept any string or object. Otherwise, their references would make each schema pull in
+// all the others.
 func nullable(node any) any {
 	switch node := node.(type) {
 	case []any:

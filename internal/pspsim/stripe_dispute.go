@@ -39,8 +39,8 @@ type stripeDispute struct {
 const stripeRespondTime = 7 * 24 * time.Hour
 
 // stripeDisputeSteps are the actions that move a dispute from one status to another. An empty status means that there
-// is no dispute yet. withdrawn is true if, after the step, the disputed money is out of the merchant's balance. Two
-// actions lead to the status "prevented": dispute_prevented repays the buyer, and dispute_blocked does not.
+// is no dispute yet. withdrawn is true if the merchant is without the disputed money after the step. For example,
+// dispute_prevented repays the buyer and dispute_blocked does not, although both end in the same status.
 var stripeDisputeSteps = map[string]struct {
 	from      []string
 	to        string
@@ -119,8 +119,8 @@ func (i *stripeIntent) warningObject() map[string]any {
 	}
 }
 
-// disputeObject builds the object of the intent's dispute. If POST /notify asks for a dispute that never happened,
-// it invents one.
+// disputeObject builds Stripe's Dispute object for the intent. If the intent has no dispute, it invents one, so that a
+// test can request a dispute webhook through POST /notify.
 func (i *stripeIntent) disputeObject() map[string]any {
 	dispute := cmp.Or(i.dispute, &stripeDispute{status: stripeChargeback, at: orCreated(i.trade, i.paidAt)})
 	funds := []any{}

@@ -7,10 +7,9 @@ import (
 )
 
 // stripeKeys is Stripe's idempotency layer: docs.stripe.com/api/idempotent_requests and
-// docs.stripe.com/error-low-level. Once a request has started to execute, its response
-// is stored and never changes, even if it is an error or a 500. A request that is
-// rejected earlier, for a missing API key or invalid parameters, is not stored. A key
-// expires after a day, and a request with it then counts as new.
+// docs.stripe.com/error-low-level. If a request starts to execute, its response is stored and never changes, even if
+// it is an error or a 500. Nothing is stored if the request is rejected before it executes: for a missing API key,
+// invalid parameters or a rate limit. An idempotency key expires after a day, and can then be used as a new key.
 type stripeKeys struct {
 	mu      sync.Mutex
 	records map[string]*stripeRecord
@@ -71,8 +70,8 @@ func (k *stripeKeys) finish(key string, a answer) {
 	k.records[key].answer = &a
 }
 
-// finishOpen stores a response unless the key already has one. For example, a request may get a 500 and still be
-// applied later. Its retries then keep getting the 500.
+// finishOpen stores a response unless the key already has one. For example, the fault error_then_apply responds with a
+// 500 and applies the request later. Retries must keep getting the 500, not the later result.
 func (k *stripeKeys) finishOpen(key string, a answer) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -98,8 +98,8 @@ func (a *stripeAPI) answerMethod(id string) answer {
 
 // checkSavedMethod refuses a confirmation that breaks Stripe's rules for saved methods.
 func (a *stripeAPI) checkSavedMethod(i *stripeIntent, p stripeParams) *stripeError {
-	// Other integrations report that Stripe rejects a detached method, or a method of the wrong type, without an
-	// error code or a parameter name.
+	// The errors for a detached method and for a method of the wrong type have no code and no parameter name. This
+	// follows reports from other projects that use Stripe.
 	saved, isSaved := a.methods[i.paymentMethod]
 	switch types := i.types(); {
 	case !isSaved:

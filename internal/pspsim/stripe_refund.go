@@ -161,9 +161,8 @@ func (r *stripeRefund) object() map[string]any {
 	return object
 }
 
-// findRefund returns the refund with the wanted ID. If there is none, as when
-// POST /notify asks for a refund that was never made, it invents one without
-// metadata, like a refund from the dashboard.
+// findRefund returns the refund with the wanted ID. If there is none, it invents one, so that a test can request a
+// refund webhook through POST /notify. The invented refund has no metadata, like a refund from the dashboard.
 func (a *stripeAPI) findRefund(i *stripeIntent, wanted refund) *stripeRefund {
 	for _, each := range a.refunds {
 		if each.ownNumber == wanted.ownNumber {

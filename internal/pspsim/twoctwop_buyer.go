@@ -120,6 +120,6 @@ func (a *twoctwopAPI) posted(t *trade) map[string]string {
 	return map[string]string{"paymentResponse": base64.URLEncoding.EncodeToString(text)}
 }
 
-// events implements ownEvents. It lists 2C2P's additional webhook events: the result of the buyer's last attempt to
-// pay (eventTold), and a chargeback.
+// events lists the webhook events that 2C2P has besides the common ones in notify.go: the result of the buyer's last
+// attempt to pay (eventTold), and a chargeback.
 func (a *twoctwopAPI) events() []string { return []string{eventTold, eventDisputed} }

@@ -13,9 +13,9 @@ import (
 // twoctwopInvoice holds the 2C2P-specific data of a trade.
 type twoctwopInvoice struct {
 	asked twoctwopClaims // the fields of its payment token request
-	// The field `told` is the response code of the buyer's last attempt to pay. It is set only if the trade's status
-	// alone does not imply that code. The field `left` is the trade's status after that attempt. Once the trade has a
-	// different status, `told` no longer applies.
+	// The field `told` is the response code of the latest special outcome, such as a declined card, an overpayment or
+	// a chargeback. The field `left` is the status that this outcome left the trade in. Once the status changes, for
+	// example because a second card pays, a payment inquiry stops reporting `told`.
 	told      twoctwopRefusal
 	left      tradeStatus
 	voided    bool
@@ -82,10 +82,11 @@ func (a *twoctwopAPI) outcome(t *trade) twoctwopRefusal {
 	}
 }
 
-// payment builds the fields of a payment for an inquiry response or a webhook
-// (api-payment-inquiry-response-parameter, api-payment-response-back-end-parameter). If the buyer paid more or less
-// than requested, the documentation does not say which amount is reported. The simulator reports the requested
-// amount, so only the response code reveals the mismatch.
+// payment builds the fields of a payment for an inquiry response or a webhook (2C2P's pages
+// api-payment-inquiry-response-parameter and api-payment-response-back-end-parameter).
+//
+// If the buyer paid too much or too little, the simulator reports the requested amount, with a response code such as
+// 5015 or 5016. The documentation does not say which amount 2C2P reports.
 func (a *twoctwopAPI) payment(t *trade, reference string, told twoctwopRefusal) twoctwopClaims {
 	channel := t.method
 	if channel == "" {

@@ -29,9 +29,9 @@ const (
 // and QR code payments are asynchronous (2C2P's page payment-maintenance-refund).
 const twoctwopRefundTime = 500 * time.Millisecond
 
-// twoctwopActionAmount matches an amount in the format that 2C2P calls "N 13". The amount has two decimals, even if
-// the currency has none (developer.2c2p.com/docs/payment-maintenance-refund). That page says nothing about currencies
-// with three decimals, so the simulator accepts three too.
+// twoctwopActionAmount matches an actionAmount, whose format 2C2P calls "N 13". It has two decimals, even if the
+// currency has none (developer.2c2p.com/docs/payment-maintenance-refund). The simulator also accepts three decimals,
+// because that page does not cover currencies that have three.
 var twoctwopActionAmount = regexp.MustCompile(`^[0-9]{1,10}\.[0-9]{2,3}$`)
 
 // twoctwopMaxNotifyURL is the length limit of a refund's notifyURL (2C2P's page api-parameters-2).
@@ -41,8 +41,8 @@ const twoctwopMaxNotifyURL = 250
 // documentation of earlier versions has no such field.
 const twoctwopRetryVersion = 4.3
 
-// maintained executes a payment maintenance request. Its result codes are listed on 2C2P's page
-// reference-codes-payment-action-result-code.
+// maintained executes a "payment maintenance" request, which refunds, voids or queries a payment. The result codes are
+// listed on 2C2P's page reference-codes-payment-action-result-code.
 func (a *twoctwopAPI) maintained(action twoctwopAction) answer {
 	t := a.byNumber[tradeKey{twoctwopName, action.InvoiceNo}]
 	refuse := func(code, description string) answer { return a.result(action, code, description)() }
@@ -61,8 +61,8 @@ func (a *twoctwopAPI) maintained(action twoctwopAction) answer {
 	}
 	amount, err := twoctwopAmount(action.ActionAmount, t.currency)
 	wrong := err != nil || !twoctwopActionAmount.MatchString(action.ActionAmount)
-	// Every request except a refund must give the payment's amount
-	// (2C2P's page payment-maintenance-refund-status-inquiry).
+	// In a void or an inquiry, actionAmount must equal the payment's amount (2C2P's page
+	// payment-maintenance-refund-status-inquiry).
 	if wrong || (action.ProcessType != twoctwopRefunding && amount.Amount != t.amount) {
 		return refuse("18", "Invalid Action Amount.")
 	}

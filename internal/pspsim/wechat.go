@@ -28,8 +28,8 @@ const (
 // wechatZone is the time zone of WeChat Pay's timestamps.
 var wechatZone = time.FixedZone("CST", 8*60*60)
 
-// wechatAPI is WeChat Pay's API v3 for one merchant. Page numbers in comments are relative to
-// pay.weixin.qq.com/doc/v3/merchant/.
+// wechatAPI is WeChat Pay's API v3 for one merchant. In comments, "page N" means the documentation at
+// pay.weixin.qq.com/doc/v3/merchant/N.
 type wechatAPI struct {
 	*Simulator
 	// The simulator's lock guards these fields.
@@ -119,8 +119,8 @@ func (a *wechatAPI) authentic(op string, calls func(wechatRequest) call) http.Ha
 	}
 }
 
-// verify checks the Authorization header (page 4012365342). A refusal carries
-// no signature.
+// verify checks the request's Authorization header (pay.weixin.qq.com/doc/v3/merchant/4012365342). If the check fails,
+// the error response is not signed.
 func (a *wechatAPI) verify(r *http.Request, body []byte) (answer, bool) {
 	refuse := func(status int, code, message string) (answer, bool) {
 		return wechatUnsigned(status, wechatError{Code: code, Message: message}), false
@@ -171,7 +171,7 @@ func wechatAuthorization(header string) (map[string]string, bool) {
 
 func wechatTime(t time.Time) string { return t.In(wechatZone).Format(time.RFC3339) }
 
-// wechatError is the body of a failure (page 4012081709).
+// wechatError is the body of an error response (pay.weixin.qq.com/doc/v3/merchant/4012081709).
 type wechatError struct {
 	Code    string        `json:"code"`
 	Message string        `json:"message"`
@@ -206,7 +206,7 @@ func (a *wechatAPI) json(status int, content any) answer {
 	return a.signed(status, body)
 }
 
-// signed builds a response with WeChat Pay's signature (page 4013053249).
+// signed builds a response with WeChat Pay's signature (pay.weixin.qq.com/doc/v3/merchant/4013053249).
 func (a *wechatAPI) signed(status int, body []byte) answer {
 	header, err := a.signature(body)
 	if err != nil {

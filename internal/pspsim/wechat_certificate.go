@@ -18,12 +18,12 @@ import (
 	"time"
 )
 
-// WeChatCertificates are WeChat Pay's platform certificates. Some merchants verify signatures with them instead of
-// with WeChat Pay's public key, and a merchant that is migrating from the certificates to that key uses both
+// WeChatCertificates are WeChat Pay's platform certificates. A merchant verifies WeChat Pay's signatures either with
+// these or with WeChat Pay's public key. While it migrates from the certificates to the public key, it needs both
 // (pay.weixin.qq.com/doc/v3/merchant/4012154180).
 type WeChatCertificates struct {
-	// PublicKeyPercent is the percentage of webhooks that must be verified with the public
-	// key during the merchant's migration. WeChat Pay chooses the key for each webhook.
+	// PublicKeyPercent simulates that migration. It is the chance, in percent, that a webhook must be verified with
+	// the public key instead of a certificate.
 	PublicKeyPercent int
 
 	mu   sync.Mutex

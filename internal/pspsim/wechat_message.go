@@ -16,9 +16,11 @@ const eventComplaint = "complaint"
 // events implements ownEvents.
 func (a *wechatAPI) events() []string { return []string{eventComplaint} }
 
-// message builds the webhook for a payment (page 4012791861) or for a refund
-// (page 4013071196). A refund's webhook goes to the URL that the refund request
-// named. WeChat Pay sends no webhook for a failed, closed or waiting order.
+// message builds the webhook for a payment, a refund or a complaint. A refund's webhook goes to the URL that the
+// refund request named. WeChat Pay sends no webhook for a failed, closed or waiting order.
+//
+// See pay.weixin.qq.com/doc/v3/merchant/4012791861 for payments, and pay.weixin.qq.com/doc/v3/merchant/4013071196 for
+// refunds.
 func (a *wechatAPI) message(t *trade, e event) (message, error) {
 	notification := map[string]any{
 		"id": a.eventID(t, e), "resource_type": "encrypt-resource",

@@ -41,9 +41,9 @@ type signedFigures struct {
 	}
 }
 
-// restore recomputes the report as it was at the sign-off. The period may be the whole month or a part of it. Only a
-// whole month gets balances: they depend on the amounts in transit (see Transit), which the sign-off stored only for
-// the month's end.
+// restore recomputes a report from the figures that were stored when its month was signed off. The period may be the
+// whole month or a part of it. A report for part of the month has no balances, because they need the amounts in
+// transit (see Transit), and those were stored only for the month's end.
 func (f *signedFigures) restore(provider, account string, period statements.Period) (*AccountReport, error) {
 	a := &AccountReport{Provider: provider, Account: account}
 	var days []Day

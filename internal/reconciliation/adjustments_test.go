@@ -34,8 +34,8 @@ func logOf(s *shop, period string) string {
 	return log.String()
 }
 
-// signBeforeLateFee signs off November, and returns a function that imports 1 December. That day's bill has a
-// payment whose fee was booked on 30 November, so the import changes November's figures.
+// signBeforeLateFee signs off November, and returns a function that imports the statements of 1 December. They list a
+// payment whose fee was booked on 30 November, so that import changes November's figures.
 func signBeforeLateFee(s *shop) (importDecember func() (undo func())) {
 	s.T.Helper()
 	trades, funds, late := statementtest.NovemberWithLateFee()

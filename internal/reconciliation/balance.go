@@ -39,10 +39,10 @@ func (b Balance) Unexplained() statements.Amount {
 type Transit struct {
 	Day                                       time.Time
 	Kind, Number, TradeNo, RefundNo, Currency string
-	// Arrived means that the provider booked the money in this period, but the payment or refund itself belongs to
-	// another period.
+	// Arrived is true if the provider booked the money in this period, for a payment or refund of another period. It
+	// is false if the payment or refund is in this period, but its money was not booked in it.
 	Arrived bool
-	// Amount is how much the payment or refund changes the balance, in minor units.
+	// Amount is the change in the balance when the money is booked, in minor units.
 	Amount int64
 }
 

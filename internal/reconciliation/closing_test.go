@@ -36,8 +36,8 @@ func forEachWallet(t *testing.T, test func(t *testing.T, s *shop, provider strin
 	}
 }
 
-// importBills imports the trade bill and the funds report of a period, and returns a function that undoes both
-// imports.
+// importBills imports a period's two statements: the trade bill (payments and refunds) and the funds report (changes
+// to the balance). It returns a function that undoes both imports.
 func importBills(s *shop, provider string, period statements.Period, trades, funds []line) (undo func()) {
 	s.T.Helper()
 	var ids []int64
@@ -126,8 +126,8 @@ func TestLeftoversAreNamed(t *testing.T) {
 	})
 }
 
-// randomDays generates the lines of three days whose order is hard to reconstruct: several lines have the same time
-// or the same balance, and a day may close with its opening balance.
+// randomDays generates statement lines for three days. The order of the lines is hard to reconstruct: several have the
+// same time or the same balance, and a day may close with its opening balance.
 func randomDays(random *rand.Rand) (trades, funds []line) {
 	for day := 10; day <= 12; day++ {
 		var gained int64
@@ -176,8 +176,8 @@ func TestRemovedLineIsAlwaysNamed(t *testing.T) {
 		for seed := range uint64(12) {
 			random := rand.New(rand.NewPCG(seed, 2))
 			trades, funds := randomDays(random)
-			// Drop one line of the second day. A payout is only in the funds report, so a missing one shows only as
-			// a gap between the balances before and after it.
+			// Drop one line of the second day. The report must name its reference, unless it is a payout. A payout has
+			// no line in the trade bill to compare with, so dropping it just leaves a gap in the running balance.
 			from, ofFunds := &trades, seed%3 > 0
 			if ofFunds {
 				from = &funds
@@ -270,7 +270,7 @@ func TestReleasedFundsReportsAreMatchedLater(t *testing.T) {
 	db := pgtest.Empty(t)
 	require.NoError(t, upgrade.Releases[2].Restore(t.Context(), db.Conn(t)))
 	// The dump was taken before its last day had ended, so mark that day as complete. Also store a wrong opening
-	// balance. The release that wrote the dump made that mistake with files that list their newest line first.
+	// balance, as the dump's release did when a file listed its newest line first.
 	_, err := db.Conn(t).Exec(t.Context(), `
 UPDATE payments.statement_imports SET complete_days = ARRAY[first_day] WHERE provider = 'wechat' AND first_day = '2026-12-26';
 INSERT INTO payments.statements (provider, day, funds, imported_at) VALUES ('wechat', '2026-12-26', true, now()), ('wechat', '2026-12-26', false, now());

@@ -1,6 +1,6 @@
-// This script replaces Stripe.js (docs.stripe.com/js) in a shop's page. It provides the
-// Payment Element with Stripe's test cards, confirmPayment and confirmation tokens. It
-// sends its requests to the server from which it was loaded.
+// This script replaces Stripe.js (docs.stripe.com/js) in a shop's page. It provides confirmPayment, confirmation
+// tokens and a Payment Element that offers Stripe's test cards. Its requests go to the simulator that served the
+// script.
 'use strict';
 (() => {
   const server = new URL(document.currentScript.src).origin

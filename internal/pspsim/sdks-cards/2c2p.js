@@ -1,7 +1,6 @@
-// 2C2P publishes no library, so this script creates and verifies the tokens with
-// jose, which is independent of payonce. It compares each value in a token with
-// the format that 2C2P's documentation shows for it, and prints a line for each
-// check that passed.
+// 2C2P publishes no library, so this script creates and verifies the tokens with jose, which is independent of
+// payonce. It checks that the fields of the simulator's tokens have the formats in 2C2P's documentation, and prints a
+// line for each check that passed.
 //
 // The merchant's settings must be in the environment; see sdks_cards_test.go.
 const assert = require('node:assert/strict')
@@ -49,8 +48,9 @@ async function ask(call, claims, form) {
   return open(await post(`/payment/4.3/${call}`, 'application/json', JSON.stringify({ payload })), form)
 }
 
-// maintain sends a payment maintenance request with the fields of the documentation's examples. It is signed and
-// encrypted as described at developer.2c2p.com/docs/reference-jwt-with-key.
+// maintain calls 2C2P's "payment maintenance" API, which refunds, voids or queries a payment. The request has the same
+// fields as the documentation's examples. It is signed and encrypted as described at
+// developer.2c2p.com/docs/reference-jwt-with-key.
 async function maintain(processType, invoiceNo, actionAmount, more = '') {
   const ours = await jose.importPKCS8(PRIVATE_KEY, 'PS256')
   const theirs = await jose.importSPKI(PUBLIC_KEY, 'RSA-OAEP')
@@ -71,8 +71,9 @@ async function unseal(answer) {
 // shape strips the values from an XML document, leaving its structure.
 const shape = xml => xml.replace(/>[^<]+</g, '><').replace(/="[^"]*"/g, '=""').replace(/\s*\/>/g, '/>').replace(/<refund ([^>]*)><\/refund>/g, '<refund $1/>')
 
-// answer builds a maintenance response in the documented format, with this test's values. The format comes from
-// 2C2P's pages payment-maintenance-refund, -void-cancel, -payment-inquiry and -refund-status-inquiry.
+// answer builds a sample response for maintain, in XML and with this test's values. The format comes from these
+// pages of developer.2c2p.com/docs/: payment-maintenance-refund, payment-maintenance-void-cancel,
+// payment-maintenance-payment-inquiry and payment-maintenance-refund-status-inquiry.
 const answer = (list = '', refunded = '') => `<PaymentProcessResponse><version>4.3</version><timeStamp>201226101500</timeStamp>` +
   `<respCode>00</respCode><respDesc>Success</respDesc><processType>R</processType><invoiceNo>tea1</invoiceNo><amount>12.50</amount>` +
   `<status>RF</status><approvalCode>123456</approvalCode><referenceNo>9001</referenceNo>${refunded}` +

@@ -1,7 +1,6 @@
-// This script runs a shop's usual flows against the simulated gateway with Alipay's
-// own SDK. It verifies the signature of each response and webhook, requires the
-// fields that the documentation marks as mandatory, and prints a line for each check
-// that passed.
+// This script runs a shop's usual flows against the simulated gateway with Alipay's own SDK. It verifies the
+// signatures of responses and webhooks, and checks that responses have the fields that Alipay documents as mandatory.
+// It prints a line for each check that passed.
 //
 // The merchant's settings must be in the environment; see sdks_test.go.
 const assert = require('node:assert/strict')

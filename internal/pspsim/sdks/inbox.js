@@ -1,5 +1,5 @@
-// inbox is a shop's webhook endpoint. It sends the response that it is configured
-// with, and hands the received webhooks to the test in order.
+// inbox starts a shop's webhook endpoint, which responds to each webhook by calling answer(response). The test calls
+// next() to get the received webhooks, oldest first.
 const http = require('node:http')
 
 module.exports = function inbox(address, answer) {

@@ -1,7 +1,6 @@
-// This script runs a shop's usual flows against the simulated API with a third-party
-// WeChat Pay client. The client verifies the signature of each response, and its
-// helper functions verify the webhooks. The script prints a line for each check that
-// passed.
+// This script runs a shop's usual flows against the simulated API with wechatpay-axios-plugin, a third-party WeChat
+// Pay client. It uses that library to verify the signatures of responses and webhooks, and prints a line for each
+// check that passed.
 //
 // The merchant's settings must be in the environment; see sdks_test.go.
 const assert = require('node:assert/strict')
