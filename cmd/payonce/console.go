@@ -65,8 +65,8 @@ const (
 	consoleReadPassword = "PAYONCE_CONSOLE_READ_PASSWORD"
 )
 
-// variable is like os.Getenv, except for the two passwords' _FILE variables. For those it returns the
-// value of --console-password-file or --console-read-password-file.
+// variable is like os.Getenv, with two exceptions. For PAYONCE_CONSOLE_PASSWORD_FILE and
+// PAYONCE_CONSOLE_READ_PASSWORD_FILE, it returns the value of the matching flag, such as --console-password-file.
 func (c consoleSettings) variable(name string) string {
 	switch name {
 	case consolePassword + secret.FileSuffix:
@@ -127,9 +127,9 @@ func (s *settings) withConsole(
 	}), pool.Close, nil
 }
 
-// openConsolePool opens the console's database pool. Like the API's pool, it refuses read-only database
-// servers, so that it reconnects to the new primary after a switchover. The exception is a
-// --console-database-url that is already read-only at startup, which is taken to be a read replica.
+// openConsolePool opens the console's database pool. If --console-database-url is read-only at startup, it is taken to
+// be a read replica, and the pool accepts it. Otherwise the pool refuses read-only servers, as the API's pool does, so
+// that it reconnects to the new primary after a switchover.
 func (s *settings) openConsolePool(ctx context.Context, databaseURL string) (*pgxpool.Pool, error) {
 	var onReplica bool
 	if s.console.databaseURL != "" {

@@ -27,7 +27,7 @@ SELECT pg_catalog.format('%I.%I', n.nspname, c.relname)
  ORDER BY n.nspname <> 'payments', c.relname <> 'orders', 1`
 
 	// devWasFirstSQL checks whether payonce dev was the first to use the database. payonce dev stores its API key
-	// before it serves a request. So any older API key, order or idempotency key must be somebody else's.
+	// before it serves a request. So an API key, order or idempotency key that is older did not come from payonce dev.
 	//
 	// The second column says whether the table payments.installation exists. The query works on every released schema.
 	devWasFirstSQL = `
@@ -38,8 +38,8 @@ SELECT d.first IS NOT NULL
        pg_catalog.to_regclass('payments.installation') IS NOT NULL
   FROM (SELECT min(created_at) FROM payments.api_keys WHERE merchant = $1 AND label = $2) AS d (first)`
 
-	// servedSinceSQL checks whether a server with real providers has used the database. A server records in
-	// payments.installation whether its providers are simulated, but only from schema version 14 on.
+	// servedSinceSQL checks whether a server with real providers has used the database. Servers record that in
+	// payments.installation from schema version 14 on. On an older schema, the query returns false.
 	servedSinceSQL = `SELECT EXISTS (SELECT FROM payments.installation AS i WHERE to_jsonb(i) #>> '{policy,simulated}' = 'false')`
 )
 

@@ -30,8 +30,8 @@ func (s *settings) simulateMerchant(ctx context.Context, merchant string, option
 	for _, provider := range providers.Names() {
 		environment[providers.Variable(provider, "notify_url")] = webhook(provider)
 	}
-	// Only the simulated Stripe sends its webhooks to NotifyURL. The simulator appends /webhooks/stripe, but this URL
-	// is already complete. The trailing # turns the appended text into a URL fragment, which is not sent.
+	// The simulator sends Stripe's webhooks to NotifyURL + "/webhooks/stripe", but this merchant needs them at
+	// /webhooks/stripe/MERCHANT. The trailing # turns the simulator's suffix into a URL fragment, which is not sent.
 	options.Keys, options.NotifyURL = keys, webhook("stripe")+"#"
 	context.AfterFunc(ctx, simulate(listener, options, options.Logger))
 	options.Logger.InfoContext(ctx, "simulating a merchant's providers", "merchant", merchant, "address", simulator)

@@ -16,9 +16,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// The master user of a managed PostgreSQL, which is not a superuser, can create
-// the roles and the database of docs/deploy.md. Their owner can then migrate the
-// database.
+// On managed PostgreSQL, the master user is not a superuser. It must still be able to create the roles and the database
+// of docs/deploy.md. The role payonce_owner must then be able to migrate that database.
 func TestDocumentedRoles(t *testing.T) {
 	t.Parallel()
 	manual, err := os.ReadFile("../../docs/deploy.md")

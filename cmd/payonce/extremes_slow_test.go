@@ -86,8 +86,8 @@ func TestCommandsWithExtremeSettings(t *testing.T) {
 	arguments := map[string][]string{
 		"healthcheck": {"http://" + s.address + "/readyz"}, "orders find": {"order1"}, "stock show": {"tea"},
 	}
-	// These commands are skipped. TestServersWithExtremeSettings covers the servers. In the other listed commands, the
-	// numeric flags are input values, not settings.
+	// Skip these commands. The first three run servers, and TestServersWithExtremeSettings covers serve and proxy. In the
+	// last four, the numeric flags are input values, not settings.
 	others := []string{"serve", "dev", "proxy", "keys resolve", "statement import", "stock adjust", "verify"}
 	visitCommands(newRoot(), func(cmd *cobra.Command, path []string) {
 		name := strings.Join(path, " ")

@@ -69,9 +69,9 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	require.Contains(t, reload("tea", "Cafe"), "still has an API key")
 	require.Empty(t, applied)
 
-	// A restarted server does not know what the merchants file contained before, so it relies on the column
-	// orders.listed. That column is true for an order whose merchant was in the file. Only such an order reveals that
-	// its merchant has been removed from the file.
+	// A restarted server does not remember the old merchants file. It detects a removed merchant by a recent order with
+	// listed = true, which means that the merchant was in the file when the order was created. "cafe" has no such order
+	// at first, so the check passes until the test inserts one.
 	require.NoError(t, merchants.Set{}.CheckComplete(t.Context(), owner, nil))
 	run(t, owner, `INSERT INTO payments.orders (merchant, order_id, listed, amount, currency, status, created_at, updated_at)
 		VALUES ('cafe', '1001', true, 100, 'CNY', 'pending', now(), now())`)

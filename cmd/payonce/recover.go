@@ -152,8 +152,8 @@ func (c *recoverCall) chooseMerchant(ctx context.Context, desk *operator.Desk) e
 	return err
 }
 
-// warnOfOrderIDs warns if the IDs in the --orders file do not look like the merchant's order IDs. An operator who
-// exported the wrong column would otherwise conclude that nothing was lost.
+// warnOfOrderIDs warns if the IDs in the --orders file do not look like the merchant's order IDs. If the operator
+// exported the wrong column, the providers would find no payment for those IDs, as if nothing had been lost.
 func (c *recoverCall) warnOfOrderIDs(cmd *cobra.Command, desk *operator.Desk) error {
 	recent, err := desk.ListRecentOrderIDs(cmd.Context(), c.merchant)
 	if err == nil && len(recent) == 0 {
@@ -207,8 +207,8 @@ func (c *recoverCall) endWindow(cmd *cobra.Command, desk *operator.Desk) error {
 	if proof = describeProof(verdict, false); err != nil || proof == "" || c.force {
 		return err
 	}
-	// Proof of lost commits arrived after the report was read, for example during the confirmation prompt. EndRecovery
-	// has already ended the recovery window, so open it again.
+	// EndRecovery found evidence of lost commits that the report did not show. It has ended the recovery window anyway,
+	// so open the window again.
 	return cmp.Or(desk.OpenRecovery(cmd.Context(), report.Window.Since), refuseToEnd(proof))
 }
 

@@ -111,10 +111,10 @@ const countOpenWindows = `SELECT count(*)::text FROM payments.recoveries WHERE e
 
 func TestRecoverEndLeavesTheWindowOpenAfterAnAdoption(t *testing.T) {
 	t.Parallel()
-	// A charge is "adopted" when the database has lost it and payonce recreates it from the provider's data. That
-	// proves that commits were lost, so `recover --end` must leave the recovery window open. If the adopted charge has
-	// succeeded, the command finds it in the recovery report, and refuses at once. If it is pending, the report omits
-	// it. The command then learns of the loss only after EndRecovery has ended the window, and must reopen the window.
+	// A charge is "adopted" when the database has lost it and payonce recreates it from the provider's data. That is
+	// evidence of lost commits, so `recover --end` must leave the recovery window open. The statuses test two paths:
+	//  - succeeded: the recovery report lists the charge, so the command refuses at once.
+	//  - pending: the report omits it. The command ends the window, learns of the loss from EndRecovery, and reopens it.
 	for _, status := range []string{"succeeded", "pending"} {
 		db := pgtest.New(t)
 		_, err := db.Conn(t).Exec(t.Context(), `

@@ -35,9 +35,8 @@ func accountFlag(flags *pflag.FlagSet, otherwise string) *string {
 	return flags.String("merchant", "", "a merchant of the merchants file; empty: "+otherwise)
 }
 
-// withAccounts calls the given function with the named merchant's reconciliation.Books. If the name is empty, the
-// function gets the Books of all merchants. That list starts with the Books for the provider accounts that environment
-// variables configure.
+// withAccounts calls do with the named merchant's reconciliation.Books. If merchant is empty, do gets several Books:
+// first for the shared provider accounts, which environment variables configure, then for each merchant in the file.
 func (s *settings) withAccounts(ctx context.Context, merchant string, needProviders bool, do func([]*reconciliation.Books) error) error {
 	terms, errFees := s.config.ParseFees()
 	url, errURL := s.findDatabase(ctx)

@@ -112,8 +112,8 @@ func newStockCommand(use, short string, arguments int, run func(stockCall, []str
 	return cmd
 }
 
-// requireListed refuses a merchant that is not in the merchants file. Stock under a
-// mistyped or unlisted name would never be used by an order.
+// requireListed refuses a merchant that is not in the merchants file. Otherwise a typo in --merchant would create stock
+// that no order can use.
 func (s *settings) requireListed(merchant string) error {
 	if merchant == "" {
 		return nil

@@ -2,8 +2,8 @@
 // API key and knows the price. page.js, in the buyer's browser, creates the idempotency keys and retries each request
 // until it gets a response.
 //
-// PAYONCE_API_KEY is required. PAYONCE_URL is the address of payonce, and SHOP_LISTEN is the shop's own address. With
-// STRIPE_PUBLISHABLE_KEY, buyers enter their cards in the page.
+// PAYONCE_API_KEY is required. PAYONCE_URL is the address of payonce, and SHOP_LISTEN is the shop's own address. If
+// STRIPE_PUBLISHABLE_KEY is set, the shop's page also has Stripe's card form.
 package main
 
 import (

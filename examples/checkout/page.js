@@ -1,5 +1,5 @@
-// The browser's side of the checkout. A payment attempt is a payment method and an idempotency key. The key stays the
-// same as long as the method does, so repeated clicks, page reloads and network failures all lead to one payment.
+// The browser's side of the checkout. A payment attempt is a payment method and an idempotency key. Repeated clicks,
+// page reloads and retries after a network failure all reuse the attempt's key, so they lead to one payment.
 
 const main = document.querySelector("main");
 const [form, card] = main.querySelectorAll("form");

@@ -25,7 +25,7 @@ type told struct {
 	//  - paid, closed: the order has ended.
 	//  - failed: this payment attempt has failed, and the buyer may start another.
 	//  - browser: ask the buyer to leave WeChat's built-in browser.
-	//  - empty: nothing has changed.
+	//  - "" (omitted from the JSON): nothing has changed.
 	State string `json:"state,omitempty"`
 	// Order is the order's ID, once the order is paid.
 	Order string `json:"order,omitempty"`

@@ -60,7 +60,8 @@ func TestNetworkOffAndOn(t *testing.T) {
 	require.Equal(t, []string{"wechat charge"}, b.charged())
 }
 
-// FF-43: the buyer opens WeChat Pay's QR code, switches to Alipay, and then pays in WeChat after all.
+// The buyer opens WeChat Pay's QR code, switches to Alipay, and then pays in WeChat after all. This is a variant of
+// FF-43 in docs/reference/fault-patterns.md.
 func TestAnotherWayFF43(t *testing.T) {
 	t.Parallel()
 	b := open(t).buyer("en")

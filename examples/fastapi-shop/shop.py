@@ -47,9 +47,9 @@ def load_order(order_id: uuid.UUID, customer_id: CustomerID, db: Database) -> Or
 OwnOrder = Annotated[Order, Depends(load_order)]
 
 
-# Creating an order and paying for it are separate requests. Suppose a single handler committed the order, and the
-# charge then failed. The request would already have had an effect, so the guard could not release its key for a retry.
-# The two handlers do not call commit, because the guard commits for them.
+# Creating an order and paying for it are separate requests, because the guard can release a key for a retry only if the
+# request had no effect. A single handler that committed the order would already have had one when its charge failed.
+# The guarded handlers do not call commit, because the guard commits for them.
 @app.post("/orders", status_code=201, response_model=OrderView)
 @guard.route(scope=Depends(authenticate), transaction=Depends(get_db))
 def create_order(

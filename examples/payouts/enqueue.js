@@ -1,6 +1,6 @@
 'use strict'
-// A placeholder for your application. It puts each line of JSON from standard input on the queue, and prints how that
-// job ended.
+// This script stands in for your application. It reads one withdrawal per line of standard input, as JSON. It queues a
+// job for each, and prints the job's result.
 
 const { createInterface } = require('node:readline')
 const { Queue, QueueEvents } = require('bullmq')

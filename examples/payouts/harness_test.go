@@ -217,7 +217,7 @@ func (s *system) deliver(withdrawals ...withdrawal) {
 	}
 }
 
-// readResults returns the results of each withdrawal's deliveries so far.
+// readResults returns the results of the jobs that have ended, by withdrawal ID. A withdrawal may be queued many times.
 func (s *system) readResults() map[string][]result {
 	found := map[string][]result{}
 	for line := range strings.Lines(s.results.String()) {
@@ -230,7 +230,7 @@ func (s *system) readResults() map[string][]result {
 	return found
 }
 
-// waitForResults waits until every delivery of the withdrawals has ended.
+// waitForResults waits until each withdrawal has as many results as the number of times that it was queued.
 func (s *system) waitForResults(withdrawals ...withdrawal) map[string][]result {
 	s.t.Helper()
 	var found map[string][]result

@@ -71,10 +71,10 @@ type storedKey struct {
 }
 
 // fakeStripe simulates the transfers and the idempotency keys of Stripe's API v1. Once a request has run, its response
-// is stored under its key, even if it is an error. Rate limits and validation errors are not stored. A request runs to
-// its end even if the client has disconnected.
+// is stored under its key, even if it is an error. Rate limits and validation errors are not stored. A client that
+// disconnects does not cancel its request.
 type fakeStripe struct {
-	// kill ends the worker with this API key.
+	// kill kills the worker process that uses apiKey. Each worker has its own key.
 	kill func(apiKey string)
 
 	mu        sync.Mutex

@@ -2,7 +2,7 @@
 
     PAYONCE_URL=... PAYONCE_API_KEY=... python3 renew.py shop.db
 
-Exit code 1 means that some renewals are still due, and that the next run continues with them.
+Exit code 1 means that the outcome of some renewals is not known yet. The next run resumes them.
 """
 
 import http.client

@@ -157,8 +157,8 @@ func (s *shop) countPayments() map[string]int {
 	return counts
 }
 
-// disturb injects a provider fault after every 40 payments, until ctx ends. It counts the payments every 10 ms. Once
-// the count has reached the argument "half", it calls the function "halfway" after each count.
+// disturb injects a provider fault after every 40 payments, until ctx ends. It polls the simulator every 10 ms.
+// Each poll that finds at least `half` payments calls halfway, so halfway may run many times.
 func (s *shop) disturb(ctx context.Context, half int, halfway func()) {
 	faults := []pspsim.Fault{
 		{Op: "charge", Fault: "delay", DelayMS: int(deadline.Milliseconds())},

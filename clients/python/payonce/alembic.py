@@ -1,4 +1,4 @@
-"""Builds Alembic revisions that install or upgrade the guard's SQL. They do nothing unless the database is PostgreSQL."""
+"""Builds Alembic revisions that install or upgrade the guard's SQL. On a database other than PostgreSQL, the revisions do nothing."""
 
 from collections.abc import Callable
 

@@ -23,7 +23,7 @@ _Test = TypeVar("_Test", bound=Callable[..., Any])
 _TEST_RUNNERS = ("_pytest", "unittest", "nose2", "behave")
 _TEST_NAME = re.compile(r"(?<![a-z])(?:py|unit)?test(?:s|ing|db)?(?![a-z])", re.IGNORECASE)
 _active: list["StandIn"] = []
-"""The active stand-ins. The most recent one applies, and they may be stopped in any order."""
+"""The StandIn objects that have started and not stopped, oldest first. The last one is in effect. They may stop in any order."""
 switch.note_claim = note_claim
 
 
@@ -36,8 +36,8 @@ class StandIn:
     def start(self) -> None:
         """Turns the stand-in on in every thread until stop is called.
 
-        If this runs while a module is being imported outside a test runner, it only logs a warning, so that importing a test module in
-        production cannot turn the guard off.
+        A test module may call this at import time, and production code may import that module by accident. So during an import that no
+        test runner started, this only logs a warning, and the real guard stays on.
         """
         if self._is_on and _is_imported_outside_tests():
             log.warning("the stand-in of payonce.testing stays off, because no test runner imported the module that starts it")
@@ -96,13 +96,13 @@ class StandIn:
 
 
 def _is_imported_outside_tests() -> bool:
-    """Reports whether this call comes from a module that is being imported outside a test runner.
+    """Reports whether a module is being imported, and no test runner started the import.
 
-    That happens when an application imports all of its modules to discover routes or services, including its test modules.
+    For example, an application may import all of its modules to discover routes or services, and so import its test modules too.
     """
     callers = {str(frame.f_globals.get("__name__")).partition(".")[0] for frame, _ in traceback.walk_stack(None)}
-    # Also check sys.modules: the workers of Django's parallel runner import tests while unpickling, with no runner on their
-    # stack.
+    # In a worker process of Django's parallel runner, pickle imports the tests, so the call stack shows no test runner. Detect that case
+    # through sys.modules.
     return "importlib" in callers and callers.isdisjoint(_TEST_RUNNERS) and "django.test.runner" not in sys.modules
 
 
@@ -119,8 +119,8 @@ def stand_in(enabled: bool = True, *, tx: Any = None) -> StandIn:
 def reset(guard: "Guard | django.Guard", *, install: bool = False, database: str | None = None) -> None:
     """Deletes the test's keys from the guard's database, in a commit of its own, and closes the guard's idle connections.
 
-    In a test database, it deletes every key. In any other database, it deletes only the keys that this process has claimed, and repeats
-    that cleanup at exit.
+    In a test database, it deletes every key. In any other database, it deletes only the keys that this process has claimed, both now and
+    when the process exits.
     The argument `database` names the test database. By default, Django's test database and any database with the word "test" in its name
     count as test databases.
     The database role must own the guard's schema. With install=True, it first installs the SQL if that is missing or old.

@@ -1,4 +1,4 @@
-"""What the tests share. clients/conformance runs them with the DATABASE_URL of a database that has the guard."""
+"""Helpers for the tests. DATABASE_URL must name a database with the guard's SQL. clients/conformance sets it and runs the tests."""
 
 import asyncio
 import logging

@@ -1,4 +1,4 @@
-"""Claims for a SQLAlchemy session. Each case runs with each driver, and a pool of one connection."""
+"""Tests how a key is claimed for a SQLAlchemy session, with each driver and a pool of one connection."""
 
 import asyncio
 import threading

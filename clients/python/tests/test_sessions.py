@@ -70,7 +70,7 @@ class SessionTest(AppTest):
         return next(found for found in self.list_dependencies() if found.dependency.__name__ == name)
 
     async def check(self, work: Callable[[Session], Any], *summaries: str, writes: int, **route: Any) -> None:
-        """Runs a handler that adds a row and then calls work(), once for each kind of dependency."""
+        """Tests a handler that adds a row and then calls work(). Repeats with each session dependency of list_dependencies()."""
 
         def handle(session: Session) -> Any:
             session.add(Write(key=self.key))
@@ -109,7 +109,7 @@ class SessionTest(AppTest):
         await self.check(lambda session: int("x"), "200", "200", writes=0)
 
     async def test_failing_response_model_rolls_back(self) -> None:
-        """For an invalid response, older FastAPI raises a ValueError, which this app turns into status 200. It must still roll back."""
+        """An invalid response must roll back the write even with status 200, which this app sends for older FastAPI's ValueError."""
         status = "500" if hasattr(exceptions, "ResponseValidationError") else "200"
         await self.check(lambda session: {}, status, status, writes=0, response_model=Receipt)
 

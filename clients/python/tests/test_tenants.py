@@ -1,4 +1,4 @@
-"""Tests scopes with several parts, and that a response is never replayed under another tenant's schema."""
+"""Tests scopes with several parts, such as (tenant, user). Also tests that one tenant's response is not replayed in another's schema."""
 
 import uuid
 from collections.abc import AsyncIterator, Callable

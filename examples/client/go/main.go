@@ -5,8 +5,11 @@
 // AMOUNT is in minor units: 1000 CNY is 10.00 yuan. PAYONCE_URL is the address of payonce. PAYONCE_BUDGET is how many
 // seconds to keep trying, 300 by default. To resume a payment, run the command again with the same arguments.
 //
-// The exit code is 0 if the order is paid, 1 if the payment was refused permanently, and 64 for wrong usage. After any
-// other error it is 2, which means that the result is not known yet.
+// Exit codes:
+//   - 0: the order is paid.
+//   - 1: the payment was refused permanently.
+//   - 2: the result is not known yet.
+//   - 64: wrong usage.
 package main
 
 import (

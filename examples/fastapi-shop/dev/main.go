@@ -1,5 +1,5 @@
-// Command dev runs the shop in the current folder with a temporary PostgreSQL and the
-// provider simulator, all on loopback. Its argument is the Python interpreter; see run.sh.
+// Command dev starts a temporary PostgreSQL, the provider simulator and the shop, all on loopback. Run it from the
+// shop's folder, with the Python interpreter as its argument, as run.sh does.
 package main
 
 import (

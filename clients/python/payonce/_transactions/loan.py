@@ -1,6 +1,6 @@
 """The connection that the handler gets as claim.tx when the guard opens the transaction.
 
-The guard "seals" that transaction: it runs the statement SEAL, after which COMMIT fails until the guard runs UNSEAL.
+The handler must not commit that transaction. So the guard runs the SQL in the constant SEAL, which makes COMMIT fail until UNSEAL has run.
 """
 
 import functools
@@ -22,8 +22,8 @@ _IS_UNWRITTEN: Call = ("SELECT pg_catalog.pg_current_xact_id_if_assigned() IS NU
 class Opening:
     """Lets a handler start with statements that must run before the transaction takes its snapshot, such as LOCK or SET TRANSACTION.
 
-    The guard has already run SEAL, the statement that makes a handler's COMMIT fail, and SEAL takes the snapshot. So this class restarts
-    the transaction, runs the handler's statements, and then runs SEAL again.
+    By then the guard has run SEAL, which stops the handler from committing. Running SEAL has also taken the snapshot. So this class
+    restarts the transaction, runs the handler's statements first, and then runs SEAL again.
     """
 
     def __init__(self, link: Link) -> None:
@@ -31,11 +31,10 @@ class Opening:
         self._statements: list[str] = []
 
     async def admit(self, statement: str) -> None:
-        """Records a statement that the handler is about to run. Call this only while none of its statements, including this one,
-        takes a snapshot.
+        """Records a statement that the handler is about to run. Neither it nor any earlier statement of the handler may take a snapshot.
 
-        If the statement is a LOCK or sets the isolation level, this method restarts the transaction. It then runs all the recorded
-        statements, and finally SEAL. It never restarts a transaction that has already written.
+        For a LOCK or a change of isolation level, this also restarts the transaction, resends the recorded statements, and runs SEAL.
+        A transaction that has already written is not restarted.
         """
         self._statements.append(statement.rstrip().removesuffix(";"))
         if _PRECEDES_SNAPSHOT.search(statement) and (await self.link.fetch(_IS_UNWRITTEN))[0]:
@@ -67,8 +66,8 @@ class Loan:
         if name == "rollback":
             return self._roll_back
         if inspect.ismethod(value) and value.__self__ is connection:
-            # Bind the method to this proxy. The handler may keep the method, or a cursor that it returns, and both must stop
-            # working when the request ends.
+            # Bind the method to this proxy, not to the real connection. If the handler keeps the method, or a cursor that it returned,
+            # using it after the request then raises an error.
             value = MethodType(value.__func__, self)
         if opening and name == "execute":
             execute = functools.partial(self._execute_first, opening.link.is_blocking, value)

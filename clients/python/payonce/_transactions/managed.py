@@ -26,7 +26,7 @@ class Provided:
         self.is_in_test = False
         self.is_from_asyncpg_pool = any(kind.__name__ == "PoolConnectionProxy" for kind in type(tx).__mro__)
         self.is_own_transaction = self.is_from_asyncpg_pool
-        """True if the transaction is known not to belong to a test, so that the guard may commit it directly."""
+        """True if the guard may commit an open transaction directly. False if that transaction might be a test's, which must not commit."""
         if isinstance(self.link, Asyncpg):
             self.link.prepares = self.link.is_borrowed = True  # prepare statements in the same way as the application does
 
@@ -140,8 +140,8 @@ class ManagedTransaction(Transaction):
     async def _commit_call(self, call: Call, deadline: Deadline) -> Row:
         """Runs and commits one of the guard's SQL calls, on a connection from the application's transaction= function.
 
-        That function may have begun a transaction and run SET LOCAL. The commit discards those settings, which the handler still needs.
-        So if a transaction was already open, this method gives the connection back, and the function is called again for the handler.
+        That function may have begun a transaction and run SET LOCAL. The commit discards those settings, but the handler needs them.
+        So if a transaction was open, this method gives the connection back. The guard then calls the function again for the handler.
         """
         provided = await self._open(deadline)
         link = provided.link
@@ -197,8 +197,8 @@ class ManagedTransaction(Transaction):
             if isinstance(error, RollbackError):
                 return Ending.FAILED
             raise
-        # Do not listen for standby warnings on a connection from asyncpg's pool. The pool would take the connection back before
-        # the guard could remove its listener.
+        # PostgreSQL sends a warning if its wait for the synchronous standby is cancelled. Do not listen for it on a connection from
+        # asyncpg's pool, because the pool takes the connection back before the guard can remove its listener.
         is_watched = self._is_trusted and not provided.is_from_asyncpg_pool
         with link.watch_standby() if link and is_watched else nullcontext(["unknown"]) as warnings:
             await self._leave(None)

@@ -67,8 +67,8 @@ class PooledTransaction(Transaction):
         link = self._link
         assert link
         try:
-            # Fail if the handler has ended the guard's transaction, because the response would otherwise commit without the handler's
-            # writes. A handler that has also begun a new transaction passes this check, but the statement UNSEAL below then fails.
+            # An idle connection means that the handler has ended the guard's transaction. Fail, or the response would commit without the
+            # handler's writes. If the handler has also begun a new transaction, the connection is not idle, but UNSEAL fails there.
             if link.is_idle():
                 await self._end(link, "ROLLBACK")
                 return Ending.FAILED

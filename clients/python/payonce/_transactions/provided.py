@@ -35,7 +35,7 @@ class _ProvidedLayer(Provided, Watcher):
             key.database = find_sibling(self._connection.engine, key.given_database)
 
     async def fetch(self, call: Call) -> Row:
-        """Runs a call on the connection and not on the session, so that it still works in a test after the session has closed."""
+        """Runs a call directly on the connection. In a test, the session may have closed while its connection is still open."""
         return await run_sync(self._is_async, lambda: fetch_sync(self._connection, *call))
 
     async def commit(self, link: Link, call: Call, deadline: Deadline) -> Row:
@@ -50,9 +50,8 @@ class _ProvidedLayer(Provided, Watcher):
         watch(self._connection, None)
 
     def note_statement(self, connection: Any, statement: str) -> None:
-        # A statement such as LOCK must run before the transaction takes its snapshot, so Opening may restart the transaction and resend the
-        # handler's first statements. Record them until one takes a snapshot. Also stop recording at a statement that may have parameters
-        # ("%"), because Opening resends only the SQL text.
+        # Opening records the handler's first statements, because a LOCK among them makes it restart the transaction and resend them.
+        # Stop recording once a statement takes a snapshot. Also stop at a "%", which may be a parameter: Opening resends only SQL text.
         if not self._opening or takes_snapshot(statement) or "%" in statement:
             self.recall()
         else:

@@ -1,7 +1,7 @@
 """Claims a key on another connection when the handler's transaction is already open.
 
-The claim uses that transaction's role and records its schema. Each tenant may have its own schema, so a stored response is never replayed
-to a request under another schema.
+The claim runs under the same database role as the handler's transaction, and records that transaction's current schema. Tenants may have
+a schema each, so a response that was stored under one schema is not replayed under a different one.
 """
 
 import json
@@ -42,9 +42,11 @@ async def read_surroundings(key: Key, fetch: Fetch, suffix: str, may_query: bool
 async def claim_beside(key: Key, fetch: Fetch, suffix: str, has_snapshot: bool | None) -> Row:
     """Claims the key on one of the guard's connections, while the handler's transaction is open.
 
-    A claim is normally a committed row. But above READ COMMITTED, a transaction that already has its snapshot would not see that row.
-    In that case the guard holds the key with a lock instead, unless the route sets recovers or durable_claim.
-    has_snapshot is None if the guard has seen none of the transaction's statements. It then assumes that there is a snapshot.
+    A claim is normally a committed row. Above READ COMMITTED, the handler's transaction cannot see that row if it took its snapshot
+    earlier, so the guard holds the key with a lock instead. It still commits a row if the route sets recovers or durable_claim, or if
+    database.can_lend() is false.
+
+    has_snapshot=None means unknown, and is treated as True when choosing between the row and the lock.
     """
     is_isolated = await read_surroundings(key, fetch, suffix, bool(has_snapshot))
     if is_isolated and has_snapshot is not False and key.may_lock and key.database.can_lend():

@@ -28,8 +28,8 @@ from .schema import claim_beside, describe_translation, read_surroundings
 class SessionTransaction(Transaction, Watcher):
     """The transaction of the application's session, which the handler may commit itself.
 
-    Before such a commit, the guard checks that this attempt still has the key, and records that the request has had effects. At the end,
-    the guard commits whatever is still uncommitted.
+    Before the handler commits, the guard checks that this request still holds the key, and records that it has had effects.
+    After the handler has returned, the guard commits whatever is still uncommitted.
     """
 
     _claim: Claim
@@ -131,7 +131,10 @@ class SessionTransaction(Transaction, Watcher):
         session._payonce = self
 
     async def resume(self, claim: Claim, is_open: bool) -> None:
-        """Prepares for a decorator's retry of the handler. Rolling back is left to the decorator, as it would be without the guard."""
+        """Prepares to run the handler again, when an application's decorator retries it after an exception such as a deadlock.
+
+        This does not roll back. The decorator must do that, as it would without the guard.
+        """
         self._stop_postponing()
         self._has_left = self._must_close = False
 
@@ -168,9 +171,8 @@ class SessionTransaction(Transaction, Watcher):
 
     def note_end(self, connection: Any, is_commit: bool) -> None:
         self._check_driver(connection)
-        # A commit made directly on the connection skips the session's check that this attempt still holds the key, so it must fail. SEAL is
-        # a statement that makes PostgreSQL refuse the COMMIT. Raising an exception here would stop the commit too, but nothing would then
-        # roll the transaction back.
+        # The guard checks that it still holds the key in session.commit(). A commit directly on the connection would skip that check, so
+        # run SEAL, which makes PostgreSQL refuse the COMMIT. An exception here would also stop the commit, but would not roll back.
         if is_commit and not self._may_commit and connection.dialect.name == "postgresql":
             connection.exec_driver_sql(SEAL)
         self._open.pop(connection, None)
@@ -243,17 +245,17 @@ class SessionTransaction(Transaction, Watcher):
             self._may_commit, self._has_late_statement, self._is_committed = True, False, False
             if not link:
                 session.commit()
-                # REPORTED makes the guard confirm the commit on another connection. If the session is nested in a test's transaction, that
-                # check would block, because the test keeps the key's row locked.
+                # REPORTED makes the guard verify the commit on another connection. Skip that inside a test's transaction: the test still
+                # holds the lock on the key's row, so the other connection would wait for it.
                 return Ending.CONFIRMED if self._is_nested else Ending.REPORTED
             with link.watch_standby() as warnings:
                 if close and is_together:
                     self._open.clear()
                     self._wait(link.commit_with(close, "COMMIT"))  # the session then finds nothing left to commit, and runs its hooks
                 session.commit()
-            # One of the application's commit listeners may have run a statement. If that statement failed, PostgreSQL silently rolled back
-            # instead of committing. So after any listener's statement, or a standby warning, return REPORTED, which makes the guard verify
-            # the commit.
+            # REPORTED makes the guard verify the commit. That is needed in two cases:
+            # - PostgreSQL warned that its wait for the synchronous standby was cancelled.
+            # - An application's commit listener ran a statement. If that statement failed, COMMIT silently rolled back.
             return Ending.REPORTED if warnings or self._has_late_statement else Ending.CONFIRMED
         except Exception:
             if not (self._is_committed and self._may_commit):

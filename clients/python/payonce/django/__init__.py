@@ -63,7 +63,7 @@ class _Exchange:
     request: Any = None
     """The request that the view gets, which may be REST framework's."""
     answer: Response | None = None
-    """The guard's own response: a replay, or an error such as 409. If the application alters that response, the middleware restores it."""
+    """The guard's replay, or its error such as 409. The middleware sends this even if the application changes the status or body."""
     session_key: str | None = None
 
 
@@ -171,10 +171,11 @@ def _restore_session(request: Any, earlier_key: str | None) -> None:
 class Guard(Runner):
     """Runs a view once per Idempotency-Key, and a job once per key.
 
-    using names the entry of DATABASES that has the guard's schema. For calls that cannot use Django's connection, the guard opens up to
-    pool_size connections of its own. They go to the same database, or to url if that is given. claim_timeout limits the time for
-    connecting and claiming a key.
-    max_waiters limits how many duplicates may wait at the same time. A waiting view holds its thread, so by default at most 2 views wait.
+    `using` is the alias in DATABASES of the database that has the guard's schema.
+    `pool_size` limits the connections that the guard opens itself, for calls that cannot use Django's connection.
+    `url` is where those connections go. The default is the database of `using`.
+    `claim_timeout` limits the time for connecting and claiming a key.
+    `max_waiters` limits how many duplicates may wait at the same time. A waiting view holds its thread, so the default is at most 2.
     """
 
     def __init__(
@@ -259,10 +260,10 @@ class Guard(Runner):
     ) -> Callable[[View], View]:
         """Guards a view function, or a method such as post or create. It goes below every other decorator.
 
-        scope identifies the caller: a function of the request or a constant. Either may give a tuple, such as (tenant, user).
+        scope identifies the caller. It is a constant, or a function of the request. Its value may be a tuple, such as (tenant, user).
         transaction commits the view's writes together with the response.
-        durable_claim makes the guard always commit a row for the claim; recovers implies it. By default, the guard takes a lock instead of
-        committing a row in two cases: inside a TestCase, and when a transaction above READ COMMITTED is already open.
+        durable_claim makes the guard always commit a row for the claim; recovers implies it. Otherwise, the guard may hold the key with
+        a lock in two cases: inside a TestCase, and when a transaction above READ COMMITTED is already open.
         key replaces the Idempotency-Key header: a function of the request that returns the key or None.
         optional lets a request without a key run unguarded.
         classify decides whether a response is a success or a failure, for APIs whose status does not show that.

@@ -43,8 +43,8 @@ class SnapshotWatch:
 class AtomicTransaction(Transaction):
     """An atomic block that lasts from the claim until the middleware has the response. The view's own blocks nest in it.
 
-    With ATOMIC_REQUESTS, this block starts inside Django's block but ends after it. That works because Django tracks nesting on the
-    connection, not in the block objects. Django's block exits first and only closes the inner level. This block exits last and commits.
+    With ATOMIC_REQUESTS, the two blocks overlap instead of nesting: Django's enters, this one enters, Django's exits, this one exits.
+    That works because Django counts the depth on the connection, not in the blocks. Only the last exit commits, and that is this block's.
     """
 
     advice = "; a view must not catch a database error outside an atomic block, or call set_rollback, and then succeed"
@@ -146,8 +146,8 @@ class AtomicTransaction(Transaction):
         with link.watch_standby() if link else nullcontext(["unknown"]) as warnings, self._block:
             is_failed = transaction.get_rollback(self._using)
             if any(list_django_blocks(self._connection)) and not (is_failed or self._is_key_inside or self._claim._was_held):
-                # The key was claimed on the guard's connection, but this transaction belongs to a TestCase and never commits. If the
-                # response were stored here, a retry would not see it. Returning NEEDLESS makes the guard store it on its own connection.
+                # This transaction belongs to a TestCase and never commits, but the claim was committed on a connection of the guard's pool.
+                # A retry would not see a response that is stored here. NEEDLESS makes the guard store it through that pool instead.
                 return Ending.NEEDLESS
             if is_failed:
                 return Ending.FAILED
@@ -155,8 +155,8 @@ class AtomicTransaction(Transaction):
                 await link.commit_with(close, "COMMIT")  # Django then finds nothing left to commit, and runs the on_commit hooks
             elif close:
                 await self._fetch(close)
-        # REPORTED makes the guard confirm the commit on another connection. An outer transaction would block that check, because it keeps
-        # the key's row locked.
+        # REPORTED makes the guard verify the commit on another connection. Skip that inside an outer transaction: it still holds the lock
+        # on the key's row, so the other connection would wait for it.
         return Ending.REPORTED if warnings and not self._is_nested else Ending.CONFIRMED
 
     async def rollback(self) -> None:
@@ -170,7 +170,10 @@ class AtomicTransaction(Transaction):
             tenants.set_tenant(tenants.tenant, tenants.include_public_schema)
 
     def _restart_outer_blocks(self) -> None:
-        """Rolls back and restarts the atomic blocks around the view, such as ATOMIC_REQUESTS, so that error handlers can write."""
+        """Rolls back the atomic blocks around the view, such as ATOMIC_REQUESTS, and opens the same number of new ones.
+
+        Otherwise the transaction would stay marked for rollback, and error handlers could not write.
+        """
         depth = 0
         try:
             while self._connection.in_atomic_block:

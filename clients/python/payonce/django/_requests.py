@@ -1,4 +1,4 @@
-"""Reads the idempotency key and the fingerprint of a Django or REST framework request. A retry must have the same fingerprint."""
+"""Reads a Django or REST framework request's idempotency key, and computes the fingerprint that tells a retry from a different request."""
 
 from typing import Any
 from urllib.parse import quote

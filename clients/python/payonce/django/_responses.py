@@ -74,8 +74,9 @@ def convert_response(response: Response, request: Any) -> HttpResponse:
 
 
 def restore_answer(answer: Response, request: Any, sent: HttpResponseBase) -> HttpResponseBase:
-    """Rebuilds the guard's replay or error response, which the application may have changed on its way to the middleware.
+    """Undoes the application's changes to the guard's replay or error response.
 
+    `answer` is the guard's original. `sent` is what the middleware received, after the view's decorators and framework had handled it.
     Cookies that the application added are kept. Added headers are kept only if the status and body are unchanged.
     """
     restored = convert_response(answer, request)

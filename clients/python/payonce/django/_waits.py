@@ -1,4 +1,4 @@
-"""Detects a request that blocks itself: a query on another entry of DATABASES waits for a lock that the view's transaction holds."""
+"""Detects a view that blocks itself: it holds a lock on one Django connection, and waits for that lock on another."""
 
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Tests for Django's test runner that use the real guard. They reuse the same keys, so a key that a test leaves behind is noticed."""
+"""Tests the real guard under Django's test runner. The tests share their keys, so a key left behind by one test makes another fail."""
 
 from typing import Any
 from urllib.request import Request, urlopen

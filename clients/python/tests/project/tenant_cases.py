@@ -1,4 +1,4 @@
-"""Two tenants of django-tenants, whose users have the same name and ID, and send the same key."""
+"""Tests that django-tenants' tenants do not get each other's responses, even if their users have the same name, ID and key."""
 
 import uuid
 from itertools import product
