@@ -48,9 +48,9 @@ func capture(body io.Reader, expected, limit int64) (read []byte, whole bool, er
 	return buffer.Bytes(), int64(buffer.Len()) <= limit, nil
 }
 
-// isTruncated reports whether a response was cut off. It checks only responses with neither a length nor chunks. Such
-// a response ends when its connection closes, so a broken connection looks like a normal end. The cut can be detected
-// only in JSON or compressed content.
+// isTruncated reports whether a response was cut off. It checks only responses that have neither a Content-Length nor
+// chunked encoding. Such a response ends when its connection closes, so a broken connection looks like a normal end.
+// The missing part can be detected only if the body is JSON or compressed.
 func isTruncated(response *http.Response, body []byte) bool {
 	if response.ContentLength >= 0 || len(response.TransferEncoding) > 0 || len(body) == 0 {
 		return false

@@ -53,10 +53,11 @@ const repeatTime = time.Hour
 
 // createOrFind creates the intent or Checkout Session that the buyer pays on a page.
 //
-// A charge has a numbered series of idempotency keys. A key is unusable if Stripe has stored a 500 for it, if it was
-// used with other parameters, or if a hanging request holds it. In each case an earlier request may have created the
-// object. So createOrFind searches for the object before it tries the next key. A duplicate is still possible, but
-// does no harm: the buyer is given only one of the two objects to pay.
+// It tries the charge's idempotency keys in order. A key is unusable if Stripe has stored a server error for it, if it
+// was used with other parameters, or if another request is still using it. In all three cases, an earlier request may
+// have created the object, so createOrFind searches for the object before it tries the next key.
+//
+// A duplicate object is still possible. It does no harm, because the buyer is given only one of the two to pay.
 func (p *Provider) createOrFind(
 	ctx context.Context, request psp.ChargeRequest, create func(key *string) (psp.Result, error),
 ) psp.Result {
@@ -123,9 +124,9 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 		next := limitOf(intent.PaymentIntent).other()
 		p.prefersAllowedTypes.Store(next == allowedTypes)
 		if request.Fallback == "" {
-			// Two parameters can restrict an intent to cards (see cardLimit). Stripe rejected the confirmation token
-			// because it does not match the parameter that this intent uses. No money has moved. The intent cannot be
-			// changed, so ask the caller for a new charge that uses the other parameter.
+			// Stripe rejected the confirmation token because it does not match this intent's cardLimit. No money has
+			// moved. An intent's cardLimit cannot be changed, so ask the caller for a new charge that uses the other
+			// cardLimit.
 			result.Verdict, result.Invalid, result.Repeated, result.Fallback = psp.Transient, nil, true, string(next)
 			return result
 		}
@@ -162,12 +163,12 @@ const (
 	describeTime = 5 * time.Second
 )
 
-// describe adds the request's details to the intent, for the receipt, the dashboard and Stripe's fraud rules. The
-// create call cannot include them: recovery must repeat that call with identical parameters, and does not have these
-// details.
+// describe adds the request's details to the intent, for the receipt, the dashboard and Stripe's fraud rules. They
+// cannot be part of the create call, because Query must be able to repeat that call exactly, and Query does not have
+// them.
 //
-// If describe fails to set only a description, it returns nil, and the payment goes ahead. If it fails to set a
-// customer, receipt email or shipping address, it returns the failure, and the charge stops before any money moves.
+// If the update fails and includes a customer, receipt email or shipping address, describe returns the failure, and
+// the charge stops before any money moves. Any other failed update is ignored, and the payment goes ahead.
 func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRequest) *psp.Result {
 	params := sdk.PaymentIntentUpdateParams{
 		Description: optional(cut(request.Subject, maxDescription)), ReceiptEmail: receiptEmail(request.Fields),
@@ -199,8 +200,8 @@ func markRetryable(result psp.Result) psp.Result {
 	return result
 }
 
-// spent is the result for a charge that has tried the maximum number of Stripe idempotency keys (maxGenerations), and
-// found each one unusable. A retry needs a new charge.
+// spent returns the result for a charge whose idempotency keys are all unusable (see maxGenerations). A retry needs a
+// new charge.
 func spent() psp.Result {
 	return psp.Result{Verdict: psp.Terminal, Code: codeSpent, Message: errSpent.Error()}
 }

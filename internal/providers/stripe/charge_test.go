@@ -258,8 +258,8 @@ func TestChargeOfAnOlderProgram(t *testing.T) {
 	begun.StartedAt = time.Now().Add(-48 * time.Hour)
 	require.Equal(t, psp.Succeeded, s.provider.Query(t.Context(), begun).Verdict)
 
-	// If an intent was never confirmed, the older payonce cancelled it and created a second intent. Query must find
-	// that second intent.
+	// Under schema version 3, payonce cancelled an unconfirmed intent and created a second one for the same charge.
+	// Query must find the second intent.
 	const readsNext = "GET /v1/payment_intents/pi_2"
 	given := told{http.StatusOK, strings.Replace(old, "succeeded", "canceled", 1), false}
 	next := told{http.StatusOK, strings.Replace(old, "pi_1", "pi_2", 1), false}

@@ -119,8 +119,8 @@ func classifyResponse(op operation, problem *sdk.Error) psp.Result {
 	case querying:
 		return result
 	}
-	// Stripe may have stored a rejection under the idempotency key, and would replay it to every retry. So treat the
-	// key as used up (Spent).
+	// Stripe may have stored a rejection under the idempotency key, and would replay it to every retry. Spent tells
+	// the caller that a retry needs a new key.
 	result.Spent = byStatus == rejected
 	result.Ended = result.Verdict == psp.Terminal && (problem.Type == sdk.ErrorTypeCard || replayed(problem.LastResponse))
 	if op == charging {

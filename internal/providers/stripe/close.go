@@ -10,8 +10,8 @@ import (
 
 const cancelled = "the payment intent was cancelled unpaid"
 
-// Close implements psp.Provider. It reads the payment's state before it cancels anything, so that it does not cancel a
-// bank debit that the buyer has already submitted. Stripe would allow that cancel
+// Close implements psp.Provider. It queries the payment first, and leaves a bank debit alone if the buyer has already
+// submitted it. Stripe itself would allow such a debit to be cancelled
 // (docs.stripe.com/payments/paymentintents/lifecycle).
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	current := p.Query(ctx, trade)

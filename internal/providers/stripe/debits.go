@@ -13,8 +13,8 @@ import (
 
 var _ psp.DebitLister = (*Provider)(nil)
 
-// ListDebits implements psp.DebitLister by listing intents. A card charge creates its intent before the confirm call
-// moves the money, so a debit whose confirm call is still in flight is listed too.
+// ListDebits implements psp.DebitLister by listing intents. A card charge first creates an intent, and then confirms
+// it to move the money. So the list also includes debits that have started but have not moved money yet.
 func (p *Provider) ListDebits(ctx context.Context, since time.Time) ([]psp.Trade, error) {
 	ctx = startReading(ctx)
 	created := &sdk.RangeQueryParams{GreaterThanOrEqual: max(1, since.Unix())}

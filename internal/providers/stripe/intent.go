@@ -94,8 +94,8 @@ func intentParams(trade psp.Trade) (*sdk.PaymentIntentCreateParams, error) {
 // open creates the intent of a card charge. If an earlier call has created it, Stripe replays that call's response.
 // The response may be out of date, so open then reads the intent again.
 //
-// limit chooses how a new intent is restricted to cards. An existing intent keeps its own restriction. All other
-// parameters depend only on the psp.Trade, so that recovery can repeat the call after a lost response.
+// limit chooses the parameter that restricts a new intent to cards. It has no effect if the intent already exists. All
+// other parameters come from trade, so that Query can repeat the create call if its response was lost.
 func (p *Provider) open(ctx context.Context, trade psp.Trade, limit cardLimit) (found, error) {
 	params, err := intentParams(trade)
 	if err != nil {
@@ -115,7 +115,8 @@ func (p *Provider) open(ctx context.Context, trade psp.Trade, limit cardLimit) (
 		if err != nil {
 			return found{}, err
 		}
-		// Under schema version 3, payonce cancelled an intent that was never confirmed and continued with the next one.
+		// A charge from schema version 3 can have several intents: that version cancelled an unconfirmed intent and
+		// created another under the next idempotency key. So skip the cancelled intent and try the next key.
 		if isLegacyReference(trade.Number) && intent.Status == sdk.PaymentIntentStatusCanceled && !attempted(intent) {
 			continue
 		}

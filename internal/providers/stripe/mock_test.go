@@ -23,9 +23,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// seen is a transport that records the result of each request. It also edits the payment intents in stripe-mock's
-// responses. stripe-mock always returns a declined intent without our metadata, and the adapter needs a fresh intent
-// that belongs to order-1.
+// seen is a transport that records the result of each request. It also edits the payment intents that stripe-mock
+// returns, because they always show a decline and lack our metadata. seen adds the metadata of order-1. It removes the
+// decline, except from the response to a confirm call.
 type seen struct {
 	next  http.Transport // not shared, so that no connection to the port's previous server is reused
 	mu    sync.Mutex
@@ -141,8 +141,7 @@ func TestAgainstStripeMock(t *testing.T) {
 		"POST /v1/payment_intents/{id}/cancel OK", "POST /v1/payment_intents/{id}/confirm OK", "POST /v1/refunds OK",
 	}, slices.Compact(calls.calls))
 
-	// Confirm that stripe-mock does reject a request that Stripe's OpenAPI
-	// description does not allow.
+	// The checks above rely on stripe-mock validating requests. Check that it rejects an unknown parameter.
 	client := apiclient.Client{URL: config.BaseURL, APIKey: "sk_test_123", Header: apiclient.Form}
 	require.Equal(t, http.StatusBadRequest, client.Post(t.Context(), "/v1/payment_intents", "", "amount=1000&currency=usd&nonsense=1").Status)
 }

@@ -139,9 +139,9 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 	// A bank debit succeeds days after the buyer submitted it. Only Stripe's charge object has the submission time, so
 	// that object is fetched. If the fetch fails, the payment is normally reported without a time.
 	//
-	// If the payment saved its payment method, the charge object is essential. The merchant webhook order_confirmation
-	// names a saved method only if it is a card, and only the charge object shows that. So a temporary failure of the
-	// fetch is then returned as an error, and Stripe redelivers the webhook.
+	// The exception is a payment that saved its payment method. The merchant webhook order_confirmation must include
+	// the saved method if it is a card, and only the charge object shows whether it is. So if the fetch fails
+	// temporarily for such a payment, return an error, which makes Stripe redeliver the webhook.
 	if !allowsOnlyCards(&intent) {
 		n.PaidAt = time.Time{}
 		if !psp.IsRecorded(ctx, number) {
@@ -168,7 +168,8 @@ func eventTime(event sdk.Event) time.Time {
 // parseUnpaidIntent handles an event about an intent that has not been paid. The event may be out of date, so
 // payonce normally does no more than query the charge.
 //
-// Only the status "canceled" is final. It closes the charge without a query, except in two cases:
+// The status "canceled" is final, so it closes the charge without a query. Two kinds of cancelled intent still need
+// the query:
 //   - The charge is from schema version 3, and so may have continued with another intent.
 //   - An off-session payment was declined. The event lacks the decline's code and advice.
 func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notification, error) {

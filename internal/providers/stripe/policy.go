@@ -10,8 +10,8 @@ import (
 const chargeWindow = 10 * time.Minute
 
 // Policy implements psp.Provider. Stripe may still complete a request after responding with 500, and states no time
-// limit for that (docs.stripe.com/error-low-level). For a charge, payonce rules that out by cancelling the intent. For
-// a refund it cannot, so the refund stays in doubt for the 24 hours that Stripe stores its idempotency key.
+// limit for that (docs.stripe.com/error-low-level). payonce can stop a charge from completing late by cancelling its
+// intent. It cannot stop a refund, so a refund stays in doubt for the 24 hours that Stripe stores its idempotency key.
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
 		ChargeWindow: chargeWindow, RefundWindow: 24 * time.Hour, ResendCharge: true, ResendRefund: true,

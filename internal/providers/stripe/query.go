@@ -15,9 +15,9 @@ import (
 
 // Query implements psp.Provider.
 //
-// If Stripe's ID of a card charge is unknown, Query repeats the create call under the same
-// idempotency key, which returns the existing intent. If that is not possible, it lists
-// the intents. The search API is not used, because it may lag by an hour
+// If a card charge has no stored intent ID, Query resends the call that creates the intent. The idempotency key is the
+// same, so Stripe returns the existing intent, if there is one. If resending is not possible, for example because the
+// key may have expired, Query looks through the list of intents. It avoids the search API, which may lag by an hour
 // (docs.stripe.com/api/payment_intents/search).
 func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	if isPage(trade) {

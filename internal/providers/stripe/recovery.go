@@ -80,9 +80,9 @@ func (p *Provider) listObjects(ctx context.Context, created *sdk.RangeQueryParam
 	})
 }
 
-// parseListed parses an event from Stripe's list, and skips it if it is invalid. Returning an error instead would
-// block card payments, because they wait until recovery has read the whole list. Any money that the skipped event
-// moved still appears in the statement.
+// parseListed parses an event from Stripe's list. An invalid event is skipped, because an error would keep recovery
+// from finishing the list, and card payments are blocked until it finishes. Any money that a skipped event moved still
+// appears in the statement.
 func (p *Provider) parseListed(ctx context.Context, event *sdk.Event) (psp.Notification, error) {
 	if event == nil {
 		return psp.Notification{Event: psp.EventOther}, nil
@@ -99,8 +99,9 @@ func (p *Provider) parseListed(ctx context.Context, event *sdk.Event) (psp.Notif
 }
 
 // applyOldestFirst applies the events of a Stripe list, oldest first. Stripe lists the newest first, so all pages must
-// be read before any event is applied. To save memory, only the parsed notifications are kept, not the pages. describe
-// returns an item's ID, and its event if it has one.
+// be read before any event is applied. To save memory, only the parsed notifications are kept, not the pages.
+//
+// The describe callback returns a list item's ID and its event. The event may be nil.
 func applyOldestFirst[T any](
 	ctx context.Context, p *Provider, apply func(psp.Notification) error,
 	list func(context.Context, sdk.ListParams) *sdk.V1List[T], describe func(T) (string, *sdk.Event),

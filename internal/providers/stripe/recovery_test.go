@@ -60,8 +60,8 @@ func TestListRepeatsOnlyItsFailedCalls(t *testing.T) {
 		return simulator.Requests()["stripe/query"] - before
 	}
 	usual, progress := countCalls(new(psp.ListProgress)), &psp.ListProgress{Retries: 2}
-	// The faults apply to three calls in turn: the list call fails, its retry succeeds, and the refund's look-up
-	// fails.
+	// Each fault affects one call. The first makes the list call fail. The second only delays the retry, which
+	// succeeds. The third makes the look-up for the refund fail.
 	for _, fault := range []string{"error_before", "delay", "error_before"} {
 		require.NoError(t, simulator.Arm(pspsim.Fault{Provider: "stripe", Op: "query", Fault: fault, DelayMS: 1}))
 	}
@@ -69,8 +69,8 @@ func TestListRepeatsOnlyItsFailedCalls(t *testing.T) {
 	require.Equal(t, 1, countCalls(progress), "a second reading needs only the page")
 }
 
-// A relay holds each look-up of an intent until all of them have arrived. The test therefore fails if the adapter
-// makes them one at a time.
+// A proxy in front of the simulator delays the requests for intents until all four have arrived. If the adapter sent
+// them one at a time, the first would never get a response, and the test would fail.
 func TestListLooksUpConcurrentlyAndReadsEachObjectOnce(t *testing.T) {
 	t.Parallel()
 	const orders = 4

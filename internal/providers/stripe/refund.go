@@ -56,11 +56,12 @@ func (p *Provider) resolveRefundError(ctx context.Context, request psp.RefundReq
 	return failure
 }
 
-// refundParams builds a refund's parameters. They and the idempotency key must never change, because a retry must
-// match what an earlier version of payonce sent.
+// refundParams builds a refund's parameters. Never change the parameters or the format of the idempotency key: a retry
+// after an upgrade must match what the earlier version of payonce sent.
 //
-// The key includes the order ID's length, because IDs may contain slashes. Otherwise refund "c" of order "a/b" and
-// refund "b/c" of order "a" would get the same key.
+// The key joins the order ID and the refund ID with a slash, but IDs may contain slashes too. Refund "c" of order
+// "a/b" and refund "b/c" of order "a" both give "a/b/c". To tell them apart, the key also includes the order ID's
+// length.
 func refundParams(request psp.RefundRequest, amount int64) *sdk.RefundCreateParams {
 	step := fmt.Sprintf("payonce-refund/1/%d/%s/%s", len(request.Trade.Mark.OrderID), request.Trade.Mark.OrderID, request.RefundID)
 	metadata := map[string]string{metaOrder: request.Trade.Mark.OrderID, metaRefund: request.RefundID}

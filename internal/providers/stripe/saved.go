@@ -55,9 +55,9 @@ func savedMethod(intent *sdk.PaymentIntent) string {
 	return intent.PaymentMethod.ID
 }
 
-// passingDeclines are the temporary error and decline codes: the same card may work later
-// (docs.stripe.com/declines/codes). After any other code, even an unknown one, the buyer must act first. Contacting a
-// buyer needlessly does less harm than debiting a card whose holder has revoked consent.
+// passingDeclines lists the error codes and decline codes after which the same card may work later
+// (docs.stripe.com/declines/codes). After any other code, even an unknown one, the card must not be retried without
+// the buyer. Contacting a buyer needlessly does less harm than debiting a card whose holder has revoked consent.
 var passingDeclines = []string{
 	"approve_with_id", "call_issuer", "card_decline_rate_limit_exceeded", "card_declined", "card_velocity_exceeded", "do_not_honor",
 	"duplicate_transaction", "generic_decline", "insufficient_funds", "issuer_not_available", "no_action_taken", "processing_error",
@@ -78,8 +78,8 @@ func isPassingError(problem *sdk.Error) bool {
 
 // explainRefusal adds Stripe's advice or the invalid request field to the result of a failed confirm call.
 //
-// Stripe itself rejects some requests as invalid, without naming a code or a parameter. No bank has declined such a
-// request. So if the buyer is present, explainRefusal chooses a request field to report as invalid:
+// Stripe rejects some requests as invalid without giving an error code or naming a parameter. Such a rejection is not
+// a decline by a bank. Unless the charge is off-session, explainRefusal then blames one of the request's fields:
 //   - setup_future_usage, if the error message mentions it. This happens when Stripe Elements made the token with a
 //     different setupFutureUsage.
 //   - Otherwise the token, or the payment method if the request has no token.
@@ -102,9 +102,9 @@ func explainRefusal(result psp.Result, err error, fields map[string]string) psp.
 
 // addAdvice adds Stripe's advice to a decline (docs.stripe.com/declines/card#retrying-issuer-declines).
 //
-// An off-session charge may be retried with the same card only if the decline is temporary (isPassing), and the advice
-// is empty or try_again_later. Otherwise addAdvice sets NeedsBuyer. An on-session charge never gets NeedsBuyer,
-// because its buyer can simply enter another card.
+// For an off-session charge, it also sets NeedsBuyer, unless the same card may be retried. A retry is allowed if the
+// decline may be temporary (isPassing) and the advice is empty or try_again_later. An on-session charge never gets
+// NeedsBuyer, because its buyer is present and can enter another card.
 func addAdvice(result psp.Result, advice string, offSession, isPassing bool) psp.Result {
 	if result.Verdict != psp.Terminal {
 		return result

@@ -56,8 +56,8 @@ func (p *Provider) Statement(ctx context.Context, _ string, day time.Time, into 
 	return nil
 }
 
-// transactions writes the day's balance transactions to file. It resumes after the transaction ID given in `last`, and
-// returns the ID of the last transaction written.
+// transactions writes the day's balance transactions to file. If last is not empty, it starts after the transaction
+// with that ID. It returns the ID to resume from, even on an error.
 func (p *Provider) transactions(
 	ctx context.Context, begins time.Time, last string, limit int64, file *csv.Writer,
 ) (string, error) {

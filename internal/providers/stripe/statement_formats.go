@@ -125,9 +125,8 @@ func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally)
 		}
 	}
 	e.ZoneUnknown = !r.HasColumn("created_utc") // the file does not say which time zone the column "created" is in
-	// If several reports list the same transaction, the entry with the highest Detail counts as the most exact. Detail
-	// has one bit for each condition in the list below. The first condition is the most important, so it gets the
-	// highest of these bits.
+	// Detail ranks the reports that list the same transaction with the same amounts: the highest Detail wins. The
+	// conditions below are ordered by importance. Each adds one bit, so it outweighs all later conditions together.
 	e.Detail = 1
 	for _, present := range []bool{!e.ZoneUnknown, r.Has(statements.PaidField), e.HasMark, r.Has(statements.TradeField), r.Has(statements.TaxField)} {
 		if e.Detail *= 2; present {

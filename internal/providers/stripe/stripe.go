@@ -1,7 +1,7 @@
 // Package stripe charges through Stripe's PaymentIntents.
 //
-// Stripe has no merchant reference. Retries are safe because the Idempotency-Key is derived from the charge
-// ID or the refund's reference, and because a PaymentIntent can be paid only once.
+// Stripe does not de-duplicate payments by an order number of ours. Retries are safe because the Idempotency-Key is
+// derived from the charge ID or the refund's reference, and because a PaymentIntent can be paid only once.
 package stripe
 
 import (
@@ -66,9 +66,9 @@ type Provider struct {
 	// unclaimed means that the key belongs to a sandbox that Stripe's CLI created. Until somebody claims that sandbox,
 	// it has no dashboard in which the key can be edited.
 	unclaimed bool
-	// prefersAllowedTypes selects which of two parameters restricts a new intent to cards (see cardLimit), if the
-	// charge has a confirmation token. True means allowedTypes, and false means namedTypes. When Stripe rejects a
-	// token because of the parameter, the flag is set to select the other parameter.
+	// prefersAllowedTypes holds the cardLimit for the next charge that has a confirmation token: true for
+	// allowedTypes, false for namedTypes. When a token does not match an intent's cardLimit, the flag is set to the
+	// other one. See chooseLimit.
 	prefersAllowedTypes atomic.Bool
 }
 
@@ -110,9 +110,9 @@ const idempotencyKey = "Idempotency-Key"
 
 // wire is the SDK's transport. It adds the base URL's path, which the SDK does not support.
 //
-// It also keeps net/http from resending a request when the connection breaks, because only the caller may decide to
-// retry. net/http resends requests that have an Idempotency-Key, but looks only for that exact spelling. wire
-// therefore writes the header's name in lower case, which makes no difference to Stripe.
+// It also keeps net/http from resending a POST when the connection breaks, because only the caller may decide to
+// retry. net/http resends a POST that has the header "Idempotency-Key", but its check is case-sensitive. So wire
+// renames the header to "idempotency-key", which makes no difference to Stripe.
 type wire struct {
 	next   http.RoundTripper
 	prefix string

@@ -13,9 +13,9 @@ import (
 // createWithVariants tries a create call with each variant of its parameters, all under the same idempotency key. It
 // stops at the first response that is not an idempotency error.
 //
-// If the key is new, Stripe accepts the first variant. If an earlier request used the key, perhaps from an earlier
-// version of payonce, Stripe accepts only that request's variant. A retry thus finds the charge's original parameters,
-// although payonce does not store them.
+// If the key is new, Stripe accepts the first variant. If the key was used before, perhaps by an earlier version of
+// payonce, Stripe responds with an idempotency error unless the parameters are the same as then. Trying each variant
+// thus finds the original parameters, which payonce does not store.
 func createWithVariants[Variant, Object any](create func(Variant) (Object, error), variants ...Variant) (object Object, err error) {
 	for _, variant := range variants {
 		object, err = create(variant)
@@ -27,9 +27,9 @@ func createWithVariants[Variant, Object any](create func(Variant) (Object, error
 	return object, err
 }
 
-// cardLimit says which of Stripe's two parameters restricts an intent to cards. The shop's page configures Stripe
-// Elements with one of two corresponding options. Stripe accepts the page's confirmation token only if the intent's
-// parameter matches the page's option. The token does not reveal that option, so payonce has to guess.
+// cardLimit is the parameter that restricts an intent to cards. Stripe has two such parameters, and each matches one
+// option of Stripe Elements (see the constants below). Stripe rejects a confirmation token if the intent's parameter
+// does not match the option that the shop's page used. The token does not reveal that option, so payonce has to guess.
 type cardLimit string
 
 const (
@@ -53,8 +53,9 @@ func (limit cardLimit) other() cardLimit {
 }
 
 // chooseLimit picks the cardLimit for a new intent. The default is namedTypes, so that a page with an older Stripe.js
-// works on the first try. If Stripe rejects a confirmation token because of the cardLimit, later charges with a token
-// use the opposite cardLimit, because their tokens probably come from the same page.
+// works on the first try. Once Stripe has rejected a confirmation token for not matching namedTypes, later charges
+// with a token use allowedTypes, because they probably come from the same page. A mismatch with allowedTypes switches
+// them back.
 func (p *Provider) chooseLimit(request psp.ChargeRequest) cardLimit {
 	switch {
 	case request.Fallback != "":

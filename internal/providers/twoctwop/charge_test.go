@@ -288,9 +288,9 @@ func TestRefundedPaymentWasPaid(t *testing.T) {
 	require.Equal(t, sgd(1000), asked.Paid)
 }
 
-// Some codes say that the buyer paid, but not as requested: too little, for example. Such a payment must open a case.
-// The caller opens one when the paid amount differs from the order's amount. If 2C2P reports the order's amount with
-// such a code, the adapter reports zero, to force that difference. It also reports zero for an unreadable amount.
+// Some codes say that the buyer paid, but not as requested: too little, for example. Such a payment must open a case,
+// which the caller does when the paid amount differs from the order's. So if 2C2P's amount is unreadable or equals the
+// order's, the adapter reports an amount of zero.
 //
 // A late payment (5017) counts as a normal payment (FF-51 in docs/reference/fault-patterns.md).
 func TestQueryOfAPaymentThatIsNotAsAsked(t *testing.T) {
@@ -312,9 +312,9 @@ func TestQueryOfAPaymentThatIsNotAsAsked(t *testing.T) {
 	}
 }
 
-// 2C2P may still report a payment's outcome as unknown after an hour. A person must then decide, so Close reports a
-// payment of zero, which makes the caller open a case. A query that is rejected or unreadable only leaves the charge
-// in doubt.
+// If 2C2P still reports an unknown outcome an hour after the charge began, a person must decide. Close then reports
+// the charge as paid with an amount of zero. That differs from the order's amount, so the caller opens a case. If the
+// query is rejected or unreadable instead, the charge stays in doubt.
 func TestUnclearPaymentIsForAPersonInTheEnd(t *testing.T) {
 	t.Parallel()
 	old := trade("order1", 1000)
@@ -374,8 +374,8 @@ func TestPageEndsWithTheOrder(t *testing.T) {
 	require.Equal(t, "5009", provider.Query(t.Context(), trade("order1", 1000)).Code)
 }
 
-// The adapter formats amounts as 2C2P documents, which the simulator enforces. A payment in IDR has no decimals, and a
-// refund has two decimals even in a currency that has none.
+// Amounts must have the format in 2C2P's documentation, and the simulator rejects any other. A payment in IDR has no
+// decimals. A refund has two decimals, even in a currency that has none.
 func TestAmountsAsDocumented(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)

@@ -59,7 +59,8 @@ var lowBalance = []string{"46", "48"}
 //   - payment: a status query's response or a webhook.
 //   - refund: the response to a refund or void.
 //
-// A field that is not set means psp.InDoubt. That is used where 2C2P does not document the code.
+// An omitted field is psp.InDoubt, the zero value. A field is omitted if 2C2P does not document the code for that kind
+// of response.
 type outcomes struct{ token, payment, refund psp.Verdict }
 
 // codes classifies the response codes. An unlisted code is in doubt.

@@ -19,9 +19,9 @@ import (
 // (api-payment-response-backend). A refund webhook is signed and encrypted with the RSA keys, like the response to a
 // refund. An authentic webhook is accepted whatever its code, because 2C2P may never send it again.
 //
-// The buyer may try several times to pay one invoice, and each try has its own tranRef. A successful payment has the
-// de-duplication key webhook:2c2p:{invoiceNo}:{tranRef}. The keys of other events also end with their response code.
-// Otherwise a "pending" webhook would make the later "paid" webhook look like a duplicate.
+// The buyer may try several times to pay one invoice, and each try has its own tranRef. A payment webhook with
+// codeSuccess has the de-duplication key webhook:2c2p:{invoiceNo}:{tranRef}. Any other response code is appended to
+// that key. Otherwise a "pending" webhook would make the later "paid" webhook look like a duplicate.
 func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []byte) (psp.Notification, error) {
 	if sealed, ok := bytes.CutPrefix(body, []byte(refundNotification)); ok {
 		return p.refundEvent(ctx, string(sealed))
@@ -83,8 +83,10 @@ func (p *Provider) refreshDispute(ctx context.Context, n psp.Notification) psp.N
 }
 
 // eventOf maps a webhook's code to an event. A code with an unknown outcome becomes EventWaiting, which triggers a
-// status query. A declined card becomes EventOther and does not fail the charge: the buyer may try another card on the
-// same page, and the decline may even belong to an earlier charge.
+// status query.
+//
+// A declined card becomes EventOther and does not fail the charge, because the buyer may try another card on the same
+// page. The decline may also be about an earlier charge, not the current one.
 func eventOf(code string) psp.Event {
 	switch {
 	case code == codeSuccess, code == codeSettled, code == codeLate, slices.Contains(mismatchCodes, code):
@@ -173,8 +175,8 @@ func (p *Provider) refundOf(ctx context.Context, reported outcome, payment messa
 	return reported.RefundReferenceNo, nil
 }
 
-// Acknowledge implements psp.Provider. 2C2P does not document what the response to a webhook must contain. 2C2P
-// records a failed delivery as code 9999 (response-code-payment).
+// Acknowledge implements psp.Provider. 2C2P does not document what the response to a webhook must contain, so this is
+// a plain "OK". If a delivery fails, 2C2P records code 9999 (developer.2c2p.com/docs/response-code-payment).
 func (p *Provider) Acknowledge() psp.Acknowledgement {
 	return psp.Acknowledgement{Status: http.StatusOK, ContentType: "text/plain", Body: []byte("OK")}
 }

@@ -9,8 +9,8 @@ import (
 // inFlightWindow is payonce's own assumption: 2C2P documents no limit.
 const inFlightWindow = 10 * time.Minute
 
-// Policy implements psp.Provider. 2C2P states neither an in-flight window nor a rate
-// limit. It de-duplicates tokens and refunds by their idempotencyID.
+// Policy implements psp.Provider. 2C2P documents neither an in-flight window nor a rate limit. Charges and refunds are
+// safe to resend, because 2C2P recognizes a repeated request by its idempotencyID.
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
 		RefundWindow: inFlightWindow, LostRefundWait: inFlightWindow,

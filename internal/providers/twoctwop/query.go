@@ -16,12 +16,14 @@ import (
 
 const timeLayout = "20060102150405"
 
-// unclearLimit is how long 2C2P may report an unknown result before a case is opened.
+// unclearLimit is the age of a charge at which Close stops waiting for 2C2P to clarify an unknown result, and makes
+// the caller open a case.
 const unclearLimit = time.Hour
 
-// inquire queries a payment. A response that reports the payment's state must be signed and name our invoice. A "not
-// found" needs neither a signature nor our invoice number, because 2C2P leaves its invoiceNo null. That is safe,
-// because payonce never treats "not found" alone as proof.
+// inquire queries a payment. A response that reports the payment's state must be signed and name our invoice.
+//
+// A "not found" response is exempt from both rules. It may be unsigned, and 2C2P leaves its invoiceNo null. Accepting
+// it is safe, because payonce never treats "not found" alone as proof that a charge failed.
 func (p *Provider) inquire(ctx context.Context, invoiceNo string) (message, error) {
 	response, err := p.call(ctx, p.inquiryURL, jwt.MapClaims{"merchantID": p.merchantID, "invoiceNo": invoiceNo, "locale": "en"})
 	if unsigned := (*errUnsigned)(nil); errors.As(err, &unsigned) && unsigned.code == codeNotFound {
@@ -60,8 +62,9 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 		// If a payment is still pending after its page has expired, the buyer chose to pay elsewhere, such as at a
 		// counter. Submitted tells the caller that the money may still arrive.
 		//
-		// The caller then clears the charge's ExpiresAt, and later queries must still report Submitted. So pageExpired
-		// must be true both with and without ExpiresAt.
+		// On seeing Submitted, the caller clears the charge's ExpiresAt, which can make pageExpired false again. So
+		// report Submitted only once pageExpired is also true without ExpiresAt. Later queries then agree with this
+		// one.
 		result.Submitted = pageExpired(trade) && pageExpired(psp.Trade{StartedAt: trade.StartedAt, SentAt: trade.SentAt})
 	}
 	return result
@@ -83,8 +86,9 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	return result
 }
 
-// pageExpired reports whether all payment tokens of the charge have expired. ExpiresAt alone does not prove that,
-// because 2C2P may have rejected our expiry and applied its default. So the charge must also be older than tokenTTL.
+// pageExpired reports whether the buyer can no longer start paying on any page of the charge. A page lasts at most
+// tokenTTL after the request that created it. It also ends at ExpiresAt, unless 2C2P rejected that expiry and applied
+// its default. So even after ExpiresAt, the charge must be older than tokenTTL.
 func pageExpired(trade psp.Trade) bool {
 	passed := func(at time.Time) bool { return !clock.Now().Before(at.Add(psp.CloseGrace)) }
 	if !trade.ExpiresAt.IsZero() && passed(trade.ExpiresAt) {
@@ -103,9 +107,9 @@ func (p *Provider) paymentTime(payment message) time.Time {
 	return at.UTC()
 }
 
-// reportMismatch builds the result for a payment that a person must review. The caller opens a case only if the paid
-// amount differs from the order's. To force that case, reportMismatch reports an amount of zero if 2C2P's amount is
-// unreadable or equals the order's.
+// reportMismatch builds the result for a payment that a person must review. The caller opens a case when the paid
+// amount differs from the order's. So if 2C2P's amount is unreadable or equals the order's, reportMismatch reports an
+// amount of zero, which makes the caller open a case.
 func reportMismatch(result psp.Result, payment message, trade psp.Trade) psp.Result {
 	result.Verdict, result.Paid = psp.Succeeded, money.Money{Currency: trade.Money.Currency}
 	if amount, err := payment.money(); err == nil && amount != trade.Money {

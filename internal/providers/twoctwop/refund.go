@@ -12,10 +12,10 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// maxRefundID is the length limit of idempotencyID (api-payment-token-request-parameter).
+// maxRefundID is the length limit of idempotencyID (developer.2c2p.com/docs/api-payment-token-request-parameter).
 const maxRefundID = 100
 
-// maxNotifyURL is the longest notifyURL of a refund (api-parameters-2).
+// maxNotifyURL is the length limit of a refund's notifyURL (developer.2c2p.com/docs/api-parameters-2).
 const maxNotifyURL = 250
 
 // Refund implements psp.Provider. Result.Paid is the refunded amount.
@@ -75,8 +75,8 @@ func (p *Provider) checkRefundCurrency(ctx context.Context, request psp.RefundRe
 	return nil
 }
 
-// actionOf builds a payment maintenance request. The argument "over" is its amount: the refund's amount for a refund,
-// and the payment's amount for any other request (payment-maintenance-refund-status-inquiry).
+// actionOf builds a request to the payment maintenance API. For a refund, `over` is the amount to refund. For a status
+// inquiry, it is the amount of the payment (developer.2c2p.com/docs/payment-maintenance-refund-status-inquiry).
 func actionOf(kind string, request psp.RefundRequest, over money.Money) (action, error) {
 	amount, err := actionAmount(over)
 	return action{InvoiceNo: request.Trade.Number, ActionAmount: amount, ProcessType: kind}, err
@@ -167,9 +167,9 @@ func classifyRecord(result psp.Result, made record, request psp.RefundRequest) p
 	return classifyRefundStatus(result, made.Status, made.ReferenceNo, request)
 }
 
-// unnamedRefundDoubt is how long our refund stays in doubt if 2C2P lists a similar refund without a reference. The
-// listed refund was probably made in 2C2P's portal, but it might be ours. After this time, the listed refund has
-// appeared in the settlement file, so an operator knows of it.
+// unnamedRefundDoubt limits how long a refund that 2C2P lists without a reference can keep our refund in doubt. Such a
+// refund was probably made in 2C2P's portal, but with the same amount it might be ours. Once it is older than this
+// limit, it is ignored: by then it has appeared in the settlement file, so an operator knows of it.
 const unnamedRefundDoubt = 72 * time.Hour
 
 // couldBe reports whether a listed refund might be the requested one.

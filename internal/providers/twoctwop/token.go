@@ -78,7 +78,7 @@ func (m message) otherIDs() (ids []string) {
 func (m message) money() (money.Money, error) { return m.Amount.money(m.CurrencyCode) }
 
 // fxMoney returns the amount in the second currency of a payment with multi-currency pricing. It is zero for any other
-// payment (api-payment-response-back-end-parameter).
+// payment (developer.2c2p.com/docs/api-payment-response-back-end-parameter).
 func (m message) fxMoney() money.Money {
 	amount, err := m.FxAmount.money(m.FxCurrencyCode)
 	if err != nil {

@@ -1,10 +1,10 @@
 // Package twoctwop charges through 2C2P's payment gateway (PGW 4.3).
 //
-// The merchant reference is the invoiceNo, and a refund's reference is its idempotencyID. Payment requests,
-// responses and webhooks are tokens signed with the merchant's secret key. Refunds and voids use the payment
-// maintenance API, where each side signs with its own RSA key and encrypts to the other's.
+// A charge's reference is its invoiceNo, and a refund's reference is its idempotencyID. Payment requests, responses
+// and webhooks are JWTs signed with the merchant's secret key. Refunds and voids use the payment maintenance API.
+// There, the sender signs a message with its own private RSA key, and encrypts it with the receiver's public key.
 //
-// Page names in comments are relative to developer.2c2p.com/docs/.
+// Comments cite 2C2P's documentation by page name: "api-parameters-2" is developer.2c2p.com/docs/api-parameters-2.
 package twoctwop
 
 import (

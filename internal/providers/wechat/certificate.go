@@ -22,9 +22,9 @@ import (
 )
 
 // WeChat Pay's signatures are verified either with its public key or with one of its platform certificates. While a
-// merchant migrates from certificates to the public key, each webhook may use either
-// (pay.weixin.qq.com/doc/v3/merchant/4012154180). The certificates are downloaded when a signature names an unknown
-// certificate.
+// merchant migrates from certificates to the public key, a webhook may need either one
+// (pay.weixin.qq.com/doc/v3/merchant/4012154180). The certificate list is downloaded when a signature names an unknown
+// certificate, or when the list is older than renewAfter.
 
 const (
 	// renewAfter is the maximum age of the certificate list. A new certificate is listed a day before it is

@@ -136,8 +136,9 @@ func TestApplications(t *testing.T) {
 	require.ErrorContains(t, provider.Validate(request), "appid is not one of")
 }
 
-// The order at WeChat Pay expires together with payonce's order, or earlier if the request has a time_expire. A resent
-// order must have identical parameters, so the same instant is always formatted as the same text.
+// The order at WeChat Pay expires together with payonce's order, or at the request's time_expire if that is earlier.
+// The expiry is sent in +08:00 whatever the time zone of ExpiresAt, because a resent order must have identical
+// parameters.
 func TestTimeExpire(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, map[string]told{"POST /v3/pay/transactions/native": {status: http.StatusOK, body: `{"code_url":"weixin://1"}`}})

@@ -172,8 +172,8 @@ func expiry(request psp.ChargeRequest) (*time.Time, error) {
 	return &asked, nil
 }
 
-// These are the lifetimes of the code, link or prepay_id that the buyer needs to pay. Resending the order issues a new
-// one (pages 4012791877, 4012791834).
+// These are the lifetimes of the QR code, link or prepay_id with which the buyer pays. Resending the order issues a
+// new one (WeChat Pay docs, pages 4012791877 and 4012791834).
 const (
 	codeLife = 2 * time.Hour
 	h5Life   = 5 * time.Minute
@@ -194,8 +194,8 @@ func payableUntil(request psp.ChargeRequest, now time.Time) time.Time {
 // only if it debited a payment code, or if the order was already paid. The caller must compare Result.Paid with the
 // order's amount.
 //
-// If the same parameters are sent again, WeChat Pay keeps the order and issues a new QR code, link or prepay_id (page
-// 4012791877). This does not apply to a payment code.
+// Except for a payment-code debit, a charge can be resent with the same parameters. WeChat Pay then creates no second
+// order, but issues a new QR code, link or prepay_id for the existing one (page 4012791877).
 func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
 	if err := p.Validate(request); err != nil {
 		return psp.Result{Verdict: psp.Terminal, Code: "invalid_request", Message: err.Error()}
@@ -258,7 +258,8 @@ func (p *Provider) paidAlready(ctx context.Context, request psp.ChargeRequest, r
 	return reported
 }
 
-// resolveUsedReference queries the order that already has this reference, and decides by what it finds:
+// resolveUsedReference handles a rejection that may mean that an order with this reference already exists. If the
+// rejection is Terminal, it queries that order. The result depends on the query:
 //   - Paid with the requested amount: it returns that payment.
 //   - Unpaid: the charge needs another reference.
 //   - The query fails: the charge is in doubt.
@@ -293,9 +294,8 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	})
 	if err != nil {
 		result := p.failure(ctx, askingOrder, response, err)
-		// Even if WeChat Pay does not know the order, a payment-code debit may still be in flight. Resending it would
-		// not reveal what became of the first request. So the reference counts as used up (Spent), and a retry gets a
-		// new one.
+		// Even if WeChat Pay does not know the order, a payment-code debit may still be in flight. Resending the debit
+		// would not show whether the first request moved money. So set Spent, which gives a retry a new reference.
 		result.Spent = trade.Direct && result.Verdict == psp.NotFound
 		return result
 	}
@@ -304,9 +304,9 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 
 // readOrder classifies an order that WeChat Pay reports.
 //
-// A payment-code order in the state NOTPAY or PAYERROR stays pending until it is reversed, because WeChat Pay does not
-// document either state as final. In those states the buyer is not entering a password. So the reversal need not wait
-// for passwordTime, only for the shorter earliestReversal.
+// For a payment-code order, NOTPAY and PAYERROR count as pending, because WeChat Pay does not document either state as
+// final. Such an order is due for reversal after earliestReversal. An order whose buyer may still be entering a
+// password gets the longer passwordTime.
 func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIResult, trade psp.Trade) psp.Result {
 	if text(reported.OutTradeNo) != trade.Number || text(reported.Mchid) != p.config.MchID {
 		return psp.Result{Err: errors.New("wechat: the response is about another order")}
@@ -329,8 +329,8 @@ func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIR
 		return awaitBuyer(result, trade, earliestReversal)
 	}
 	result.Prompting = state == stateUserPaying
-	// Here NotFound means an unpaid order (NOTPAY). Only the buyer can pay that order, so a late request of ours
-	// cannot move money. Barred tells the caller so.
+	// Here NotFound means an unpaid order (NOTPAY), which only the buyer can pay. So set Barred: no request of ours
+	// that is still in flight can move money.
 	result.Barred = result.Verdict == psp.NotFound
 	return result
 }

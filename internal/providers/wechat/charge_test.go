@@ -118,9 +118,8 @@ func TestChargeByEachMethod(t *testing.T) {
 	require.Len(t, simulator.Ledger(), len(tests))
 }
 
-// The parameters that the client passes to WeChat are signed with the
-// merchant's key, as a text of four lines (pages 4012365339 for JSAPI,
-// 4012365340 for apps).
+// The parameters that the client passes to WeChat are joined into four lines and signed with the merchant's key
+// (WeChat Pay docs, page 4012365339 for JSAPI and page 4012365340 for apps).
 func TestClientSignatures(t *testing.T) {
 	t.Parallel()
 	made := psptest.Keys(t)
@@ -348,9 +347,10 @@ func TestUnbelievedAnswersAreInDoubt(t *testing.T) {
 	}
 }
 
-// The SDK decodes an error's JSON body into the struct that also holds the response's status, headers and body. A
-// forged error can therefore replace those fields with a copy of an older response that has a valid signature. The
-// adapter must not accept that signature for the forged error.
+// The SDK's error struct holds the response's status, headers and raw body. The SDK also decodes the JSON body into
+// that struct, so a forged body can overwrite those three fields. Here it overwrites them with an older, validly
+// signed response. The adapter must not accept the older response's signature as proof that the forged error is
+// genuine.
 func TestRefusalThatCarriesAnotherAnswer(t *testing.T) {
 	t.Parallel()
 	inner := `{"code":"PARAM_ERROR"}`

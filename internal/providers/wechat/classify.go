@@ -42,9 +42,10 @@ const (
 	stateRevoked    = "REVOKED"
 )
 
-// outcomes holds what a code means for a charge and for a refund. Where WeChat Pay does not document the code, the
-// field is left unset, which means psp.InDoubt. again means that the refund may be resent under the same reference
-// once the merchant has fixed the cause.
+// outcomes holds what an error code means for a charge and for a refund. An omitted verdict is psp.InDoubt, the zero
+// value. It is omitted, for example, if WeChat Pay does not document the code for that operation.
+//
+// The field `again` says that the refund may be resent under the same reference once the merchant has fixed the cause.
 type outcomes struct {
 	charge, refund psp.Verdict
 	again          bool
@@ -109,9 +110,8 @@ var codes = map[string]outcomes{
 	"TRADE_OVERDUE":         {refund: psp.Terminal},
 	"USER_ACCOUNT_ABNORMAL": {refund: psp.Terminal},
 
-	// For a charge, these codes mean that the request was rejected before processing. For a refund, only the entries
-	// with notProcessed prove that. The others leave a refund in doubt: after a rate-limit code, for example, the
-	// refund may still be in progress.
+	// All of these codes prove that a charge was not processed. The two marked notProcessed prove the same for a
+	// refund. The others leave a refund in doubt: after a rate-limit code, for example, it may still be in progress.
 	"APPID_MCHID_NOT_MATCH": {charge: psp.Transient},
 	"FREQUENCY_LIMITED":     {charge: psp.Transient},
 	"MCH_NOT_EXISTS":        notProcessed,
@@ -121,12 +121,12 @@ var codes = map[string]outcomes{
 	"SIGN_ERROR":            notProcessed,
 }
 
-// tradeStates maps a trade_state to an outcome (pages 4012791859, 4012556352). An unlisted state is in doubt. REFUND
-// means that the order was paid and then partly or fully refunded.
+// tradeStates maps a trade_state to an outcome (WeChat Pay docs, pages 4012791859 and 4012556352). An unlisted state
+// is in doubt. REFUND means that the order was paid and then partly or fully refunded.
 //
-// An unpaid order (NOTPAY) exists, but is mapped to NotFound so that payonce resends the charge. The buyer needs a QR
-// code or link, which a resend returns and a query does not. For a payment code, readOrder overrides some of these
-// outcomes.
+// NOTPAY means that the order exists but is unpaid. It maps to NotFound so that payonce resends the charge, because a
+// query does not return the QR code or link that the buyer needs. For a payment code, readOrder treats NOTPAY and
+// PAYERROR as pending instead.
 var tradeStates = map[string]psp.Verdict{
 	"SUCCESS":       psp.Succeeded,
 	"REFUND":        psp.Succeeded,
@@ -174,8 +174,10 @@ type refusal struct {
 }
 
 // classifyRejection returns the outcome of a rejection. A rejected query proves nothing, unless it says that the order
-// or refund does not exist. A 401 with an unlisted error code counts as not processed, because WeChat Pay responds 401
-// to an invalid signature without executing the request
+// or refund does not exist.
+//
+// If the status is 401 and the error code is not in `codes`, the request is assumed to have had no effect. WeChat Pay
+// responds 401 to an invalid signature without executing the request
 // (pay.weixin.qq.com/wiki/doc/apiv3_partner/wechatpay/wechatpay3_3.shtml).
 func classifyRejection(op operation, r refusal) psp.Result {
 	result := psp.Result{Code: r.code, Message: r.message}
@@ -189,9 +191,9 @@ func classifyRejection(op operation, r refusal) psp.Result {
 	case refunding:
 		result.Verdict, result.Again = known.refund, known.again
 	case reversing:
-		// The map `codes` has no verdicts for reversals, so use the verdict for charges. That verdict then describes
-		// the reversal call, not the payment. InDoubt means that WeChat Pay may have applied the reversal. Any other
-		// verdict means that WeChat Pay refused the reversal.
+		// The map `codes` has no verdicts for reversals, so borrow the verdict for charges. Here the verdict is about
+		// the reversal, not the payment: InDoubt means that WeChat Pay may have applied the reversal, and any other
+		// verdict means that it refused.
 		if result.Verdict = known.charge; r.code == codeOrderNotExist || r.code == codeOrderNotExistOld {
 			result.Verdict = psp.NotFound
 		}
@@ -234,9 +236,9 @@ func (p *Provider) failure(ctx context.Context, op operation, response *core.API
 	return result
 }
 
-// unsigned classifies a rejection that has no signature. WeChat Pay omits the signature if our request's signature is
-// wrong. An unsigned rejection is therefore trusted only if it says that the request was not processed. Any other
-// leaves the result in doubt.
+// unsigned classifies a rejection that has no signature. Such a rejection can be genuine, because WeChat Pay does not
+// sign its response if our request's signature is wrong. In that case it has not processed the request. So a Transient
+// verdict is kept, and any other verdict becomes InDoubt.
 func unsigned(result psp.Result) psp.Result {
 	if result.Verdict != psp.Transient {
 		result.Verdict, result.Again = psp.InDoubt, false

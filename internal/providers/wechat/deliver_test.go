@@ -52,7 +52,8 @@ func TestDeliver(t *testing.T) {
 	}
 }
 
-// If WeChat Pay rejects the new destination, the refund stays undelivered.
+// A refund could not reach the buyer, so Deliver redirects it to the merchant's bank account. If WeChat Pay rejects
+// that request, the refund stays undelivered.
 func TestDeliverRefused(t *testing.T) {
 	t.Parallel()
 	waits := refunded(t, map[string]any{"status": "ABNORMAL"})

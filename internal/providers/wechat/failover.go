@@ -22,8 +22,9 @@ const (
 	silenceLimit = 2 * time.Second
 )
 
-// backupURL returns the backup address, or "" if there is none. It defaults to WeChat Pay's backup domain. If BaseURL
-// points to a proxy or a test server, there is no default, because those requests must not end up at WeChat Pay.
+// backupURL returns the backup address, or "" if there is none. Config.BackupURL defaults to WeChat Pay's backup
+// domain, unless BaseURL points to a proxy or a test server. Requests meant for such a server must not end up at
+// WeChat Pay.
 func (c Config) backupURL() string {
 	if c.BaseURL == "" || strings.TrimSuffix(c.BaseURL, "/") == consts.WechatPayAPIServer {
 		return cmp.Or(c.BackupURL, consts.WechatPayAPIServerBackup)
@@ -52,8 +53,8 @@ func (c Config) newHTTPClient() (*http.Client, error) {
 // failover switches between WeChat Pay's two domains (page 4012075113). It retries a failed request on the other
 // domain only if the request was never sent or moves no money.
 //
-// A request that may have moved money is not retried; only later requests switch domains. If a retry were rejected,
-// the caller would see a failure although the first try may have succeeded.
+// A request that may have moved money is not retried, because the first try might succeed and the retry be rejected.
+// The caller would then take a success for a failure. In that case, only later requests switch domains.
 type failover struct {
 	primary, backup http.RoundTripper
 	primaryFailedAt atomic.Pointer[time.Time]
@@ -94,8 +95,8 @@ func failFast(request *http.Request) *http.Request {
 	}))
 }
 
-// movesMoney reports whether a request can move money. It is false for queries, and for creating or closing an order
-// that the buyer has yet to pay. Those last two calls are safe to retry, because WeChat Pay de-duplicates them.
+// movesMoney reports whether a request can move money. It is false for queries. It is also false for creating or
+// closing an order that the buyer has yet to pay: WeChat Pay de-duplicates both calls, so they are safe to retry.
 func movesMoney(request *http.Request) bool {
 	path := request.URL.Path
 	return request.Method != http.MethodGet &&

@@ -34,7 +34,7 @@ const (
 	signatureAlgorithm = "WECHATPAY2-SHA256-RSA2048"
 )
 
-// sealAlgorithm encrypts a webhook's content (page 4012071382).
+// sealAlgorithm is the algorithm that encrypts a webhook's content (WeChat Pay docs, page 4012071382).
 const sealAlgorithm = "AEAD_AES_256_GCM"
 
 // probeSignature is the prefix of the invalid signatures that WeChat Pay sends to test that merchants reject
@@ -131,8 +131,9 @@ type webhookContent struct {
 // ParseNotification implements psp.Provider. The signature covers the raw JSON body, whose content is encrypted with
 // the APIv3 key (pages 4012791861, 4013071196).
 //
-// A payment has the de-duplication key webhook:wechat:{transaction_id}. A refund's key also has the refund_id. If the
-// refund has not succeeded, the key has its status too, so that a later success is not dropped as a duplicate.
+// A payment has the de-duplication key webhook:wechat:{transaction_id}. A refund appends :refund:{refund_id} to it. A
+// refund that has not succeeded also appends its status. Otherwise a later webhook that reports the refund's success
+// would have the same key, and be dropped as a duplicate.
 func (p *Provider) ParseNotification(ctx context.Context, header http.Header, body []byte) (psp.Notification, error) {
 	if err := p.checkHeader(header); err != nil {
 		return psp.Notification{}, err

@@ -132,9 +132,9 @@ var (
 	ambiguousCodes = []string{codeInvalidRequest, codeAuthCodeInvalid, codeAuthCodeError, codeTradeError}
 )
 
-// examineCodeRejection handles a rejected payment-code debit. Some rejections can be caused by an earlier request
-// under the same reference, such as one whose row was lost in a database failover. They do not say whether that
-// request moved money, so the order is queried.
+// examineCodeRejection handles a rejected payment-code debit. Some error codes can mean that an earlier request used
+// the same reference, for example a request whose row was lost in a database failover. The error code does not say
+// whether that request moved money, so examineCodeRejection queries the order.
 func (p *Provider) examineCodeRejection(ctx context.Context, trade psp.Trade, rejection psp.Result) psp.Result {
 	isUsed := slices.Contains(usedReferenceCodes, rejection.Code)
 	if !isUsed && !slices.Contains(ambiguousCodes, rejection.Code) {
@@ -147,8 +147,8 @@ func (p *Provider) examineCodeRejection(ctx context.Context, trade psp.Trade, re
 	case status.Verdict == psp.InDoubt, status.Verdict == psp.NotFound && isUsed:
 		rejection.Verdict, rejection.Err = psp.InDoubt, status.Err
 	case isUsed && rejection.Verdict == psp.Terminal:
-		// WeChat Pay already has an order with this reference. That order has not paid our amount, and is not waiting
-		// for the buyer's password. So the charge must be retried under a new reference.
+		// Another order at WeChat Pay already has this reference. It is neither paid with the requested amount nor
+		// waiting for the buyer's password. So the charge must be retried under a new reference.
 		rejection.Verdict, rejection.InUse, rejection.Spent = psp.Transient, true, true
 	}
 	return rejection
@@ -168,9 +168,9 @@ func lastSentAt(trade psp.Trade) time.Time {
 	return trade.StartedAt
 }
 
-// closePaymentCode does not close anything, because only a reversal can end a payment-code debit. It queries the
-// charge, and sets Reversible if the caller may reverse it now. The query must have succeeded, and must not show a
-// failed charge. The charge must also have been sent at least earliestReversal ago.
+// closePaymentCode is the first step of closing a payment-code debit, which only a reversal can end. It queries the
+// charge, and sets Reversible if the caller may reverse it now. That requires a verdict other than Terminal or
+// InDoubt, and at least earliestReversal since the charge was last sent.
 func (p *Provider) closePaymentCode(ctx context.Context, trade psp.Trade) psp.Result {
 	status := p.Query(ctx, trade)
 	status.Reversible = status.Verdict != psp.Terminal && status.Verdict != psp.InDoubt && clock.Now().Sub(lastSentAt(trade)) >= earliestReversal

@@ -169,9 +169,10 @@ func only(name string, value *string, response *core.APIResult) (map[string]stri
 // names holds the field names under which a payment method expects the signature and the signed values.
 type names struct{ timestamp, nonce, signed, signature string }
 
-// signForClient adds the signed parameters that the client passes to WeChat (pages 4012791857 and 4012365339 for
-// JSAPI, 4013070351 and 4012365340 for apps). payonce signs them, because the client must not have the merchant's key.
-// The signed text has four lines: the app ID, the timestamp, the nonce, and next[called.signed].
+// signForClient adds a timestamp, a nonce and a signature to next, the parameters that the client passes to WeChat
+// (pages 4012791857 and 4012365339 for JSAPI, 4013070351 and 4012365340 for apps). payonce signs, because the client
+// must not have the merchant's key. The signed text has four lines: the app ID, the timestamp, the nonce, and the
+// parameter that contains the prepay_id.
 //
 // The SDK's own helper is not used, because it panics on a response without a prepay_id.
 func (p *Provider) signForClient(ctx context.Context, appID string, next map[string]string, called names) error {

@@ -1,7 +1,10 @@
 // Package wechat charges through WeChat Pay's API v3.
 //
-// Each charge has its own out_trade_no and each refund its own out_refund_no, so WeChat Pay itself refuses to
-// move the same money twice. Page numbers in comments are relative to pay.weixin.qq.com/doc/v3/merchant/.
+// Each charge has its own out_trade_no and each refund its own out_refund_no, so WeChat Pay itself refuses to move the
+// same money twice.
+//
+// Comments cite WeChat Pay's documentation by number: "page 4012791877" is
+// pay.weixin.qq.com/doc/v3/merchant/4012791877.
 package wechat
 
 import (
@@ -30,7 +33,7 @@ import (
 // Name is the provider's name in the API.
 const Name = "wechat"
 
-// apiV3KeyBytes is the length of an APIv3 key (page 4012071382).
+// apiV3KeyBytes is the length of an APIv3 key (WeChat Pay docs, page 4012071382).
 const apiV3KeyBytes = 32
 
 // maxNotifyURL is the maximum length of a notify_url, in bytes (page 4012791877).
@@ -54,9 +57,9 @@ type Config struct {
 	// (PUB_KEY_ID_…).
 	PublicKey   string
 	PublicKeyID string
-	// CertificatesOnly makes the adapter verify signatures with platform certificates alone, for a merchant that has
-	// no WeChat Pay public key yet. It must not be set together with PublicKey. If PublicKey is set, the adapter
-	// accepts both that key and platform certificates.
+	// CertificatesOnly is for a merchant that has no WeChat Pay public key yet. The adapter then verifies signatures
+	// with platform certificates alone. It must not be set together with PublicKey. A merchant with a PublicKey does
+	// not need it, because the adapter then accepts both that key and platform certificates.
 	CertificatesOnly bool
 	// RefundFrom is the account that refunds are paid from. AVAILABLE means the available balance. If RefundFrom is
 	// empty, WeChat Pay chooses.
