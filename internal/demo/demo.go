@@ -1,6 +1,5 @@
-// Package demo shows what payonce is for. It runs the same customers and faults first
-// against a shop without a guard and then against payonce, and compares what each run
-// left in the providers' ledger.
+// Package demo shows what payonce is for. It runs the same customers and faults first against a shop without a guard
+// and then against payonce. It compares the payments that the simulated providers recorded in each run.
 package demo
 
 import (
@@ -34,8 +33,8 @@ type Options struct {
 	Seed uint64
 	// Progress gets a line for each customer.
 	Progress io.Writer
-	// tamper is SQL that breaks payonce's database before the run with the guard, so that a test can confirm that the
-	// checker notices.
+	// tamper is SQL that a test uses to break payonce's database before the run with the guard. The test then expects
+	// the demo to report an incorrect result.
 	tamper string
 }
 

@@ -72,8 +72,8 @@ func shown(t *testing.T, readme string) string {
 
 var requests = regexp.MustCompile(`(?m)^requests .*$`)
 
-// rightColumn returns each row's name and its value for the guarded side. It
-// omits the request count, which depends on how long a customer has to wait.
+// rightColumn returns each row's name and its value in the column "with the guard". It omits the request count, which
+// depends on how long a customer has to wait.
 func rightColumn(table string) []string {
 	var lines []string
 	for line := range strings.Lines(requests.ReplaceAllString(strings.TrimSpace(table), "")) {

@@ -47,12 +47,12 @@ const (
 	sku   = "tea"
 	stock = 1000
 
-	// requestTimeout is longer than either side needs for one charge. patience
-	// limits how long a customer keeps retrying.
+	// requestTimeout is longer than one charge takes, with or without the guard. patience limits how long a customer
+	// keeps retrying.
 	requestTimeout = 15 * time.Second
 	patience       = 40 * time.Second
-	// calmFor is how long a side's Tally must stay unchanged before it counts as final. settleWithin is how long the
-	// guarded side may take to reach a correct Tally.
+	// calmFor is how long a run's Tally must stay unchanged before it counts as final. settleWithin is how long the
+	// run with the guard may take to reach a correct Tally.
 	calmFor      = 2 * time.Second
 	settleWithin = 30 * time.Second
 )
@@ -72,7 +72,7 @@ type customer struct {
 	charge *apiclient.Call
 }
 
-// runSide lets all customers buy from one side.
+// runSide starts one of the two compared servers, lets all customers buy from it, and counts the results.
 func (d *Demo) runSide(ctx context.Context, s side, purchases []purchase) (Tally, error) {
 	d.say("\n%s\n", s.name)
 	env, err := testenv.Open(ctx, testenv.Options{
@@ -261,8 +261,8 @@ func (p *trial) settle(ctx context.Context) (Tally, error) {
 		if tally != last {
 			last, since = tally, time.Now()
 		}
-		// The guarded side gets extra time to reach a correct tally, unless it has made a double charge. Waiting
-		// cannot undo that.
+		// With the guard, an incorrect tally may still become correct, so keep waiting for up to settleWithin. A
+		// double charge is the exception, because waiting cannot undo it.
 		expected := p.name != guardedSide.name || len(tally.Broken()) == 0 || tally.DoubleCharges > 0
 		if time.Since(since) > calmFor && (expected || time.Since(started) > settleWithin) {
 			return tally, nil

@@ -12,8 +12,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
-// Tally is the result of one of the servers that the demo compares (a "side"). It is counted from the providers'
-// ledger, the database and the merchant webhooks, never from the server's own figures.
+// Tally is the demo's result for one of the two compared servers. It does not rely on the server's own statistics. Its
+// sources are the simulated providers' payment records (the ledger), the database, the merchant webhooks and the
+// responses that customers got.
 type Tally struct {
 	// Requests counts the requests that customers sent, including retries.
 	Requests int `json:"requests"`

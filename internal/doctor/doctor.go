@@ -1,7 +1,8 @@
 // Package doctor checks a database and its server for risks to exactly-once payments: settings that can lose a
 // committed claim, a schema of another version, and overdue work.
 //
-// It changes nothing and runs as any role. If the role lacks the privileges for a check, the report says so.
+// It changes nothing and needs no particular database role. If the connected role lacks the privileges for a check,
+// the report says so.
 package doctor
 
 import (
@@ -64,7 +65,7 @@ type target struct {
 	guard, payments, callable bool
 }
 
-// check looks for a few related findings.
+// A check examines one aspect of the database, and may report several findings.
 type check struct {
 	name string
 	look func(context.Context, *target) ([]Finding, error)

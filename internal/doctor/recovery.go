@@ -44,8 +44,9 @@ func checkOutstandingRecovery(ctx context.Context, p *target) ([]Finding, error)
 }
 
 // checkContinuity reports a database in which payonce cannot tell a clean restart from a crash or a restored snapshot.
-// Normally a crash empties the unlogged table guard.continuity, and a clean restart does not. On Aurora, or if the
-// table is logged, its row survives both. Every restart then counts as a possible loss of commits.
+// Normally payonce tells them apart by the unlogged table guard.continuity, which keeps its row after a clean restart
+// but is empty after a crash. On Aurora, or if the table is logged, a crash does not empty it. Every restart then
+// counts as a possible loss of commits.
 //
 // The query repeats the condition in guard.detect_loss. It reads only the catalog, because this role may be unable to
 // read the table.

@@ -67,13 +67,13 @@ func TestStandbys(t *testing.T) {
 	require.Equal(t, []Code{PgCronAbsent}, codes(t, primary))
 	synchronous("three", "async", "async")
 	require.Equal(t, []Code{StandbyAsynchronous, StandbyAsynchronous, StandbyMissing, PgCronAbsent}, codes(t, primary))
-	// Reset the setting. Otherwise commits wait for the missing standby, and so
-	// would dropping this test's database.
+	// Stop requiring the missing standby. Otherwise every commit would hang, including the one that drops this test's
+	// database.
 	synchronous("", "async", "async")
 }
 
-// startStandby starts a streaming standby of the server. It returns a connection to the standby's copy of the database
-// that primary is connected to.
+// startStandby starts a streaming standby of the server and returns a connection to it. That connection uses the same
+// database name as the connection in the primary argument.
 func startStandby(t *testing.T, server *pgtest.Instance, primary *pgx.Conn, name string) *pgx.Conn {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "payonce-standby-")

@@ -18,7 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/tlstest"
 )
 
-// from makes a loopback connection report a remote address.
+// The type from wraps a connection and overrides its RemoteAddr, so that a loopback connection can appear remote.
 type from struct {
 	net.Conn
 	address net.Addr

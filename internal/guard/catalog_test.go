@@ -125,9 +125,9 @@ SELECT c.oid::regclass::text
                 OR has_any_column_privilege('payonce_app', c.oid, 'SELECT, INSERT, UPDATE, REFERENCES')
        END`
 
-// wrongRights lists the functions whose EXECUTE privilege is wrong. The role payonce_app must be able to call every
-// function except internal functions, triggers and the functions for operators ($1). $2 names the few internal
-// functions that it must be able to call.
+// wrongRights lists the functions whose EXECUTE privilege is wrong. The role payonce_app must not be able to call
+// internal functions, triggers or the operators' functions that $1 lists. It must be able to call all others. $2 lists
+// the exceptions: internal functions that it must be able to call.
 const wrongRights = `
 SELECT p.oid::regprocedure::text
   FROM pg_proc AS p
@@ -355,9 +355,9 @@ func badVariables(body string) []string {
 	return bad
 }
 
-// needlessIndexes lists the indexes that another index of the same table makes redundant. There are two kinds. An
-// index on (a) that is not unique is redundant next to an index on (a, b). An index on (a, b) is redundant next to a
-// unique index on (a).
+// needlessIndexes lists the indexes that another index of the same table makes redundant:
+//   - a non-unique index on (a), if there is an index on (a, b);
+//   - an index on (a, b), if there is a unique index on (a).
 const needlessIndexes = `
 SELECT i.indexrelid::regclass::text
   FROM pg_index AS i

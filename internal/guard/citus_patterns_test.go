@@ -27,8 +27,7 @@ var (
 )
 
 // findRefusedPatterns names the patterns in a function body that Citus would refuse, or would run on all shards
-// instead of one. The regular expression in the readers argument matches a call of any of our functions that may read
-// tables.
+// instead of one. readers must match the calls of those payonce SQL functions that may read tables.
 func findRefusedPatterns(body string, readers *regexp.Regexp) (found []string) {
 	for _, statement := range statementEnd.Split(withoutText(body), -1) {
 		tables := usesShards.FindAllStringSubmatch(statement, -1)
@@ -79,8 +78,8 @@ func TestSQLAvoidsWhatCitusRefuses(t *testing.T) {
 		assert.Equal(t, allowed[name], findRefusedPatterns(body, readers), name)
 	}
 	// Some tables, such as payments.recoveries, exist separately on each Citus worker. Citus compiles the functions
-	// below on a worker before those tables exist there. So the functions must not declare a variable with the row
-	// type of such a table.
+	// that this query selects on each worker, before those tables exist there. So the functions must not declare a
+	// variable with the row type of such a table.
 	for function, body := range bodies(t, conn, ` AND has_function_privilege('payonce_app', p.oid, 'EXECUTE')
 		AND ('p_node' = ANY (p.proargnames) OR p.proargnames[1] = 'p_merchant')`) {
 		assert.NotRegexp(t, `\bv_\w+ +(payments\.(recoveries|recovery_lists|servers|installation|reference_lookups)|guard\.continuity)\b`, body, function)

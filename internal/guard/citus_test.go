@@ -18,8 +18,8 @@ import (
 // multi_router_planner.c in https://github.com/citusdata/citus. These tests run without Citus, so they check the rules
 // on PostgreSQL's parse tree.
 
-// writingWord matches the keyword that starts a writing statement. noStatement matches text in which such a keyword
-// starts nothing: FOR UPDATE, KEY UPDATE, DO UPDATE and string literals.
+// writingWord matches the first keyword of a statement that writes. noStatement matches the false hits that must be
+// masked first: FOR UPDATE, KEY UPDATE, DO UPDATE and string literals.
 var (
 	writingWord = regexp.MustCompile(`(?i)\b(?:WITH|INSERT\s+INTO|UPDATE|DELETE\s+FROM|MERGE\s+INTO)\b`)
 	noStatement = regexp.MustCompile(`(?i)\b(?:FOR|KEY|DO)\s+UPDATE\b|'[^']*'`)
@@ -152,8 +152,8 @@ func TestCitusTakesEachStatementThatWrites(t *testing.T) {
 			variables = append(variables, declared[1]+" "+strings.Replace(declared[2], "record", "payments.cases", 1))
 		}
 		for _, statement := range writingStatements(s.Body) {
-			// Skip statements that write no sharded table. Also skip a plain INSERT: Citus evaluates its values before
-			// it sends it to a worker, so it may call any function.
+			// Skip statements that write no sharded table. Also skip an INSERT without DO UPDATE. It may call any
+			// function, because Citus computes the values on the coordinator and sends only the results to a worker.
 			if !writesShards.MatchString(statement) || strings.HasPrefix(statement, "INSERT INTO payments.") && !strings.Contains(statement, "DO UPDATE") {
 				continue
 			}

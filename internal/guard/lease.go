@@ -68,7 +68,8 @@ func (l *Lease) stop() {
 // endWithin until the database responds, even if ctx is cancelled. Repeating the call is safe, because it carries the
 // fencing token.
 //
-// The extensions stop first, because an extension after the key was abandoned would block the client's retry.
+// The order matters. The call may abandon the key, which ends the lease so that the client can retry. A later
+// extension would renew the lease and block that retry.
 func (l *Lease) End(ctx context.Context, call func(context.Context) error) error {
 	l.stop()
 	err := postgres.Retry(context.WithoutCancel(ctx), endWithin, callWithin, call)

@@ -84,8 +84,8 @@ func TestWithoutText(t *testing.T) {
 
 var called = regexp.MustCompile(`([a-zA-Z_][\w.]*)\s*\(`)
 
-// These patterns check the SQL functions of the hot path (see TestHotFunctionsKeepTheRules). The pattern forbidden
-// matches what those functions must not contain:
+// TestHotFunctionsKeepTheRules checks the SQL functions of the hot path with these patterns. Among other things, those
+// functions must not contain:
 //   - An EXCEPTION block, which costs a subtransaction.
 //   - Sequences, advisory locks and settings, which can outlive the transaction or tie it to one session.
 //   - Dynamic SQL, which these checks cannot inspect.

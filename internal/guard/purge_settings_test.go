@@ -10,8 +10,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// FF-54: a procedure cannot lift its role's statement_timeout. So each call of guard.purge must stop by itself before
-// that timeout cancels it, and the next call continues the work.
+// Fault pattern FF-54: the role has a short statement_timeout, which a procedure cannot lift. So guard.purge must
+// return before that timeout cancels it, and the next call must continue the work.
 func TestFF54_PurgeEndsBeforeStatementTimeout(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

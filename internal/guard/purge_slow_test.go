@@ -15,8 +15,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// FF-54: with many expired keys, guard.purge stops early to stay within the role's statement_timeout. Purge must then
-// call it again immediately, and not wait for the next interval.
+// Fault pattern FF-54: with many expired keys, the SQL procedure guard.purge stops early to stay within the role's
+// statement_timeout. The Go function Purge must then call it again immediately, and not wait for the next interval.
 func TestPurgeGoesOnAfterStatementTimeout(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)

@@ -9,8 +9,8 @@ import (
 )
 
 // readySQL calls a guard function, because a broken installation may run plain SQL but not PL/pgSQL. On Citus the
-// query skips is_held, which reads from one worker. If that worker were down, every payonce server would report that
-// it is not ready.
+// query skips is_held, which reads from one worker. Otherwise an outage of that one worker would make every payonce
+// server report that it is not ready.
 const readySQL = `
 SELECT guard.is_distributed() OR guard.is_held(p_scope => 'readyz', p_key => 'readyz'),
        pg_catalog.current_setting('transaction_read_only') = 'on',

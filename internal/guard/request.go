@@ -43,7 +43,7 @@ type Attempt struct {
 	Recovers   bool
 	Lease, TTL time.Duration
 
-	// Open sets the remaining fields.
+	// Fence is the claim's fencing token. The caller leaves it and the fields below empty, and Open fills them in.
 	Fence int64
 	// Recovered means that an earlier attempt did not finish.
 	Recovered bool
@@ -88,8 +88,9 @@ func (a *Attempt) Open(ctx context.Context, db DB) (Result, error) {
 // Holder returns the scope, key and fencing token that identify the attempt's claim.
 func (a *Attempt) Holder() Holder { return Holder{Scope: a.Scope, Key: a.Key, Fence: a.Fence} }
 
-// Store stores the response, even if the lease has expired. It stores nothing if another attempt is running or has
-// stored its own response. The outcome is Completed, Replay or Conflict. It is safe to repeat.
+// Store stores the response, even if the lease has expired. But if another attempt has taken the key over, and still
+// holds it or has stored a response, Store stores nothing. The outcome is Completed, Replay or Conflict. It is safe to
+// repeat.
 func (a *Attempt) Store(ctx context.Context, db DB, response Response) (Result, error) {
 	headers, err := EncodeHeaders(response.Headers)
 	if err != nil {

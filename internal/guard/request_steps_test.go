@@ -3,7 +3,7 @@ package guard_test
 import "testing"
 
 // TestRequestFunctions covers the cases that TestAttempts in package guardmodel leaves out. Examples are a stale
-// fencing token, the token for cancel_request, and a retry that matches the stored key only by p_previous_hash.
+// fencing token, and a retry that matches the stored key only by p_previous_hash.
 func TestRequestFunctions(t *testing.T) {
 	t.Parallel()
 	const (

@@ -10,8 +10,9 @@ import (
 )
 
 // SetAckTimeout makes a connection fail if the peer's TCP stack does not acknowledge sent data within the timeout.
-// Unlike a response timeout, this detects dropped packets without giving up on a server that is merely slow. A
-// connection that does not support the option keeps the system's default of many minutes.
+// This detects dropped packets. It does not affect a server that is slow to respond, because that server's kernel
+// still acknowledges the data. A connection that does not support the option keeps the system's default of many
+// minutes.
 func SetAckTimeout(conn net.Conn, timeout time.Duration) {
 	if secured, ok := conn.(*tls.Conn); ok {
 		conn = secured.NetConn()

@@ -5,9 +5,10 @@ import (
 	"runtime"
 )
 
-// heapReserve is the size of a heap ballast: an allocation that counts as live memory but is never touched. A server's
-// real live heap is only a few megabytes, so at peak traffic Go would otherwise collect garbage dozens of times a
-// second. Raising GOGC would also help, but would multiply the memory use of a server whose heap is large.
+// heapReserve is the size of an unused allocation (a ballast) that makes garbage collection less frequent. Go collects
+// whenever the heap has doubled. A server's live heap is only a few megabytes, so at peak traffic that would happen
+// dozens of times a second. Raising GOGC would also help, but would multiply the memory use of a server whose heap is
+// large.
 const heapReserve = 32 << 20
 
 // reserveHeap allocates the ballast and keeps it until release is called. It does nothing if GOGC or GOMEMLIMIT is

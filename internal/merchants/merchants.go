@@ -69,9 +69,9 @@ func (s Set) Providers() map[string][]psp.Provider {
 	return all
 }
 
-// CheckComplete returns an error if a merchant was removed from the merchants file but still has an API key. Its
-// payments would then go to the shared provider accounts, like those of any unlisted merchant. previous is the Set
-// that s is about to replace, or nil.
+// CheckComplete returns an error if a merchant was removed from the merchants file but still has an API key. Without
+// this check, the merchant would count as unlisted, and its new payments would go to the shared provider accounts.
+// previous is the Set that s is about to replace, or nil.
 func (s Set) CheckComplete(ctx context.Context, db guard.DB, previous Set) error {
 	var dropped []string
 	err := db.QueryRow(ctx, `SELECT payments.find_dropped_merchants(p_listed => $1::text[], p_listed_before => $2::text[])`,

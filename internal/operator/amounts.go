@@ -7,16 +7,17 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// FinestCurrency has four decimals, the most that ISO 4217 gives a currency. So an amount in any currency can be
-// written without rounding in the minor units of FinestCurrency.
+// FinestCurrency has four decimals, the most that ISO 4217 gives a currency. So it can hold the face value of an
+// amount in any currency without rounding.
 const FinestCurrency = "CLF"
 
 // AmountRange filters by face value, whatever the currency: a minimum of 10 matches both 10.00 EUR and 10 JPY. Both
 // bounds are inclusive and have four decimals, like FinestCurrency, so 10 is stored as 100000. Zero means no bound.
 type AmountRange struct{ Min, Max int64 }
 
-// encode returns the JSON for the SQL parameter p_amounts, or nil for no filter. The JSON maps each currency to the
-// range in its own minor units. The key "" covers all currencies with two decimals.
+// encode returns the JSON for the SQL parameter p_amounts, or nil for no filter. The JSON maps currency codes to the
+// range in that currency's minor units. Most currencies have two decimals. Those are not listed, and share the entry
+// with the key "".
 func (r AmountRange) encode() *string {
 	if r == (AmountRange{}) {
 		return nil

@@ -25,8 +25,8 @@ type Case struct {
 	Provider string `json:"provider,omitempty"`
 	// RespondBy is the deadline, such as that of a dispute, or nil.
 	RespondBy *time.Time `json:"due_at"`
-	// ResolvedAt, ResolvedBy and Reason are nil while the case is open. If a refund resolved the case, only ResolvedAt
-	// is set.
+	// ResolvedAt, ResolvedBy and Reason are nil while the case is open. If payonce resolves the case automatically,
+	// for example after a refund, ResolvedBy stays nil and Reason may too.
 	ResolvedAt *time.Time `json:"resolved_at"`
 	ResolvedBy *string    `json:"resolved_by"`
 	Reason     *string    `json:"reason"`
@@ -152,8 +152,8 @@ const ExtraQueued = "queued"
 // RefundExtra queues a refund of the extra payment that a case reports. An extra payment is one that its order did not
 // accept, such as a second payment.
 //
-// The argument "returned" is c.State.Returned as the operator saw it: how much of the order's accepted payment was
-// refunded, being refunded or disputed. If that amount has changed since, nothing is refunded.
+// c.State.Returned is how much of the order's accepted payment is refunded, being refunded or disputed. Pass the value
+// that was shown to the operator as "returned". If the amount has changed since then, nothing is refunded.
 func (d *Desk) RefundExtra(ctx context.Context, c Case, returned int64, actor string) (outcome, refundID string, err error) {
 	err = d.db.QueryRow(ctx, `
 		SELECT r ->> 'outcome', coalesce(r ->> 'refund_id', '')

@@ -113,9 +113,9 @@ const (
 	maxSummarized = 367 * 24 * time.Hour
 )
 
-// Totals adds up all rows of a list of orders, payments or refunds. A short list is read row by row. For a longer list
-// of payments or refunds, the totals come from the precomputed summaries, if the query spans at most a year and does
-// not filter by amount or dispute. For any other long list, Totals.Known is false.
+// Totals adds up all rows of a list of orders, payments or refunds. It reads a list of up to totalPages pages row by
+// row. For a longer list it needs the precomputed summaries, and Totals.Known is false if they cannot be used. They
+// can be used for payments and refunds, if the query spans at most a year and does not filter by amount or dispute.
 func (d *Desk) Totals(ctx context.Context, list List, q Query) (Totals, error) {
 	sql, kind, more := listOrdersSQL, "", []any{q.Amounts.encode()}
 	if list != ListOrders {

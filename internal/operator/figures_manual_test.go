@@ -21,8 +21,8 @@ var yearOrders = flag.Int("orders", 10_000_000, "the larger number of orders in 
 // addYear stores a year of orders, each with one charge and its own email address. 10% of the orders also have the
 // metadata value "website", 10% have a failed charge, 5% have a refund, and 0.1% have a case.
 //
-// To load faster, it writes the metadata only to the search index, makes the tables unlogged, and builds their indexes
-// last.
+// To load faster, it makes the tables unlogged and builds their indexes last. It also stores the email addresses and
+// metadata only in payments.search_terms, not in the orders.
 func addYear(t *testing.T, conn *pgx.Conn, until time.Time, orders int) {
 	t.Helper()
 	pgtest.RunScript(t, conn, fmt.Sprintf(`

@@ -38,13 +38,14 @@ func TestFiguresAndSearchReadFewPages(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	// measure spreads the given number of orders over one day, and counts the database pages that the queries read.
-	// The summaries have one row per quarter of an hour and status. Even the smaller run has orders in every quarter
-	// of an hour, so both runs have equally large summaries.
+	// The summaries table has rows for each quarter of an hour that has orders. Both runs below have orders in every
+	// quarter of an hour, so that table is the same size in both.
 	measure := func(orders int) map[string]int {
 		conn := pgtest.New(t).Conn(t)
 		addHistory(t, conn, now, 24*time.Hour/time.Duration(orders), 1, orders)
 		runBatches(t, conn, "update_summaries()")
-		// A search that matches no ID reads the newest 5,000 refunds. Add refunds, so that both runs have that many.
+		// A search by idempotency key scans up to the 5,000 newest refunds. Add one refund per charge, so that both
+		// runs reach that limit.
 		pgtest.RunScript(t, conn, `
 			INSERT INTO payments.movements (movement_id, kind, of_id, order_id, merchant, idempotency_key, fence, provider, number, amount, currency,
 			                                status, created_at, updated_at)

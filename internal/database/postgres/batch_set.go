@@ -13,16 +13,16 @@ import (
 // holds the first argument of every call, $2 the second, and so on. It returns one row per call. The first column is
 // the call's position in the arrays, counted from 1, and the other columns are the call's result.
 //
-// The statement may skip a call by returning no row for it. It must then do none of that call's work, because the call
-// runs alone afterwards.
+// The statement may skip a call by returning no row for it. The Batcher then retries that call outside a batch, so the
+// statement must have done none of its work.
 type SetStatement struct {
 	SQL string
 	// Arguments is the number of array parameters. They are filled from the first arguments of each call.
 	Arguments int
 }
 
-// QueryRowInSet is like QueryRow, but offers two statements for the same work. A call that runs by itself normally
-// uses sql. In a batch, all calls with the same "set" are done by a single execution of that SetStatement.
+// QueryRowInSet is like QueryRow, but takes two statements that do the same work. Outside a batch, the call runs the
+// sql argument. In a batch, it shares one execution of the set argument with the other calls that passed the same set.
 func (q Queue) QueryRowInSet(ctx context.Context, set *SetStatement, sql string, args ...any) pgx.Row {
 	c := q.newCall(ctx, sql, args)
 	c.set = set

@@ -118,8 +118,9 @@ func TestManyLockedKeysLeaveConnectionsForOthers(t *testing.T) {
 	}
 }
 
-// A SetStatement skips locked rows, but it has to wait for a key that another transaction has inserted and not
-// committed. The first batch with such a key therefore times out. Later calls for that key run outside batches.
+// The batched claim (guard.open_requests) skips locked rows. But it cannot skip a key that another transaction has
+// inserted and not yet committed, so the first batch with such a key times out. Later calls for that key must run
+// outside batches.
 func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	t.Parallel()
 	r := newBatchRig(t, pgtest.New(t))
@@ -138,10 +139,11 @@ func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	require.Equal(t, "55P03", guard.SQLState(err), err)
 }
 
-// This test is mainly for the race detector. Many calls share a few subjects (the key or order that a call locks). The
-// batch's statement skips every call with an odd argument, so those calls are queued again. When the Batcher queues a
-// call, it reads the state of the transaction that is running another call for that subject. That read must not race
-// with the start of the transaction's goroutine.
+// This test is mainly for the race detector. While the Batcher queues a call, it may read the calls of a running batch
+// that locks the same key or order (subject). That batch's goroutine must not be modifying them.
+//
+// To provoke this, many calls share a few subjects. The batch's statement also skips calls with an odd argument, so
+// that they are queued again.
 func TestCallsForFewSubjectsKeepTheirResults(t *testing.T) {
 	t.Parallel()
 	queue := postgres.NewBatcher(newBatchRig(t, pgtest.New(t)).pool, 0).Queue(postgres.Finishing, time.Minute)

@@ -50,8 +50,8 @@ type Batcher struct {
 	// subjects maps the subject of each running call to the call's lane. A subject is what a call locks, such as a key
 	// or an order (see Queue.For).
 	subjects map[string]*lane
-	// blocked lists the subjects on which a call or batch most recently had a lock conflict. Later calls for these
-	// subjects run alone, so that they cannot make another batch fail.
+	// blocked lists the keys and orders that most recently had a lock conflict. Later calls for them run alone, so
+	// that they cannot make a batch fail.
 	blocked [16]string
 	// backlogSince is when the queue of new work was last empty.
 	backlogSince time.Time
@@ -109,8 +109,8 @@ func (b *Batcher) Queue(priority Priority, wait time.Duration) Queue {
 	return Queue{batcher: b, priority: priority, wait: wait}
 }
 
-// For returns a Queue whose calls lock the given subject, such as a key or an order. The Batcher uses the subject only
-// to avoid lock waits, so a wrong subject cannot change a result.
+// For returns a Queue for calls that will lock the given subject, such as a key or an order. The subject is only a
+// scheduling hint: the Batcher uses it to avoid lock waits, and takes no database lock for it.
 func (q Queue) For(subject string) Queue {
 	q.subject = subject
 	return q
@@ -146,12 +146,12 @@ type call struct {
 	mayWait bool
 }
 
-// turn is the message that wakes a waiting call. It tells the caller to run the call itself, tells it to queue the
-// call again, or delivers the call's result.
+// turn is the message that wakes the goroutine that is waiting in call.Scan. It tells that goroutine what to do next.
 type turn struct {
-	// lane is set if the caller is to run the call itself.
+	// lane is set if the call is not part of a batch. The woken goroutine then sends the SQL and closes the lane.
 	lane *lane
-	// rerun is set if the call must be queued again, because its batch was rolled back or its SetStatement skipped it.
+	// rerun is set if the call must be queued again to run alone. Either its batch was rolled back, or the batch's
+	// SetStatement returned no row for it.
 	rerun bool
 	// If neither lane nor rerun is set, the call ran in a batch. size is that batch's size, and err is the call's
 	// result.

@@ -46,8 +46,8 @@ func newBatchRig(t *testing.T, db *pgtest.DB, configure ...func(*pgx.ConnConfig)
 	return &batchRig{Batcher: batcher, t: t, owner: db.Conn(t), pool: pool, queue: batcher.Queue(postgres.Finishing, time.Minute)}
 }
 
-// pausedScan is a scan target that blocks, and so keeps a lane busy. The test receives from it once to learn that the
-// scan has begun, and a second time to let the scan finish.
+// pausedScan is a scan target that blocks, so that the Batcher sees its call as still running. The test receives from
+// the channel once to learn that the scan has begun, and a second time to let the scan finish.
 type pausedScan chan struct{}
 
 func (p pausedScan) Scan(any) error {
@@ -56,8 +56,8 @@ func (p pausedScan) Scan(any) error {
 	return nil
 }
 
-// start makes the calls run as one batch. It keeps the Batcher's only transaction (lane) busy until all the calls have
-// queued in order, and then lets that transaction finish.
+// start makes the calls run as one batch. It first starts a call that blocks, so that the given calls queue behind it
+// in order. Then it lets the blocking call finish.
 func (r *batchRig) start(calls ...func()) (wait func()) {
 	var running sync.WaitGroup
 	paused := make(pausedScan)

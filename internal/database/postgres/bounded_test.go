@@ -44,9 +44,8 @@ func TestSlowNewConnectionRefusesACallOnlyIfNoneIsIdle(t *testing.T) {
 			held = append(held, conn)
 		}
 
-		// The call must take a connection as soon as one becomes idle, before another call can take it. To prove that,
-		// the test allows a wait of an hour, but ends the context after 30 seconds. A call that looked for an idle
-		// connection only at the end of its wait would fail.
+		// The call must take an idle connection promptly, and not just check for one when its wait limit expires. So
+		// the wait limit is an hour, but the context ends after 30 seconds.
 		wait := time.Hour
 		if released == 0 {
 			wait = 2 * time.Second

@@ -25,8 +25,8 @@ const (
 // When the primary loses power, connections to it stay open but never respond. Every call therefore gets a deadline,
 // and a timeout triggers a check of all idle connections.
 //
-// After the failure, the primary's host name may point to a standby for a while. The pool therefore refuses
-// connections to a read-only server.
+// During a failover, the database's host name may resolve to a standby for a while. The pool therefore refuses to
+// connect to a read-only server.
 func OpenForServer(ctx context.Context, config *pgxpool.Config, statements ...string) (*pgxpool.Pool, error) {
 	RequirePrimary(config)
 	deadlines, tracing := new(deadlineTracer), config.ConnConfig.Tracer

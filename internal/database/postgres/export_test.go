@@ -8,7 +8,7 @@ func (b *Batcher) UseOneLane() { b.usualLanes, b.stallAfter = 1, time.Hour }
 // SetMemberTimeout overrides memberTimeout. Tests raise it so that batches do not time out on a busy machine.
 func (b *Batcher) SetMemberTimeout(timeout time.Duration) { b.memberTimeout = timeout }
 
-// StallAtOnce makes every running lane count as stalled immediately, as if it were waiting for a lock.
+// StallAtOnce makes each transaction count as stalled as soon as it starts, as if it were waiting for a lock.
 func (b *Batcher) StallAtOnce() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

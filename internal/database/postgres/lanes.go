@@ -7,12 +7,12 @@ import (
 )
 
 const (
-	// stallAfter is how long a lane may run before it counts as stalled, perhaps waiting for a lock. A stalled lane
-	// does not count against usualLanes.
+	// stallAfter is how long a transaction (lane) may run before it counts as stalled. It may then be waiting for a
+	// lock, so the Batcher lets another lane start beside it.
 	stallAfter = 100 * time.Millisecond
-	// A batch of n calls counts as stalled only after stallAfter * min(n, maxStallFactor). Each stalled batch lets
-	// another batch start. So if batches got no more time than single calls, a slow database would get more and more
-	// concurrent batches, and with them more lock conflicts.
+	// A batch of n calls counts as stalled only after stallAfter * min(n, maxStallFactor). Without this extra time,
+	// ordinary batches on a slow database would count as stalled. More batches would then start beside them, and cause
+	// more lock conflicts.
 	maxStallFactor = 5
 	// burstTime is how long new work may queue before that counts as a backlog.
 	burstTime = time.Second
@@ -25,8 +25,8 @@ type lane struct {
 	// calls must not be modified, because the lane's goroutine reads it without holding the Batcher's mutex.
 	calls    []*call
 	openedAt time.Time
-	// failedAt names the key or order (the "subject") on which a batch probably failed. It is taken from the first
-	// call that got no result row. It stays empty if that call ran in a SetStatement, which serves many calls at once.
+	// failedAt is the key or order on which a failed batch probably stopped: that of the first call without a result
+	// row. It stays empty if that call was part of a SetStatement, where any of the calls could be the cause.
 	failedAt string
 }
 
@@ -42,11 +42,9 @@ func (b *Batcher) backlogAt(now time.Time) time.Duration {
 	if len(queue) == 0 || now.Sub(b.backlogSince) <= burstTime {
 		return 0
 	}
-	// The estimate is the time per call multiplied by the queue's length. The time per call comes from the oldest
-	// queued call: while it waited, the database ran the calls ahead of it and about one running batch.
-	//
-	// For example, it has waited 2 s behind 68 queued calls and a batch of 32. That is 20 ms per call, so a queue of
-	// 150 calls needs 3 s.
+	// The estimate is the queue's length times the time per call. To get the time per call, divide the oldest call's
+	// wait by the number of calls that ran meanwhile. Those are the calls that were queued ahead of it, plus one batch
+	// that is assumed to have been running already.
 	oldest := queue[0]
 	return now.Sub(oldest.queuedAt) * time.Duration(len(queue)) / time.Duration(oldest.ahead+b.pace.size)
 }
@@ -86,7 +84,7 @@ func (b *Batcher) withdraw(c *call) bool {
 	return i >= 0
 }
 
-// dispatch opens lanes for the queued calls, until the queues are empty or no further lane may start.
+// dispatch starts transactions (lanes) for the queued calls, until the queues are empty or no more may start.
 func (b *Batcher) dispatch(now time.Time) {
 	for b.countQueued() > 0 && len(b.lanes) < b.pace.maxLanes {
 		calls := b.takeCalls(now)
@@ -94,9 +92,9 @@ func (b *Batcher) dispatch(now time.Time) {
 			b.scheduleRecheck()
 			return
 		}
-		// A lane with one call normally runs that call's own SQL, which may wait for a row lock. But if too many
-		// connections are already waiting for locks, the call runs as a batch of one. It then uses its SetStatement,
-		// which skips locked rows.
+		// A lone call normally runs its own SQL, which may wait for a row lock. If too many connections are already
+		// waiting for locks, a call that has a SetStatement runs as a batch of one instead, because that statement
+		// skips locked rows.
 		size, _ := b.pace.at(now)
 		isSingle := len(calls) == 1 && (calls[0].set == nil || calls[0].priority == alone || calls[0].mayWait || size == 1 || b.hasRoomToWait(now))
 		// Sort by subject, so that all servers lock keys and orders in the same order.
@@ -116,7 +114,8 @@ func (b *Batcher) dispatch(now time.Time) {
 	}
 }
 
-// scheduleRecheck runs dispatch again soon, in case the running lanes stall.
+// scheduleRecheck runs dispatch again soon. By then a running transaction may count as stalled, which can let a queued
+// call start.
 func (b *Batcher) scheduleRecheck() {
 	if b.recheck != nil {
 		return
@@ -133,8 +132,8 @@ func (b *Batcher) isStalled(l *lane, now time.Time) bool {
 	return now.Sub(l.openedAt) >= b.stallAfter*time.Duration(min(len(l.calls), maxStallFactor))
 }
 
-// hasRoomToWait reports whether one more call may wait for a lock in the database. The limit for such calls is half
-// of the connections, and never less than two. The other connections are kept for calls whose rows are not locked.
+// hasRoomToWait reports whether one more call may wait for a lock in the database. Such calls may use half of the
+// connections, or two if that is more. The rest are kept for calls whose rows are not locked.
 func (b *Batcher) hasRoomToWait(now time.Time) bool {
 	waiting := 0
 	for _, l := range b.lanes {
@@ -150,8 +149,8 @@ func (b *Batcher) hasRoomToWait(now time.Time) bool {
 func (b *Batcher) takeCalls(now time.Time) []*call {
 	size, lanes := b.pace.at(now)
 	hasRoom := b.hasRoomToWait(now)
-	// mayGoAndWait reports whether c may be sent although it will probably wait for a lock. Only one call per key or
-	// order may wait in the database, and only if a connection can be spared for it.
+	// mayGoAndWait reports whether c, which will probably wait for a lock, may be sent now. It may if a connection can
+	// be spared, and no running call for the same key or order is also expected to wait.
 	mayGoAndWait := func(c *call) bool {
 		holder := b.subjects[c.subject]
 		return hasRoom && (holder == nil || !holder.calls[0].mayWait)
@@ -177,9 +176,9 @@ func (b *Batcher) takeCalls(now time.Time) []*call {
 				return false
 			}
 			if holder := b.subjects[c.subject]; holder != nil && size > 1 {
-				// Another lane, `holder`, is working on the same key or order, so c would wait for that lane's locks.
-				// Normally c stays in the queue. But if `holder` is a single call that has stalled, c may run alone
-				// and wait for the lock in the database.
+				// Another transaction (holder) is working on c's key or order, so c would wait for its locks. Normally
+				// c stays in the queue. The exception is a holder with just one call that has stalled. Then c may be
+				// sent in a transaction of its own, to wait for the lock in the database.
 				if len(calls) > 0 || len(holder.calls) > 1 || !b.isStalled(holder, now) || !mayGoAndWait(c) {
 					return false
 				}
@@ -192,8 +191,8 @@ func (b *Batcher) takeCalls(now time.Time) []*call {
 	return calls
 }
 
-// closeLane removes a finished lane, records its outcome and starts the next lanes. err is the error of its batch or
-// single call.
+// closeLane is called when a lane's transaction has ended, with that transaction's error. It removes the lane, records
+// the outcome and starts queued calls.
 func (b *Batcher) closeLane(closed *lane, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -237,8 +236,8 @@ func (b *Batcher) closeLane(closed *lane, err error) {
 	b.dispatch(now)
 }
 
-// markBlocked keeps later calls for this key or order out of batches. That lasts until one of those calls succeeds, or
-// until newer entries push this one out of b.blocked.
+// markBlocked makes later calls for this key or order run alone, outside batches. The mark lasts until one of those
+// calls succeeds, or until newer marks push it out of the fixed-size list b.blocked.
 func (b *Batcher) markBlocked(subject string) {
 	if !slices.Contains(b.blocked[:], subject) {
 		copy(b.blocked[1:], b.blocked[:])

@@ -12,9 +12,10 @@ import (
 
 func TestWhichCallsGoNext(t *testing.T) {
 	t.Parallel()
-	// Each letter is one call, and names the key or order that the call locks (its subject). The field lanes has the
-	// running transactions: "xx" is a batch of two calls that both lock x. The fields alone, finishing and starting
-	// are the three queues. want has the calls that takeCalls must return.
+	// Each letter stands for one call, and names the key or order that it locks (its subject).
+	//   - lanes has the running transactions. For example, "xx" is a batch of two calls that both lock x.
+	//   - alone, finishing and starting are the three queues.
+	//   - want has the calls that takeCalls must return.
 	for name, test := range map[string]struct {
 		lanes                            []string
 		stalled                          bool

@@ -6,9 +6,9 @@ import "time"
 // is undone.
 const regrowAfter = 2 * time.Second
 
-// pace reduces batching while batches have lock conflicts. It first halves the number of batches that may run at the
-// same time, step by step. With only one left, this server's batches can no longer conflict with each other. If
-// conflicts still occur, batching pauses.
+// pace reduces batching after lock conflicts. Each step halves the number of batches that may run at the same time.
+// Once that number is 1, this server's batches cannot conflict with each other. If a conflict occurs even then,
+// batching pauses.
 type pace struct {
 	maxSize, maxLanes int
 	size, lanes       int

@@ -14,8 +14,8 @@ import (
 
 // If a commit's wait for the synchronous standby is cancelled, PostgreSQL keeps the commit and reports success with a
 // warning. A failover could lose that commit, so payonce must not rely on it to move money. Each connection therefore
-// turns the warning into a retryable error. It does that in the wire protocol, which covers single calls, batches and
-// COMMIT alike.
+// rewrites the warning into a retryable error before pgx reads it. This works the same for single calls, batches and
+// an explicit COMMIT.
 
 // unreplicated is the SQLSTATE of the error for a commit that the standby may lack. It is PostgreSQL's generic code
 // for warnings, because the error is a converted warning.

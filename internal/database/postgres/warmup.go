@@ -18,8 +18,9 @@ const warmUpCalls = 6
 // compiles a function and plans its statements separately in each session. Without a warm-up, a session's first call
 // therefore takes ten times as long.
 //
-// Set the hook as AfterConnect in the configuration for OpenConfig. The hook ignores a temporary error, such as the
-// one from a read-only standby, and the first real call reports it. A permanent error fails the connection.
+// Set the hook as AfterConnect in the configuration for OpenConfig. If the warm-up gets a temporary error, for example
+// from a read-only standby, the connection is kept. Real calls will report that error if it persists. Any other error
+// fails the connection.
 func WarmUp(call func(context.Context, pgx.Tx) error) func(context.Context, *pgx.Conn) error {
 	return func(ctx context.Context, conn *pgx.Conn) error {
 		// Skip the warm-up on Citus, for two reasons. Inside a transaction, Citus does not forward a function call to

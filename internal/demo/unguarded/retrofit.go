@@ -56,8 +56,9 @@ type retrofitted struct{ handler }
 // A request needs an Idempotency-Key. The order number for the provider is derived from that key, so a retry refers to
 // the same payment.
 //
-// This handler trusts a provider's "not found" immediately. payonce's own server is stricter: it waits until no
-// earlier request can still be in flight (docs/decisions/0004-only-proof-ends-doubt.md).
+// If a retry queries the provider and the payment is not found, this handler assumes that the earlier request failed.
+// payonce's own server assumes that only once no earlier request can still be in flight
+// (docs/decisions/0004-only-proof-ends-doubt.md).
 func Retrofit(pool *pgxpool.Pool, providers ...psp.Provider) http.Handler {
 	return &retrofitted{*New(pool, providers...).(*handler)}
 }
@@ -120,9 +121,10 @@ func (h *retrofitted) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	tell(w, ended)
 }
 
-// end records the provider's result. If the charge succeeded, is pending or was declined, it stores the response. If
-// the result is unknown, it leaves the key in doubt, so that a retry queries the provider first. After any other
-// error, no money has moved, and it releases the key.
+// end records the provider's result:
+//   - If the charge succeeded, is pending or was declined, it stores the response.
+//   - If the result is unknown, it leaves the key in doubt, so that a retry queries the provider first.
+//   - If the result is Transient or NotFound, this request has moved no money, so it releases the key.
 func (h *retrofitted) end(
 	ctx context.Context, holder guard.Holder, c charge, orderID string, result psp.Result,
 ) (guard.Result, error) {

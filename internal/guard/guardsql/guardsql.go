@@ -154,8 +154,8 @@ func (o Options) rename(file string) (string, error) {
 }
 
 // makeRoleOptional lets a role without CREATEROLE install the guard for its own use. The first migration raises an
-// error if it cannot create the role payonce_app, which the payment server needs but the guard alone does not. A
-// released migration cannot be edited, so the error is changed to a notice in the generated file.
+// error if it cannot create the role payonce_app, which only the payment server requires. A released migration cannot
+// be edited, so this function replaces RAISE EXCEPTION with RAISE NOTICE in the generated copy.
 func makeRoleOptional(tables string) string {
 	const complaint = ` 'role payonce_app does not exist and % may not create it'`
 	return strings.Replace(tables, "RAISE EXCEPTION"+complaint, "RAISE NOTICE"+complaint, 1)

@@ -13,20 +13,20 @@
 --
 -- | to guard                                                   | begin with    | end with       |
 -- | ---------------------------------------------------------- | ------------- | -------------- |
--- | an HTTP request or a job, by the rules of the packages     | open_request  | close_request  |
+-- | an HTTP request or a job, as payonce's packages do         | open_request  | close_request  |
 -- | many such requests in one statement                        | open_requests | close_requests |
 -- | any work, by your own rules for failures and recovery      | claim         | complete       |
 -- | writes to this database that have no response to replay    | once          | your COMMIT    |
--- | a request in a transaction that cannot commit a claim      | enter_request | store_request  |
--- | nothing new: this pair serves the packages of release 0.3  | begin_request | finish_request |
+-- | a request whose claim cannot commit before its work        | enter_request | store_request  |
+-- | requests from release 0.3 packages (not for new code)      | begin_request | finish_request |
 --
 -- Run this file as the role that will own the schema guard. That role needs CREATE
 -- on the database, or must already own an empty schema guard. If the schema exists,
 -- everything is created as its owner, whoever runs the file.
 --
 -- The file creates the role payonce_app. If you lack the right to create roles, only
--- the owner can use the guard. To change that, have the role created and run the file
--- again.
+-- the schema's owner can use the guard. To let other roles use it, ask an
+-- administrator to create payonce_app, and then run the file again.
 --
 -- The file runs in one transaction and is safe to run again. It upgrades an older
 -- guard in place while requests continue, and keeps every key. It refuses to replace

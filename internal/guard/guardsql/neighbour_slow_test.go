@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// On PostgreSQL 16 to 18, a role that did not create payonce_app may not grant it to a service. Options.Role avoids
-// that grant, by giving the privileges directly to the service's own role.
+// Since PostgreSQL 16, CREATEROLE is not enough to run GRANT payonce_app if someone else created payonce_app.
+// Options.Role makes that GRANT unnecessary, by giving the privileges directly to the service's own role.
 func TestInstallForARole(t *testing.T) {
 	t.Parallel()
 	for _, version := range []int{15, 16, 17, 18} {
