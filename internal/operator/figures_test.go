@@ -12,9 +12,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// addHistory stores an order with one charge for each i from first to last, created i steps before the time "until".
-// Each order's metadata has a unique email address and the shared value "website". Every tenth charge is pending, and
-// every seventh has failed.
+// addHistory stores one order with one charge for each i from first to last. Order i is created at until - i*step. Its
+// metadata has a unique email address and the shared value "website". The charge is pending if i is a multiple of 10.
+// Otherwise it has failed if i is a multiple of 7, and has succeeded if not.
 func addHistory(t *testing.T, conn *pgx.Conn, until time.Time, step time.Duration, first, last int) {
 	t.Helper()
 	pgtest.RunScript(t, conn, fmt.Sprintf(`

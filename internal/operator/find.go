@@ -39,8 +39,9 @@ const maxKeyTerms = 5
 const minPrefix = 4
 
 // Find searches for a text of at most MaxSearch characters, which may be a whole pasted line. It looks up the order,
-// charge, refund and provider transaction IDs in the text. It also finds the orders with a metadata value that equals
-// the whole text, or an email address from the text. If nothing matches, it searches for IDs that start with the text.
+// charge, refund and provider transaction IDs in the text. It also finds orders by a metadata value, which must equal
+// either the whole text or an email address in it. If nothing matches, it treats the first search term as the start of
+// an ID.
 //
 // The second result lists the idempotency keys that start with one of the IDs in the text.
 func (d *Desk) Find(ctx context.Context, text string, limit int) ([]Found, []Key, error) {

@@ -9,8 +9,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// notified applies two Stripe webhooks: one for a known order and one for an unknown order. Their idempotency keys
-// hold Stripe's event IDs, so the order ID cannot be read from the key.
+// notified applies two Stripe webhooks: one for a known order and one for an unknown order. Their idempotency keys,
+// such as webhook:stripe:evt_1, contain Stripe's event ID and no order ID.
 const notified = `
 SELECT payments.start_charge('shop', 'Key-1', 'POST /v1/charges', sha256('x'), 'Órder\1', 'ch_01a2939da68b7905b38e47c4c18737a7',
 			'stripe', 1234, 'CNY', 'Órder\1', 'stem', true);

@@ -36,7 +36,8 @@ type RecoveryWindow struct {
 	EndsAfter *time.Time  `json:"ends_after"`
 	EndedAt   *time.Time  `json:"ended_at"`
 	Verdict   LossVerdict `json:"verdict"`
-	// Swept means that every order that may have a lost payment has been queued for a look-up at the providers.
+	// Swept means that the search for orders that may have a lost payment is complete. Their look-ups at the providers
+	// are queued, but may not have run yet.
 	Swept bool `json:"swept"`
 	// Listed names the provider accounts whose event lists have been read and applied, each as PROVIDER/ACCOUNT.
 	Listed  []string `json:"listed"`
@@ -47,15 +48,16 @@ type RecoveryWindow struct {
 	Outstanding []Outstanding `json:"outstanding"`
 }
 
-// Outstanding is unfinished recovery work at one provider: either its event list has not been read, or the look-ups of
-// some orders have failed.
+// Outstanding is one piece of unfinished recovery work, of one of two kinds:
+//   - If Orders is 0, recovery has not yet read the list of recent events that Provider keeps for an account.
+//   - Otherwise, the look-up of some of a merchant's orders has failed. Provider may then be a comma-separated list.
 type Outstanding struct {
-	// Merchant is empty for the event list of a shared account.
+	// Merchant is empty if the unread list belongs to the provider account that unlisted merchants share.
 	Merchant string `json:"merchant"`
 	Provider string `json:"provider"`
-	// Orders is the number of orders whose look-up has failed. It is 0 for an event list.
+	// Orders is the number of orders whose look-up has failed.
 	Orders int64 `json:"orders"`
-	// Error is the most recent error. It is empty for an event list that is unread but has not failed.
+	// Error says why the work failed. It is empty if an event list is only waiting to be read.
 	Error string `json:"error"`
 }
 
@@ -122,8 +124,8 @@ func (d *Desk) ListWaitingOrders(ctx context.Context) (orders []string, err erro
 var errStandby = errors.New("this database is a standby: promote it first, or connect to the primary")
 
 // GetRecovery returns the latest recovery window, or nil if there is none. It first checks for a loss of commits that
-// no payonce server has detected yet. Right after a crash, the servers have a few seconds to prove that nothing was
-// lost, and GetRecovery waits for that result.
+// no payonce server has detected yet. Right after a database crash, it may block for a few seconds, while the payonce
+// servers check whether their own commits survived.
 func (d *Desk) GetRecovery(ctx context.Context) (window *RecoveryWindow, err error) {
 	if !d.payments {
 		return nil, ErrNoPayments
@@ -167,9 +169,9 @@ func (d *Desk) OpenRecovery(ctx context.Context, since time.Time) error {
 	return wrapError("open a recovery window", d.db.QueryRow(ctx, `SELECT true FROM payments.open_recovery(p_since => $1)`, since).Scan(&done))
 }
 
-// EndRecovery records an operator's declaration that nothing was lost, and ends the open window. The window ends even
-// if the database has evidence of a loss, which the returned verdict then names. The verdict is empty if no window was
-// open.
+// EndRecovery records an operator's declaration that nothing was lost, and ends the open window. It does so even if
+// the database has evidence of a loss. It returns the kind of that evidence, or Harmless if there is none. The verdict
+// is empty if no window was open.
 func (d *Desk) EndRecovery(ctx context.Context) (verdict LossVerdict, err error) {
 	err = d.db.QueryRow(ctx, `SELECT coalesce(payments.judge_loss(), '')`).Scan(&verdict)
 	return verdict, wrapError("end the recovery window", err)
@@ -217,8 +219,8 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	// The query starts an hour before the loss. A recovered charge takes its creation time from its ID, and the server
 	// that made the ID may have had a slow clock.
 	//
-	// A recovered refund is recognized by having no refund_started journal entry, as in payments.has_adopted. Its
-	// origin would not do, because the origin changes when a client retries the refund.
+	// A refund counts as recovered if it has no refund_started journal entry, as in payments.has_adopted. The origin
+	// column alone cannot tell, because it changes when a client retries the refund.
 	rows, err := d.pool.Query(ctx, `
 		SELECT m.merchant, m.order_id, m.kind, m.provider, m.number, m.amount, m.currency
 		  FROM payments.movements AS m
@@ -237,9 +239,9 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	return report, wrapError("list what was recovered", err)
 }
 
-// FindUnrecorded returns the payment or refund that a provider's event reports. The bool is true if it looks lost: it
-// may be ours, and the database has not recorded it as succeeded. The field Merchant is empty unless the merchant is
-// known for certain.
+// FindUnrecorded returns the payment or refund that a provider's event reports. The bool is true if the payment or
+// refund may be ours but is not stored as succeeded. The result's Merchant is empty unless the merchant is known for
+// certain.
 func (d *Desk) FindUnrecorded(ctx context.Context, account, provider, prefix string, n psp.Notification) (RecoveredMovement, bool, error) {
 	found := RecoveredMovement{Kind: "charge", Provider: provider, Number: n.Number, Amount: n.Money.Amount, Currency: n.Money.Currency}
 	if (n.Event == psp.EventRefundPartial || n.Event == psp.EventRefundFull) && n.RefundID != "" {

@@ -30,8 +30,8 @@ SELECT CASE WHEN n.back THEN 'refund-' || n.i ELSE payments.charge_id_at(o.creat
 VACUUM ANALYZE payments.orders;
 VACUUM ANALYZE payments.movements`
 
-// Listing the failed refunds reads few pages, although they are rare among refunds,
-// and refunds are rare among charges.
+// Few movements are refunds, and few refunds have failed. Listing the failed refunds must not scan all the other rows:
+// it may read only a few database pages.
 func TestFailedRefundsReadLittle(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)

@@ -31,9 +31,9 @@ var (
 	ErrSuperseded = errors.New("nothing was recorded: somebody else has just taken this key over, or a webhook says otherwise; look at the key again")
 )
 
-// errUnrecorded means that the database did not confirm the resolution, so it may or may not be stored. If the
-// resolution was not stored, the key looks busy until the operator's lease has expired. That is why the message says to
-// wait.
+// errUnrecorded means that the database did not confirm the resolution, so it may or may not be stored. The message
+// says to wait because resolving a key first claims it. If the resolution was not stored, the key looks busy until the
+// lease of that claim expires.
 var errUnrecorded = errors.New("the database did not respond, so nobody knows whether this was recorded; look at the key again in a minute")
 
 // Resolution is what an operator says happened to a key's request. Set Verdict if the request was a charge or refund,
@@ -47,8 +47,8 @@ type Resolution struct {
 
 // Ended is the result of Release or Resolve.
 type Ended struct {
-	// Outcome is guard.Taken if the operator's decision was recorded. If it is Held, Completed or Gone, nothing
-	// changed.
+	// Outcome is guard.Taken if the operator's decision was recorded. Otherwise nothing changed, because a request is
+	// still running (Held), the key already has a response (Completed), or the key does not exist (Gone).
 	Outcome guard.Outcome `json:"outcome"`
 	// OrderID and ID identify the key's charge or refund, and Status is its new status.
 	OrderID string          `json:"order_id,omitempty"`

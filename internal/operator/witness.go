@@ -7,16 +7,17 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// awaitWitness polls for at most three seconds, which is enough because a running payonce server writes a heartbeat
-// every second. Giving up is safe: if no server is writing heartbeats, any crash opens a recovery window anyway.
+// awaitWitness polls for about three seconds. A running payonce server writes a heartbeat every second, so a timeout
+// means that none is running. It is then safe to return: without a server to prove that nothing was lost, any database
+// crash opens a recovery window.
 const (
 	witnessPolls    = 30
 	witnessInterval = 100 * time.Millisecond
 )
 
-// awaitWitness waits until a loss of the operator's latest commits would be noticed. It is called after changes that
-// no provider knows of, such as recording a repayment. If a crash lost such a change unnoticed, a case would ask the
-// operator to pay the same money again.
+// awaitWitness makes sure that a database crash cannot silently lose the operator's latest commits. It is called after
+// changes that no provider knows of, such as recording a repayment. If such a change were lost silently, a case would
+// ask the operator to pay the same money again.
 //
 // A payonce server notices only the loss of its own commits. So awaitWitness waits until a server has committed its
 // next heartbeat. A crash that loses the operator's commits also loses that later heartbeat. The server notices this,

@@ -49,8 +49,8 @@ func TestOneSuccessDeliversThatMerchantsBacklog(t *testing.T) {
 	require.Equal(t, []string{"shared order_confirmation:1002", "shared order_confirmation:1001"}, s.deliver())
 }
 
-// An order's events must arrive in sequence even if the backlog is read in the opposite order. The backlog has three
-// pages, and each order's last event is on the first page.
+// An order's events must arrive in sequence, even if advance_backlog finds its newest event first. The backlog has
+// three pages, and each order's newest event is on the first page.
 func TestBacklogKeepsEachOrderInSequence(t *testing.T) {
 	t.Parallel()
 	s := newShops(t)
@@ -108,8 +108,9 @@ func TestBacklogIsAdvancedByPages(t *testing.T) {
 	require.Equal(t, []int{4, 4, 1}, pages)
 }
 
-// For five hours, the endpoint rejects one event and accepts a new one every five minutes. Each success could trigger
-// an early retry of the rejected event. That must happen only nine times; afterwards the event is retried hourly.
+// For five hours, the endpoint keeps rejecting one event, while it accepts a new event every five minutes. A success
+// can trigger an early retry of the rejected event, but the early retries must stop after the ninth. From then on, the
+// event gets only its regular hourly retry.
 func TestRejectedEventIsNotRetriedAtEverySuccess(t *testing.T) {
 	t.Parallel()
 	s := newShops(t)

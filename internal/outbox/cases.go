@@ -36,8 +36,8 @@ type openedCase struct {
 // person may read the webhook days later, when the advice is out of date.
 var mayChange = i18n.Text{" Read this case in payonce again before you act: its advice changes with the order.", "操作前请在 payonce 中重新查看本事项：处理办法会随订单状态变化。"}
 
-// addAdvice builds the payload of a caseOpened event. To the case's stored facts it adds, in both languages, what
-// happened and what to do.
+// addAdvice builds the payload of a caseOpened event. It takes the case's stored facts, and adds texts in English and
+// Chinese that say what happened and what to do.
 func addAdvice(facts json.RawMessage) (json.RawMessage, error) {
 	var c struct {
 		openedCase

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Event is the body of a webhook, and an entry of the feed.
+// Event is what a merchant receives, either as the body of a webhook or by polling the event feed.
 type Event struct {
 	ID        string          `json:"id"`
 	OrderID   string          `json:"order_id"`

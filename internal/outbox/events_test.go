@@ -177,8 +177,8 @@ func TestFailingEventHoldsBackItsOrderForAMinute(t *testing.T) {
 	}
 }
 
-// For some events, the endpoint does not respond until the test ends. There are more of these events than workers.
-// Other orders' events must still arrive.
+// The endpoint hangs on the events of 25 orders, which is more than the sender's initial number of workers. The events
+// of other orders must still arrive.
 func TestHangingEndpointDelaysNoOtherOrder(t *testing.T) {
 	t.Parallel()
 	s := newShops(t)
@@ -227,8 +227,8 @@ func TestCursorFromBeforeARestoreSkipsNothing(t *testing.T) {
 	s.exec(paySQL, "shop", "kept")
 	s.read("")
 	s.exec("CREATE TABLE public.backup AS TABLE payments.outbox")
-	// Simulate that the database's clock was an hour ahead before the restore, so that the old cursor lies in the
-	// future.
+	// Feed positions are timestamps. Move them an hour ahead, as if the database's clock was fast before the restore.
+	// The cursor before.Next is then greater than any position that is assigned after the restore.
 	s.exec("UPDATE payments.outbox SET feed_position = feed_position + 3600e6")
 	s.exec(paySQL, "shop", "lost")
 	before := s.read("")

@@ -1,4 +1,5 @@
-// Package outbox gives merchants their events: as webhooks, delivered at least once, and as a feed.
+// Package outbox delivers events to merchants. It sends each event as a webhook at least once, and also offers the
+// events as a feed that merchants can poll.
 package outbox
 
 import (

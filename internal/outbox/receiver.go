@@ -22,9 +22,9 @@ type Receiver struct {
 	signers []*standardwebhooks.Webhook
 }
 
-// NewReceiver creates a Receiver for a URL. secrets holds the signing secrets, separated by spaces. There is usually
-// one secret, but two during a rotation. If secrets is empty, webhooks are unsigned. An error never contains the URL or
-// a secret.
+// NewReceiver creates a Receiver for a URL. The argument secrets is a space-separated list of signing secrets: usually
+// one, or two during a rotation. If it is empty, webhooks are unsigned. The returned error never contains the URL or a
+// secret.
 func NewReceiver(address, secrets string) (Receiver, error) {
 	parsed, err := url.Parse(address)
 	if err != nil || (parsed.Scheme != "http" && parsed.Scheme != "https") || parsed.Host == "" {

@@ -7,16 +7,17 @@ import (
 )
 
 const (
-	// The limit of concurrent requests to a merchant's endpoint starts at minWorkers. It grows up to maxWorkers while
-	// events are waiting and the endpoint keeps up. A request that takes longer than slowAfter stops counting against
-	// the limit. So an endpoint that hangs on some orders' events still gets the events of other orders.
+	// Each merchant's endpoint has a limit on concurrent requests. The limit starts at minWorkers, and grows up to
+	// maxWorkers while events are waiting and the endpoint keeps up. After slowAfter, an unanswered request continues
+	// but frees its slot for another. So an endpoint that hangs on some orders' events still gets those of other
+	// orders.
 	minWorkers = 20
 	maxWorkers = 256
 	slowAfter  = time.Second
 
 	pollEvery = time.Second
-	// minGap is the minimum time between two polls, and between two claims of a merchant's events. Under load, each
-	// database call then returns several events rather than one.
+	// minGap is the minimum time between two polls. It is also the pause after fetching a batch of a merchant's
+	// events. Under load, events accumulate during the pause, so one database call fetches several.
 	minGap     = 25 * time.Millisecond
 	restFactor = 10
 	maxRest    = 30 * time.Second
@@ -82,7 +83,7 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// workers counts the requests in flight to one merchant's endpoint, and adapts their limit to the endpoint's speed.
+// workers counts the busy request slots of one merchant's endpoint, and adapts their limit to the endpoint's speed.
 type workers struct {
 	busy, limit int
 	// backlog means that the latest query found an event for every free worker, so more events are probably waiting.

@@ -10,11 +10,12 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// Account holds the provider accounts of one merchant in the merchants file (a listed merchant). The Account named ""
-// is configured by environment variables, and all other merchants share it.
+// Account is a set of provider adapters with their credentials. Each merchant in the merchants file (a listed
+// merchant) has its own Account. All other merchants share the Account named "", which environment variables
+// configure.
 type Account struct {
 	Providers map[string]psp.Provider
-	// NumberPrefix is put in front of each reference that is sent to these providers.
+	// NumberPrefix is put in front of each reference that is sent to this Account's providers.
 	NumberPrefix string
 }
 

@@ -30,8 +30,8 @@ func (s silent) Charge(context.Context, psp.ChargeRequest) psp.Result {
 
 func (silent) Query(context.Context, psp.Trade) psp.Result { return psp.Result{Verdict: psp.InDoubt} }
 
-// FF-35: a charge is left in doubt while a lease extension is in flight. That extension must not keep the key held:
-// the retry must be able to query the provider without waiting for the lease.
+// FF-35: a request leaves its charge in doubt while a call that extends its lease is still on its way to the database.
+// The late extension must not block the key again: a retry must be able to query the provider immediately.
 func TestRetryOfAChargeInDoubtDoesNotWaitForTheLease(t *testing.T) {
 	t.Parallel()
 	slow := pgtest.Overtake("guard.extend", "payments.finish_attempt")

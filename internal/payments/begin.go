@@ -49,10 +49,10 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 		return call(ctx, s.finishing(claim.OrderID, busyWait), true).Scan(row.targets()...)
 	})
 	// The first call may have claimed the key although its response was lost. That claim would block the key until its
-	// lease ends. So undo it in the background in these situations:
-	//   - The retries failed too.
-	//   - A retry found the key held, possibly by our first call. SQL normally recognizes our claim by the token that
-	//     the first call stored in the attempt. But a call that only resumes an existing attempt stores no token.
+	// lease ends, so undo it in the background if the retries failed too.
+	//
+	// Also undo it if a retry found the key held, because the holder may be our first call. SQL recognizes our own
+	// claim by a token in the attempt, but a call that resumes an existing attempt stores no token.
 	if postgres.IsRetryable(err) || err == nil && row.guard.Result().Outcome == guard.Conflict {
 		s.withdrawLater(claim)
 	}
@@ -62,11 +62,13 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 	return row, false, err
 }
 
-// errNotEnded means that begin repeated its database call, and the second call timed out waiting for a lock. The first
-// call may still hold that lock, for example while its commit waits for a standby. So the attempt may have started.
+// errNotEnded means that begin repeated its database call, and the repeat timed out waiting for a lock. The first call
+// may still hold that lock, for example while its commit waits for a standby. That call may yet start the attempt, so
+// begin cannot report that the order is busy and nothing was started.
 var errNotEnded = errors.New("the database is still busy with an earlier call")
 
-// busyOr returns the outcome OrderBusy if err is nil or a lock timeout, and otherwise returns err.
+// busyOr builds the result of a request that could not start. If err is nil or a lock timeout, another request has the
+// order locked, and the outcome is OrderBusy. Any other error is returned.
 //
 // A locked order can also be the sign of an outage: the lock's owner may be stuck in a commit that waits for an absent
 // standby. So busyOr first makes a test commit. In an outage that commit times out, and busyOr returns its error.

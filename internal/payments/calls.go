@@ -22,8 +22,8 @@ func (s *Service) queryStatus(ctx context.Context, m Movement) report {
 	return report{s.logResult(ctx, m, "query", provider.Query(ctx, m.Trade())), queryCall}
 }
 
-// closeCharge asks the provider to make a charge unpayable. If the charge ends without a reversal, the given code
-// becomes its failure code.
+// closeCharge asks the provider to make a charge unpayable. If that succeeds, the given code becomes the charge's
+// failure code. The exception is a charge that was reversed (see psp.Result.Reversed), which keeps the adapter's code.
 func (s *Service) closeCharge(ctx context.Context, m Movement, code string) report {
 	began := clock.Now()
 	result := s.logResult(ctx, m, "close", s.providerOf(ctx, m).Close(ctx, m.Trade()))

@@ -47,9 +47,9 @@ type Config struct {
 
 	// BatchSize is the maximum number of database calls that are combined into one transaction.
 	BatchSize int
-	// ListedOnly refuses charges from merchants that are not in the merchants file. Unlisted merchants share provider
-	// accounts, so their references must not collide. On Citus they could, because Citus enforces uniqueness only
-	// within one merchant.
+	// ListedOnly refuses charges from merchants that are not in the merchants file. It is meant for Citus, which
+	// enforces unique references only within one merchant. Unlisted merchants share provider accounts, so two of them
+	// could send the same reference to one account.
 	ListedOnly bool
 	// Tracer traces background work. Nil turns that off.
 	Tracer trace.Tracer
@@ -58,8 +58,8 @@ type Config struct {
 
 	// LookUp queries the providers about an order whose commits may be lost. price is zero if it is unknown.
 	//
-	// A CLI command leaves LookUp nil, because the command may be configured with fewer provider accounts than the
-	// servers. It would then record the order as checked although some accounts were never queried.
+	// A CLI command leaves LookUp nil, because it may be configured with fewer provider accounts than the servers. A
+	// look-up by such a command would mark the order as checked without querying the missing accounts.
 	LookUp func(ctx context.Context, merchant, orderID string, price money.Money) error
 	// Witness, if set, is told of each committed write, so that it can detect a later loss of commits.
 	Witness Witness

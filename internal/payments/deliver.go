@@ -11,8 +11,8 @@ import (
 // ErrNoOtherAccount means that a refund's provider cannot redirect it to another account.
 var ErrNoOtherAccount = errors.New("this provider cannot send a refund to another account")
 
-// Deliver handles a refund that could not reach the buyer: it asks the provider to send the money to another account.
-// fields holds the provider's own parameters that name that account. The provider reports the result later.
+// Deliver asks the provider to send a refund that could not reach the buyer to another account. The argument fields
+// identifies that account, in the provider's own parameters. The provider reports the result later.
 func (s *Service) Deliver(ctx context.Context, merchant, refundID string, fields map[string]string) (psp.Result, error) {
 	refund, err := s.Movement(ctx, merchant, Refund, refundID)
 	if err != nil {

@@ -43,7 +43,8 @@ var twoctwopEvents = map[string]string{
 	"closed":  `SELECT test.notify('2c2p', 'webhook:2c2p:' || $1 || ':1:0003', 'closed', $1, '1', 1000, 'CNY', NULL, NULL, NULL, '0003')`,
 }
 
-// stripeEvents is like events, for Stripe. Each Stripe event has its own ID, so the same refund may be reported twice.
+// stripeEvents is the Stripe version of the map "events". Each Stripe event has its own ID, so two events may report
+// the same refund.
 //
 // When a PaymentIntent fails, the real adapter reports only that the charge is still waiting. This test reports it as
 // "failed", to show that even then the order ends in the same state.

@@ -20,19 +20,18 @@ type Result struct {
 	Movement Movement
 	// Code is the provider's error code, for the outcomes Released, Rejected and LeftInDoubt.
 	Code string
-	// Invalid is a field of the request that the provider can never accept. It is set only with Released.
+	// Invalid names a request field whose value the provider can never accept. If it is set, the outcome is Released.
 	Invalid *psp.FieldError
-	// Recovered means that this request took over an attempt that an earlier request had started, and finished the
-	// attempt without resending it to the provider.
+	// Recovered means that an earlier request started the attempt, and this request finished it without sending the
+	// charge or refund again.
 	Recovered bool
 
-	// inUse and spent are set only with the outcome Released:
+	// inUse and spent may be set when the outcome is Released or Rejected:
 	//   - inUse: another payment has this reference, so the charge must be tried under a new reference.
 	//   - spent: the provider accepts no further request under this reference.
 	inUse, spent bool
-	// fallback is set if the provider rejected the parameters that the adapter tries first. It tells the adapter which
-	// parameters to send when the charge is retried under a new reference (see psp.Result.Fallback). It is used only
-	// if inUse is set.
+	// fallback accompanies inUse when the provider has rejected the adapter's first choice of parameters. It tells the
+	// adapter which parameters to send under the new reference (see psp.Result.Fallback).
 	fallback string
 	// err is set if a refund failed at the provider, and the database did not confirm that it stored the failure.
 	// RefundOrder returns it, so that the client retries instead of waiting for a webhook that may never come.
@@ -51,10 +50,9 @@ func (a *attempt) finish(ctx context.Context, r *report) Result {
 	a.log.ErrorContext(ctx, "could not store a payment's outcome; will keep trying", "error", err)
 	result = Result{Outcome: LeftInDoubt, Movement: a.movement, RetryAfter: time.Second}
 	if a.movement.Kind == Refund && r != nil && !a.inFlight && (r.Verdict == psp.Transient || r.Verdict == psp.Terminal) {
-		// The refund failed at the provider, and the database may or may not have stored that. When it stores such a
-		// failure, it expects the waiting client to learn of it from our response. It therefore opens no case, and may
-		// send no merchant webhook. If we responded 504, the client might wait forever for a webhook. So return an
-		// error, which makes the client retry.
+		// The refund failed at the provider, and the database may or may not have stored the failure. If it did, it
+		// assumed that our response tells the client, so it opened no case and may send no merchant webhook. After a
+		// 504, the client might wait forever for that webhook. Return an error instead, so that the client retries.
 		result.err = err
 	} else {
 		later.unattended = true
@@ -70,9 +68,9 @@ func (a *attempt) finish(ctx context.Context, r *report) Result {
 // caller makes a database call, and decides how often to try it.
 type caller func(ctx context.Context, call func(context.Context) error) error
 
-// conclude passes a provider's report to SQL. To save a round trip, it guesses the attempt's new status from the
-// report, and passes the response for that status in the same call. If SQL decides on another status, conclude builds
-// the right response and calls again.
+// conclude stores a provider's report together with the response for the client. The response depends on the attempt's
+// new status, which SQL decides. To save a round trip, conclude predicts that status from the report. If the
+// prediction is wrong, it builds the response for the actual status and calls SQL again.
 func (a *attempt) conclude(ctx context.Context, r *report, try caller) (Result, error) {
 	var e *evidence
 	if r != nil {
@@ -148,8 +146,9 @@ func (a *attempt) store(ctx context.Context, e *evidence, try caller) (Result, e
 	return result, nil
 }
 
-// endOf returns the metrics label for a finished attempt. Normally that is the attempt's status. If the attempt has a
-// key and no response was stored for it, the label says what happened to the key, such as "taken_over".
+// endOf returns the metrics label for a finished attempt. The label is the attempt's status if its response was
+// stored, or if there was no idempotency key to complete. Otherwise it says what happened to the key, such as
+// "taken_over".
 func endOf(outcome guard.Outcome, status Status) string {
 	switch outcome {
 	case guard.Completed, guard.Replay, "":

@@ -27,10 +27,9 @@ func DeriveDigits(parts ...string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// DeriveReference returns the reference at the given position (ordinal) in an order's series of references. The
-// reference is the stem plus six characters, which are a hash of the ordinal and the charge ID's OwnerDigits. All
-// charges of an order have the same OwnerDigits, so recovery can compute the references even if the order's rows are
-// lost.
+// DeriveReference returns an order's nth reference, where n is ordinal. It appends six characters to the prefix stem.
+// They are a hash of the ordinal and the charge ID's OwnerDigits. All charges of an order have the same OwnerDigits,
+// so recovery can compute the references even if the order's rows are lost.
 //
 // The result must equal that of the SQL function payments.derive_reference.
 func DeriveReference(stem, chargeID string, ordinal int) string {

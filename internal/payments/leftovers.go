@@ -24,7 +24,7 @@ const (
 // the background.
 type leftover struct {
 	write func(context.Context) error
-	// times is how many more successful runs the write needs. It can exceed 1: see withdrawals.
+	// times counts down the runs that must still succeed. A write usually needs one, but see the constant withdrawals.
 	times int
 	until time.Time
 }
@@ -52,8 +52,8 @@ func (s *Service) writeLater(times int, write func(context.Context) error) {
 	s.leftovers.keep(leftover{write: write, times: times, until: clock.Now().Add(leftoverLife)})
 }
 
-// withdrawLater queues a write that undoes a claim, if the claim exists. Use it when the result of the claiming call
-// is unknown, and the request has sent nothing to the provider.
+// withdrawLater queues a write that undoes a request's claim on its key, if that claim exists. Use it when the request
+// does not know whether it claimed the key, and has sent nothing to the provider.
 func (s *Service) withdrawLater(claim claimant) {
 	s.writeLater(withdrawals, func(ctx context.Context) error {
 		return s.finishing(claim.OrderID, busyWait).QueryRow(ctx, withdrawClaim.SQL, withdrawClaim.Args(claim)...).Scan(new(bool))

@@ -100,8 +100,8 @@ func (s *Service) QueryStatus(ctx context.Context, m Movement) psp.Result {
 //
 // If the error is nil, the result is one of these:
 //   - The debit has succeeded or is in progress. The caller must record it.
-//   - The debit can never move money. If m is stored as failed, StopDebit records that no retry may reuse its
-//     reference.
+//   - The debit can never move money. If m.Status is Failed, StopDebit also marks the reference as spent, so that no
+//     retry reuses it.
 func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.Result, error) {
 	closed := s.closeCharge(ctx, m, "closed").Result
 	switch {

@@ -18,8 +18,9 @@ const (
 	noList      = "no_list"
 )
 
-// applyListedRefunds runs before a refund if the database may have lost earlier refunds of the same payment. It
-// records the refunds that the provider lists, and returns the value for start_refund's parameter p_listed.
+// applyListedRefunds runs before a new refund of a payment, when lost commits may have included earlier refunds of
+// that payment. It records the refunds that the provider lists, and returns the value for start_refund's parameter
+// p_listed.
 //
 // It returns "" if the list may be incomplete. For example, the request for a lost refund may still be on its way to
 // the provider. inFlight is how much longer such a request can take to arrive.
@@ -62,8 +63,8 @@ func (s *Service) applyRefunds(ctx context.Context, charge Movement, refunds []p
 // findLostRetries asks the provider whether the requested refund has later attempts that the database has lost. It is
 // for providers that cannot list refunds.
 //
-// The search continues past a failed attempt. If attempt 2 failed and attempt 3 succeeded, the buyer has the money, so
-// the client must not get 402.
+// The search continues past a failed attempt. Suppose that attempt 2 failed and attempt 3 succeeded. Stopping at
+// attempt 2 would tell the client that the refund failed (402), although the buyer has the money.
 func (s *Service) findLostRetries(ctx context.Context, request RefundRequest, charge Movement) (refunds []psp.Notification, responded bool, err error) {
 	if request.RefundID == "" { // A retry names its refund.
 		return nil, true, nil
@@ -85,17 +86,20 @@ func (s *Service) findLostRetries(ctx context.Context, request RefundRequest, ch
 	return refunds, responded, nil
 }
 
-// SearchAttempts queries the provider for each attempt of a refund in turn. Each element of attempts lists the
-// references that one attempt may have used. If refund.Number is set, that reference is queried first. It returns the
-// refunds that the provider reports, and whether the provider responded.
+// SearchAttempts queries the provider for the attempts of a refund, in order. It returns the refunds that the provider
+// reports, and whether the provider responded.
+//
+// A lost attempt's exact reference may be unknown, so each element of attempts lists the candidates for one attempt.
+// If refund.Number is set, it is queried before all of them.
 func SearchAttempts(
 	ctx context.Context, refund Movement, attempts [][]string, query func(context.Context, Movement) (psp.Result, bool),
 ) (refunds []psp.Notification, responded bool) {
 	m, charge := refund, refund.Parent
 	m.TradeNo = ""
-	// A refund gets a new attempt only after the previous attempt's reference is spent, which means that the provider
-	// no longer accepts it. So the search ends at the first attempt whose reference is not spent. The exception is the
-	// stored attempt, refund.Number. A status query may not reveal that its reference is spent, so assume that it is.
+	// A reference is spent when the provider no longer accepts it. A refund gets a new attempt only after that, so the
+	// search ends at the first attempt whose reference is not spent.
+	//
+	// The stored attempt's reference, refund.Number, is assumed to be spent, because a status query may not reveal it.
 	spent := refund.Number != ""
 	if spent {
 		attempts = append([][]string{{refund.Number}}, attempts...)

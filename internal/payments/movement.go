@@ -90,7 +90,8 @@ type Movement struct {
 	// Parent is set for a refund. It is the refunded charge, whose details the provider needs.
 	Parent *Movement
 
-	// attemptID is the row's ID. It differs from ID for the later attempts of a refund.
+	// attemptID is the ID of this attempt's row. It equals ID, except when a failed refund is retried: each retry has
+	// its own row, while ID stays that of the first attempt.
 	attemptID string
 	key       string
 	fence     int64
@@ -118,9 +119,9 @@ func (s *Service) Movement(ctx context.Context, merchant string, kind Kind, id s
 	return movement, nil
 }
 
-// NextAction returns what the buyer needs to pay a charge, such as a link, and when that expires. It returns nothing
-// for a charge that has succeeded or failed. For a Submitted charge it returns only the client secret, with which the
-// shop's page can show the voucher again.
+// NextAction returns what the buyer needs to pay a charge, such as a link, and when that expires. The map is nil for a
+// charge that has succeeded or failed. If the buyer has already chosen a slow method such as a voucher (m.Submitted),
+// it returns only the client secret, with which the shop's page can show the voucher again.
 func (m Movement) NextAction() (map[string]string, time.Time) {
 	if m.Status == Succeeded || m.Status == Failed {
 		return nil, m.PayableUntil

@@ -21,7 +21,8 @@ const (
 	Recorded Effect = "recorded"
 	// Foreign means that the payment belongs to another system on our provider account.
 	Foreign Effect = "foreign"
-	// Unclear means that nothing changed, because another request is still working on the order.
+	// Unclear means that the webhook cannot be fully applied yet, so the provider must resend it. For example, it
+	// reports a direct debit as paid while payonce may be cancelling that debit.
 	Unclear Effect = "conflict"
 )
 

@@ -23,8 +23,8 @@ type OrderRequest struct {
 	OrderID string
 	Money   money.Money
 	Items   []OrderItem
-	// ExpiresAt is when the order closes unless it is paid. If it is zero, the order does not expire before its first
-	// charge. Each new charge then sets the expiry from Policy.Checkout.
+	// ExpiresAt is when the order closes unless it is paid. If it is zero, the order has no expiry at first, and every
+	// new charge resets the expiry to the charge's start plus Policy.Checkout.
 	ExpiresAt time.Time
 	Metadata  map[string]string
 }
@@ -57,8 +57,8 @@ var createOrder = postgres.Named[createOrderParams](`SELECT ` + guardColumns + `
 
 var escapeField = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
-// encodeItems formats the items as literals of the SQL type payments.order_item. Building them in SQL would need a
-// subquery, and Citus would then not run the call on the merchant's worker.
+// encodeItems formats the items as literals of the SQL type payments.order_item. This is done in Go because SQL would
+// need a subquery, and Citus does not route a function call with a subquery to the merchant's worker.
 func encodeItems(items []OrderItem) []string {
 	encoded := make([]string, len(items))
 	for i, item := range items {

@@ -80,8 +80,10 @@ func (s *Service) CheckWorkers() error { return s.layout.CheckWorkers() }
 // Task makes the provider call for a claimed attempt and records the result.
 type Task func(context.Context, Respond) (Inquiry, error)
 
-// ClaimDue claims an attempt that ListDue returned. taken is false if another worker has it. task is nil in that case,
-// and also if SQL only postponed the attempt.
+// ClaimDue claims an attempt that ListDue returned. Without an error, there are three results:
+//   - A task and true: the attempt is claimed, and the caller must run the task.
+//   - nil and true: the attempt needs no provider call now, so SQL has postponed or dropped its next check.
+//   - nil and false: the attempt is no longer due, or another transaction has locked it or its order.
 func (s *Service) ClaimDue(ctx context.Context, due Due) (task Task, taken bool, err error) {
 	if err := s.checkInIfOverdue(ctx); err != nil {
 		return nil, false, err
@@ -189,9 +191,9 @@ func (s *Service) Expire(ctx context.Context, workers int) (int, error) {
 
 // SettleCases resolves cases about unknown payments whose charges have since been stored, for example by recovery.
 //
-// On Citus, checking a case of the shared provider account reads from every worker. So if worker A is down, the call
-// fails on the healthy worker B too. A citus.Layout remembers such failures and then skips B. SettleCases therefore
-// has its own Layout, so that other background work still runs on B.
+// SettleCases has its own citus.Layout, because a Layout skips the workers on which a call has failed. A case on the
+// shared provider account needs data from every worker. So while worker A is down, this call also fails on the healthy
+// worker B. With a common Layout, all other background work would then skip B too.
 func (s *Service) SettleCases(ctx context.Context) error {
 	_, err := citus.Collect(ctx, s.caseLayout, func(ctx context.Context, node string) ([]int, error) {
 		return nil, s.db.QueryRow(ctx, settleCasesSQL, node).Scan(new(int))

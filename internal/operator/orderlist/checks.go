@@ -12,9 +12,10 @@ const spreadsheetDigits = 15
 
 var scientific = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
 
-// checkRounding returns an error if a spreadsheet has rounded the IDs. One sign is an ID such as 2.02612E+15. The
-// other is that every long numeric ID has only zeros after its 15th digit. A few trailing zeros can occur by chance.
-// So if all IDs together have fewer than six such zeros, checkRounding returns only a warning.
+// checkRounding returns an error if a spreadsheet has rounded the IDs. One sign is an ID such as 2.02612E+15.
+//
+// The other sign is that every numeric ID of more than 15 digits has only zeros after the 15th. That can also happen
+// by chance, so checkRounding counts those zeros across all IDs. One to five give a warning, and six or more an error.
 func checkRounding(ids []string) (warnings []string, err error) {
 	const advice = "export the file again with that column formatted as text"
 	zeros, example, intact := 0, "", false

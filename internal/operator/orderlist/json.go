@@ -57,9 +57,9 @@ func (c *collector) readDocument(document any, isOneOfMany bool, n int) error {
 	return c.readItem(document, n)
 }
 
-// findLists returns the arrays in a wrapper object, such as {"data": {"orders": […]}}. In JSON Lines, the object may
-// instead be a single order that has arrays such as tags. For that format the caller sets onlyOrders, and only arrays
-// named "orders" are returned.
+// findLists returns the arrays in a wrapper object, such as {"data": {"orders": […]}}. With onlyOrders, it returns
+// only arrays named "orders". The caller sets that for JSON Lines, where an object may be a single order whose arrays
+// hold other things, such as tags.
 func findLists(object map[string]any, onlyOrders bool) (lists [][]any) {
 	for _, name := range slices.Sorted(maps.Keys(object)) {
 		switch value := object[name].(type) {

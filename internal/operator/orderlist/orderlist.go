@@ -1,8 +1,9 @@
 // Package orderlist reads the order IDs that a shop exports so that payonce can look for lost payments after a
 // database failure. The file is a list, a table or JSON.
 //
-// A missed ID hides a lost payment, whereas a needless one costs a few queries. So if a file is ambiguous, the result
-// has every possible interpretation (a "reading") and a warning. A file in which an ID could be missed is refused.
+// Missing an ID can hide a lost payment, whereas reading an extra ID costs only a few queries. So if a file is
+// ambiguous, the result has every possible interpretation (a "reading") and a warning. A file in which an ID could be
+// missed is refused.
 package orderlist
 
 import (
@@ -100,8 +101,8 @@ func (c *collector) add(cells ...string) []string {
 	return slices.Compact(readings)
 }
 
-// addCell adds every ID that a cell may stand for. The cell should hold one ID, so addCell warns if it finds several.
-// It reports whether it found at least one ID.
+// addCell adds every possible reading of a cell as an ID (see listReadings). The cell should hold one ID, so addCell
+// warns if there are several readings. It reports whether it found at least one.
 func (c *collector) addCell(cell string) bool {
 	readings := c.add(cell)
 	if len(readings) > 1 {

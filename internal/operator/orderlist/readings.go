@@ -24,9 +24,9 @@ var (
 	notDigit        = regexp.MustCompile(`\D`)
 )
 
-// listReadings returns the IDs that a cell may stand for. An ID may contain any printable ASCII character, so the
-// whole cell is one candidate. Each word in the cell is another, both as written and without a leading # or number
-// formatting. For example, "Order: #100,200" also yields 100200.
+// listReadings returns every order ID that a cell could mean. The candidates are the whole cell, because an ID may
+// contain any printable ASCII character, and each word in it. A candidate is also returned without a leading # and
+// without number formatting. For example, the readings of "Order: #100,200" include 100200.
 func listReadings(cell string) []string {
 	cell = unquoteCell(cell)
 	if isOrderID(cell) && !strings.ContainsFunc(cell, func(r rune) bool { return !isAlphanumeric(r) && r != '-' && r != '_' }) {
@@ -39,8 +39,8 @@ func listReadings(cell string) []string {
 		return r
 	}, norm.NFKC.String(cell)))
 	parts := append(spacedNumber.FindAllString(cell, -1), cell)
-	// Each round splits at more characters. The first rounds keep commas, so that "100,200 paid" also yields 100,200
-	// as one ID.
+	// Split the cell three times, with a growing set of separators. Only the last set has the comma, so "100,200 paid"
+	// yields 100,200 as well as 100 and 200.
 	for _, cuts := range []string{" ", " |;\"'`()[]{}<>", " |;\"'`()[]{}<>,:="} {
 		parts = append(parts, strings.FieldsFunc(cell, func(r rune) bool { return isForeign(r) || strings.ContainsRune(cuts, r) })...)
 	}

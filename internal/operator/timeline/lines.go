@@ -15,8 +15,8 @@ type eventText struct {
 }
 
 // events has the text for each event of payments.order_story. Events without a text are technical and are omitted. A
-// suffix selects a variant of the text. For example, /asked is for a result that came from a status query, and /told
-// for one that came from a provider webhook.
+// key may be an event's name plus a suffix, for a more specific text. For example, a key that ends in /asked is used
+// if the result came from a status query, and one that ends in /told if it came from a provider webhook.
 var events = map[string]eventText{
 	"order_created":   {i18n.Text{"The order was placed: {amount}.", "创建订单，金额{amount}。"}, Calm},
 	"order_cancelled": {i18n.Text{"The shop cancelled the order.", "商家取消了订单。"}, Calm},

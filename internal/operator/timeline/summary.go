@@ -153,7 +153,7 @@ func Next(v i18n.Locale, order operator.Order) string {
 // must be repaid in another way.
 //
 // It returns false if that refund has a case, open or resolved, because the case already tells the operator what to
-// do. There is no case if the API response itself reported the failure to the client.
+// do. Not every failed refund has one: payonce opens no case when its API response told the client of the failure.
 func isRefundImpossible(order operator.Order) bool {
 	if len(order.Refunds) == 0 {
 		return false

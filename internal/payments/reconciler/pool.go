@@ -10,8 +10,8 @@ import (
 )
 
 // pool holds the workers of one provider, so that a provider that hangs does not delay the others. If the provider's
-// rate limit is n calls a second, the pool has n workers. At most n claimed attempts then queue for the rate limit, so
-// each waits at most a second.
+// rate limit is n calls a second, the pool has n workers. Each worker claims one attempt at a time, so a claimed
+// attempt waits about a second at most for the rate limit.
 type pool struct {
 	provider string
 	workers  chan struct{}
@@ -48,7 +48,8 @@ func (r *Reconciler) poll(ctx context.Context, pools map[string]*pool, running *
 }
 
 // fill hands one page of due attempts to the workers as they become free. It waits until the attempts are claimed, but
-// not for their provider calls. It reports whether another page is worth listing.
+// not for their provider calls. It returns true if the caller should fetch another page: this page was full, and at
+// least one of its attempts was claimed or postponed.
 func (r *Reconciler) fill(ctx context.Context, p *pool, running *sync.WaitGroup) bool {
 	size := 2 * cap(p.workers)
 	page, err := r.service.ListDue(ctx, []string{p.provider}, size)

@@ -1,5 +1,6 @@
-// Package reconciler resolves charges and refunds whose server died, whose provider did not respond, or whose
-// webhook was lost. It queries their providers, closes charges that must no longer be paid, and sends refunds that no client is waiting for.
+// Package reconciler resolves charges and refunds whose server died, whose provider did not respond, or whose webhook
+// was lost. It does so by querying their providers. It also closes charges that must no longer be paid, and sends
+// refunds that no client is waiting for.
 package reconciler
 
 import (
@@ -35,8 +36,9 @@ type Reconciler struct {
 	log     *slog.Logger
 }
 
-// New creates a Reconciler. `respond` builds the responses that the API would have stored. `lost` recovers payments
-// whose commits the database has lost. A CLI command passes nil as `lost`, and so leaves that recovery to the servers.
+// New creates a Reconciler. The argument respond builds the responses that the API would have stored. The argument
+// lost recovers payments after the database has lost commits. CLI commands pass nil for it, which leaves recovery to
+// the servers.
 func New(service *payments.Service, lost *recovery.Recovery, respond payments.Respond, log *slog.Logger) *Reconciler {
 	return &Reconciler{service: service, lost: lost, respond: respond, log: log}
 }
@@ -139,8 +141,9 @@ func (r *Reconciler) drain(ctx context.Context) (found []payments.Inquiry, err e
 	return found, ctx.Err()
 }
 
-// Ask queries one charge or refund for an operator. It returns false if that attempt is not due, or if a request or
-// another reconciler is working on it. With an empty id, it takes the next due attempt.
+// Ask reconciles the charge or refund with the given id, on an operator's request. It returns false if the attempt's
+// next check is not due yet, or if a request or another reconciler is working on it. If id is empty, Ask picks the
+// next attempt that is due.
 func (r *Reconciler) Ask(ctx context.Context, merchant, id string) (payments.Inquiry, bool, error) {
 	inquiry, due, err := r.service.Inquire(ctx, r.service.Providers(), merchant, id, r.respond)
 	if due && err == nil {

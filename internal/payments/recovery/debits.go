@@ -12,16 +12,18 @@ import (
 // A direct debit that was sent before the database lost commits can take effect minutes later. Where the provider
 // allows it, recovery closes every such debit before its order accepts another debit.
 //
-// If the debit's whole row was lost, stopLostDebits finds it in the provider's list of debits. If the row survived and
-// only the record of a resend was lost, stopLostResend handles it during the look-up of its order.
+// There are two cases. If the debit's row was lost, stopLostDebits finds the debit in the provider's list of debits.
+// If the row survived, payonce may have sent the debit again and lost the commit that says so. stopLostResend handles
+// that during the look-up of the order.
 
 const isChargeLostSQL = `SELECT payments.is_charge_lost(p_charge_id => $1::text, p_order_id => $2::text, p_account => $3::text,
        p_prefix => $4::text, p_detected_at => $5::timestamptz)`
 
 // stopLostDebits closes the account's direct debits that have no database row.
 //
-// A debit that is already paid or in progress cannot be closed, so it is recorded. It then blocks only its own order.
-// Waiting for it to finish would block the whole account, for up to a day if the cardholder must be notified first.
+// A debit that is already paid or in progress cannot be closed, so stopLostDebits restores its row instead. That
+// blocks only the debit's own order. Waiting for the debit to finish would block the whole account, for up to a day if
+// the cardholder must be notified first.
 func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list eventList, since time.Time) error {
 	debits, err := list.debits.ListDebits(ctx, since)
 	if err != nil {
@@ -68,15 +70,15 @@ func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list e
 	return nil
 }
 
-// mayHaveLostResend reports whether the lost commits may include a resend of the unpaid direct debit m. It is false
-// for a pending charge, because a pending charge is never resent.
+// mayHaveLostResend reports whether the unpaid charge m is a direct debit that payonce may have sent again during the
+// period whose commits were lost. A pending charge does not qualify, because it is never resent.
 func (o *orderSearch) mayHaveLostResend(m payments.Movement) bool {
 	lostAt := o.plan.Window.DetectedAt
 	return !o.dryRun && lostAt != nil && !m.CreatedAt.After(*lostAt) && m.Trade().Direct && m.Status != payments.Pending
 }
 
-// stopLostResend guards against a resend of the direct debit m. payonce may have sent m again, and then lost the
-// record of that resend with the lost commits. stopLostResend returns true once no such resend can take effect.
+// stopLostResend handles a direct debit that payonce may have sent again during the period whose commits were lost. It
+// returns true once such a request can no longer take effect.
 //
 // A charge that is stored as failed is closed at the provider.
 //

@@ -17,9 +17,8 @@ import (
 )
 
 const (
-	// Recovery reads a provider's event list from listMargin before the first commit that may be lost. The margin
-	// allows for clock skew. It also allows for late webhooks: an event may have happened before the lost period,
-	// while its webhook was stored during that period.
+	// listMargin is how far before the first possibly lost commit recovery starts to read a provider's event list. It
+	// allows for clock skew and for late webhooks: a lost commit may have stored the webhook of an earlier event.
 	listMargin = 10 * time.Minute
 	// listLease is how long a server's claim to read an event list lasts without renewal. If that server dies, another
 	// takes over after this time.
@@ -46,8 +45,8 @@ type eventList struct {
 	account, provider string
 	// debits is nil if the provider cannot list its direct debits.
 	debits psp.DebitLister
-	// required means that recovery can find this account's lost payments only in the list. The provider's references
-	// cannot be derived from an order ID, so recovery does not know which references to query.
+	// required means that this list is the only way to find the account's lost payments. Recovery cannot query them
+	// one by one, because this provider's references cannot be derived from an order ID.
 	required bool
 	// lag is how long the provider may take to add an event to the list. The list must be read once more when that
 	// much time has passed since the loss. This is called the final reading.
@@ -94,8 +93,8 @@ type eventLists struct {
 	finished sync.Map
 }
 
-// awaitList calls startList, and waits for the result for at most payments.LookupTime. It reports whether the list's
-// final reading (see eventList.lag) has been applied.
+// awaitList calls startList, and waits at most payments.LookupTime for the result. It returns true if the list is
+// done: it was read late enough to be complete (see eventList.lag), and its events were applied.
 func (r *Recovery) awaitList(ctx context.Context, window lossWindow, list eventList) bool {
 	if window.DetectedAt == nil || slices.Contains(window.Listed, list.name()) {
 		return true
@@ -115,7 +114,7 @@ func awaitReading(ctx context.Context, done <-chan singleflight.Result) bool {
 }
 
 // startList reads an event list in the background, if it is due and no other server is reading it. The channel
-// receives true if the list's final reading (see eventList.lag) has been applied.
+// receives true if the list was read late enough to be complete (see eventList.lag), and its events were applied.
 func (r *Recovery) startList(window lossWindow, list eventList) <-chan singleflight.Result {
 	key := fmt.Sprint(window.DetectedAt.UnixMicro(), list.name())
 	return r.lists.running.DoChan(key, func() (any, error) {
@@ -252,9 +251,9 @@ func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp
 
 // applyListed applies one event from a provider's list as if it were a webhook, with one exception.
 //
-// If a payment lacks our mark and the account has no reference prefix, the payment probably belongs to another system.
-// It is passed to AdoptPayment instead, which opens a case only if the payment was made in the period whose commits
-// were lost.
+// The exception is a payment that nothing identifies as ours: it lacks our mark, and the account has no NumberPrefix.
+// It probably belongs to another system. It goes to AdoptPayment, which opens a case only if the payment was made in
+// the period whose commits were lost.
 func (r *Recovery) applyListed(ctx context.Context, list eventList, n psp.Notification) error {
 	if n.Event != psp.EventPaid || n.Mark.ChargeID != "" || n.More != nil || r.service.NumberPrefixes()[list.account] != "" {
 		return r.applyFound(ctx, list.account, list.provider, n)
@@ -265,8 +264,7 @@ func (r *Recovery) applyListed(ctx context.Context, list eventList, n psp.Notifi
 	return err
 }
 
-// lookUpElsewhere looks up the order that the given mark names. It queries every provider except the provider of the
-// given event list.
+// lookUpElsewhere looks up the order that mark names at every provider except list.provider.
 func (r *Recovery) lookUpElsewhere(ctx context.Context, list eventList, mark psp.Mark) error {
 	var merchant string
 	err := r.service.PatientDatabase().QueryRow(ctx, findChargeOwnerSQL, mark.ChargeID, r.service.NumberPrefixes()[list.account], mark.OrderID).Scan(&merchant)
@@ -276,8 +274,8 @@ func (r *Recovery) lookUpElsewhere(ctx context.Context, list eventList, mark psp
 	return err
 }
 
-// ListEvents reads a provider account's events starting listMargin before the given time, and passes each to the
-// callback without applying it. It does nothing if the provider has no event list.
+// ListEvents passes a provider account's events to found, without applying them. It starts a little before since (see
+// listMargin). It does nothing if the provider has no event list.
 func (r *Recovery) ListEvents(ctx context.Context, account, provider string, since time.Time, found func(psp.Notification) error) error {
 	list, ok := r.findEventList(account, provider)
 	if !ok {
