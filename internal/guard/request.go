@@ -88,9 +88,8 @@ func (a *Attempt) Open(ctx context.Context, db DB) (Result, error) {
 // Holder returns the scope, key and fencing token that identify the attempt's claim.
 func (a *Attempt) Holder() Holder { return Holder{Scope: a.Scope, Key: a.Key, Fence: a.Fence} }
 
-// Store stores the response, even if the lease has expired. But if another attempt has taken the key over, and still
-// holds it or has stored a response, Store stores nothing. The outcome is Completed, Replay or Conflict. It is safe to
-// repeat.
+// Store stores the response, even if this attempt's lease has expired. It stores nothing if another attempt holds the
+// key or has stored a response for it. The outcome is Completed, Replay or Conflict. It is safe to repeat.
 func (a *Attempt) Store(ctx context.Context, db DB, response Response) (Result, error) {
 	headers, err := EncodeHeaders(response.Headers)
 	if err != nil {

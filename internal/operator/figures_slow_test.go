@@ -44,8 +44,8 @@ func TestFiguresAndSearchReadFewPages(t *testing.T) {
 		conn := pgtest.New(t).Conn(t)
 		addHistory(t, conn, now, 24*time.Hour/time.Duration(orders), 1, orders)
 		runBatches(t, conn, "update_summaries()")
-		// A search by idempotency key scans up to the 5,000 newest refunds. Add one refund per charge, so that both
-		// runs reach that limit.
+		// If a search finds no ID, it looks for the text among the idempotency keys of the 5,000 newest refunds. Add
+		// one refund per charge, so that both runs have at least that many.
 		pgtest.RunScript(t, conn, `
 			INSERT INTO payments.movements (movement_id, kind, of_id, order_id, merchant, idempotency_key, fence, provider, number, amount, currency,
 			                                status, created_at, updated_at)
