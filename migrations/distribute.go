@@ -40,8 +40,8 @@ func Distribute(ctx context.Context, conn *pgx.Conn, listed []string) error {
 	if err != nil {
 		return fmt.Errorf("distribute the tables: %w", err)
 	}
-	// Reinstall the functions in a second transaction. Citus registers their types over another connection, which can
-	// see the distributed tables only after they are committed.
+	// Reinstall the functions in a second transaction. Citus opens another connection to register the types that the
+	// functions use, and that connection cannot see the distributed tables until they are committed.
 	return Apply(ctx, conn)
 }
 

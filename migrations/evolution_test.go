@@ -20,9 +20,9 @@ func listTexts(t *testing.T, conn *pgx.Conn, sql string) []string {
 	return texts
 }
 
-// If a function parameter has a table's row type and a default, PostgreSQL stores that default as a value of the row
-// type. PostgreSQL 15.20 then refuses to alter the table. This test looks for such defaults in the catalog, so it
-// finds them on every PostgreSQL version.
+// A parameter such as `p payments.orders DEFAULT NULL` makes PostgreSQL store a value of the table's row type.
+// PostgreSQL 15.20 then refuses to alter the table. This test looks for such defaults in the catalog, so it finds them
+// on every PostgreSQL version.
 func TestNoRowParameterHasADefault(t *testing.T) {
 	t.Parallel()
 	const listDefaults = `

@@ -47,8 +47,8 @@ func TestTheServersRoleReadsTheVersion(t *testing.T) {
 	require.Equal(t, migrations.Newest, version(t, pgtest.New(t).AppConn(t)))
 }
 
-// next returns the files of a later version, with one more migration and changed functions.
-// A changed function whose text is empty is removed.
+// next returns the files of a later version, which has one more migration. "changed" maps the name of a function's
+// file to its new text. An empty text removes the file.
 func next(t *testing.T, migration string, changed map[string]string) (tables, functions fstest.MapFS) {
 	t.Helper()
 	tables, functions = upgrade.Copy(migrations.Files), upgrade.Copy(sql.Files)

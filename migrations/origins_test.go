@@ -10,8 +10,9 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
-// encodedRows inserts movements in an old schema, which has no origin or request_state column. Each movement_id starts
-// with the origin and the request state that the upgrade must give to that row.
+// encodedRows inserts movements into an old schema, which lacks the columns origin and request_state. Each movement_id
+// names the values that the upgrade must put there: 'client in_flight 1' must get the origin client and the
+// request_state in_flight.
 const encodedRows = `
 INSERT INTO payments.movements (movement_id, kind, status, failure_kind, idempotency_key, direct, sent_at, terms, due_at,
                                 order_id, merchant, fence, provider, amount, currency, created_at, updated_at)

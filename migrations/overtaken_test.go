@@ -20,8 +20,8 @@ import (
 	"github.com/payonce/payonce/sql"
 )
 
-// calls maps a name to an SQL statement that a server of an old release sends (the field call). The optional field
-// before is a setup statement, which runs ahead of the migration.
+// calls holds test cases by name. In each, "call" is an SQL statement that a server of an old release sends, and
+// "before" is an optional setup statement that runs before the migration.
 type calls map[string]struct{ before, call string }
 
 var callsOfSchema3 = calls{
@@ -126,8 +126,10 @@ func namesDroppedFunction(err error) bool {
 	return guard.SQLState(err) == "XX000" && strings.Contains(err.Error(), "cache lookup failed for function")
 }
 
-// knows says how much an old server's connection has been used when the migration starts. The connection is new
-// (nothing), has prepared its statements (prepared), or has also run the setup statement (used).
+// knows is the state of an old server's connection when the migration starts:
+//   - nothing: it has prepared no statements.
+//   - prepared: it has prepared its statements, but run none.
+//   - used: it has also run the call's setup statement, if there is one.
 type knows int
 
 const (

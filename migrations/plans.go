@@ -26,10 +26,9 @@ const (
 	touchSchema = "GRANT USAGE ON SCHEMA payments TO payonce_app"
 )
 
-// discardPlans makes PostgreSQL analyze the prepared statements of running servers again. An upgrade normally triggers
-// this by itself. The exception is a statement that was waiting for the upgrade's locks in the middle of its analysis.
-// That statement may still refer to a function that the upgrade replaced. Without discardPlans, it would fail until
-// its connection closes.
+// discardPlans makes PostgreSQL analyze the prepared statements of running servers again. An upgrade normally has that
+// effect by itself, but it misses a statement that PostgreSQL was analyzing when the upgrade's locks blocked it. Such
+// a statement may still refer to a function that the upgrade replaced, and would fail until its connection closes.
 func discardPlans(ctx context.Context, conn *pgx.Conn) error {
 	var running []string
 	for began := time.Now(); time.Since(began) < longestCall; {

@@ -5,7 +5,7 @@
 set -eu
 packages=$(sed 's/#.*//' "$1/conda-packages.txt" | xargs)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/payonce
-# If root runs the tests, the installed servers, such as PostgreSQL, run as another user who cannot read root's home.
+# Under root, servers such as PostgreSQL run as another user, who could not read a cache in root's home.
 if [ "$(id -u)" = 0 ]; then cache=/var/cache/payonce; fi
 prefix=${PAYONCE_CACHE_DIR:-$cache}/conda-$(echo "$packages" | cksum | cut -d ' ' -f 1)
 if [ "${2:-}" != path ] && [ ! -e "$prefix/complete" ]; then

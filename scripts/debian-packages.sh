@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs the named Debian packages if they are missing, as root or with sudo. It first prints their names, and asks
-# for confirmation if it runs in a terminal.
+# for confirmation if it runs in a terminal outside CI.
 set -eu
 if ! command -v dpkg-query >/dev/null 2>&1; then
     echo "This is not Debian or Ubuntu. Install your system's equivalents of: $*" >&2

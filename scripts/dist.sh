@@ -17,7 +17,7 @@ for part; do
     case $part in
     */*)
         name=payonce_${version}_${part/\//_}
-        # Only the linker's flags differ from `make build` and `make image`, so all three share Go's cache.
+        # Use the same compiler flags as `make build` and `make image`, so builds for one platform share Go's cache.
         CGO_ENABLED=0 GOOS=${part%/*} GOARCH=${part#*/} go build -trimpath -o "$work/$name/" \
             -ldflags "-s -w -X github.com/payonce/payonce/internal/version.stamp=v$version" ./cmd/...
         cp LICENSE README.md README.zh-CN.md CHANGELOG.md "$work/$name"

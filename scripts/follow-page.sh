@@ -3,9 +3,9 @@
 #
 #   follow-page.sh PAGE [FIRST]   starts at step FIRST; a step is a command block or a file
 #
-# An http, json or text block shows the expected output of the step before it. In such a block, "…" matches anything. A
-# block after <!-- file NAME --> is saved as the file NAME. A command block after <!-- repeat --> is run again until
-# its output matches.
+# An http, json or text block shows the expected output of the step before it, and "…" in it matches anything.
+# A block after <!-- file NAME --> is saved as the file NAME.
+# A command block after <!-- repeat --> is run again until its output matches, for up to two minutes.
 set -euo pipefail
 page=$1
 steps=$(mktemp -d)

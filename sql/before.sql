@@ -11,7 +11,8 @@ BEGIN
     IF pg_catalog.to_regclass('pg_catalog.pg_dist_object') IS NOT NULL THEN
         SET LOCAL citus.enable_unsafe_triggers = on;
         -- If no payonce object is distributed yet, the Citus workers do not need this DDL, so turn propagation off.
-        -- Otherwise Citus would copy the existing roles to the workers in this transaction, which needs a superuser.
+        -- With propagation on, Citus would copy the existing roles to the workers in this transaction, and only a
+        -- superuser may do that.
         IF NOT EXISTS (SELECT FROM pg_catalog.pg_dist_object AS d JOIN pg_catalog.pg_namespace AS n ON n.oid = d.objid
                         WHERE d.classid = n.tableoid AND n.nspname = ANY (ARRAY[{{schemas}}])) THEN
             SET LOCAL citus.enable_ddl_propagation = off;

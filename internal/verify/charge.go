@@ -50,9 +50,9 @@ func (r *run) openCharge(ctx context.Context, how psp.ChargeRequest, subject str
 	return charge, got, nil
 }
 
-// compareListing checks that this command and the server agree on whether the merchant is in the merchants file. If
-// they disagree, the server would charge through a provider account that this command has not checked. That account
-// could be live even if the checked one is a sandbox.
+// compareListing fails if the merchant is in the server's merchants file but not in this command's, or the reverse.
+// The server would then charge through a provider account that this command has not checked. That account could be
+// live even if the checked one is a sandbox.
 func (r *run) compareListing(ctx context.Context, orderID string) *Step {
 	switch h, err := r.records.readHistory(ctx, orderID); {
 	case err != nil:
@@ -114,9 +114,9 @@ func (r *run) repeatCharge(ctx context.Context) Step {
 	return passed("the same key got the stored response")
 }
 
-// awaitPayment waits for the buyer to pay. If the wait times out, the order is left to expire and is not cancelled.
-// The buyer may still pay. On a cancelled order, that payment would open a case. On an open order, it simply pays the
-// order, and the next run refunds it.
+// awaitPayment waits for the buyer to pay. After a timeout it leaves the order open until it expires, because the
+// buyer may still pay, and paying a cancelled order would open a case. The next `payonce verify` refunds such a late
+// payment.
 func (r *run) awaitPayment(ctx context.Context) Step {
 	if r.charge.Status == "pending" && r.plan.PaymentCode == nil {
 		code, link := r.charge.NextAction["code_url"], r.charge.NextAction["payment_url"]
@@ -136,9 +136,9 @@ func (r *run) awaitPayment(ctx context.Context) Step {
 	return step
 }
 
-// awaitPaidOrder waits until the order is paid. If no webhook arrives, the server may be slow to notice the payment,
-// because it queries the provider less and less often. This function therefore queries the provider too, and asks the
-// server for an immediate query once the provider reports the payment.
+// awaitPaidOrder waits until the order is paid. Without a webhook, the server may be slow to notice the payment,
+// because the intervals between its queries grow. This function therefore queries the provider itself. Once the
+// provider reports the payment, it asks the server to query immediately.
 func (r *run) awaitPaidOrder(ctx context.Context, charge movement, timeout time.Duration) Step {
 	var current order
 	var paidAtProvider bool

@@ -23,9 +23,9 @@ const (
 
 var errListed = errors.New("the list has the payment")
 
-// checkDebitList checks that the provider's list of direct debits shows the test charge immediately. Recovery from
-// lost commits assumes that this list has no delay. The result is nil if the check passes or does not apply. A failure
-// is reported later, by the step "event list".
+// checkDebitList checks that the provider's list of direct debits shows the test charge immediately, as recovery from
+// lost commits assumes. It returns nil if the check passes or does not apply. The caller saves a failure, and
+// listEvents reports it later.
 func (r *run) checkDebitList(ctx context.Context) *Step {
 	lister, ok := r.provider.(psp.DebitLister)
 	if !ok || !r.provider.DebitsDirectly(r.plan.Paid) {
@@ -44,9 +44,9 @@ func (r *run) checkDebitList(ctx context.Context) *Step {
 	return nil
 }
 
-// listEvents checks that the test order appears in the provider's list of events or refunds. Recovery from lost
-// commits reads that list, and allows it a certain delay. This step waits only that long. It reads the list and stores
-// nothing.
+// listEvents checks that the test order appears in the provider's list of events or refunds, which recovery from lost
+// commits reads. Recovery assumes that an event is listed within ListLag, so this step waits no longer for one. For a
+// refund it waits stepTimeout. It stores nothing.
 func (r *run) listEvents(ctx context.Context) Step {
 	if r.debitListFailure != nil {
 		return *r.debitListFailure

@@ -1,8 +1,8 @@
 // Package verify tests a provider account with one real payment through a running server.
 //
-// It charges and refunds through the server's API, as a shop does. It reads the order's journal to see which
-// webhooks the server accepted, and queries the provider with its own copy of the settings. The steps are the
-// same for all providers; psp.RoundTrip describes the differences.
+// It charges and refunds through the server's API, as a shop does. It reads the order's journal to see which webhooks
+// the server accepted. It also queries the provider directly, with the provider settings given to this command. The
+// steps are the same for all providers; psp.RoundTrip describes the differences.
 package verify
 
 import (
@@ -221,12 +221,12 @@ func prepare(ctx context.Context, options Options) (*run, error) {
 	return r, nil
 }
 
-// takeStep runs a step. Each step may use one feature of the provider account, such as refunds. If the account check
-// found problems with that feature, takeStep adds them to the step's result. A missing permission fails the step, even
-// if the step could not run.
+// takeStep runs a step. A step may use one feature of the provider account, such as refunds. If the account check
+// found problems with that feature, takeStep adds them to the result. If one of them is a missing permission, a result
+// of "not checked" becomes a failure.
 //
-// The problems are shown even if the step passes, because one payment does not test everything. For example, a webhook
-// endpoint may receive payment events but not dispute events.
+// The first step that uses a feature shows its problems even if it passes, because one payment does not test
+// everything. For example, a webhook endpoint may receive payment events but not dispute events.
 func (r *run) takeStep(ctx context.Context, plan stepPlan) Step {
 	step := dependsOnEarlier
 	if plan.needs == nil || *plan.needs {

@@ -49,7 +49,7 @@ func Get() Info {
 func of(build *debug.BuildInfo, stamp string) Info {
 	module := build.Main.Version
 	// If the repository has no tag, Go generates a version that starts with v0.0.0 and contains the commit's hash.
-	// Keep that version only if the build does not record the commit in vcs.revision.
+	// Drop that version if vcs.revision already names the commit.
 	hasRevision := slices.ContainsFunc(build.Settings, func(s debug.BuildSetting) bool { return s.Key == "vcs.revision" })
 	if module == "(devel)" || hasRevision && strings.HasPrefix(module, "v0.0.0-") {
 		module = ""

@@ -1,7 +1,8 @@
 -- Runs after each install of the functions, and tells Citus which of them to delegate. A delegated call runs entirely
--- on one worker, which Citus chooses by one argument. If the function has the parameter p_node, Citus uses that.
--- Otherwise it uses the first parameter, provided that this is the merchant. Citus crashes if the argument is null, so
--- operator functions whose merchant is optional are not delegated.
+-- on one worker, which Citus chooses by one argument. That argument is p_node if the function has it, p_scope in
+-- apply_webhook, and otherwise the first argument if it names the merchant.
+--
+-- Citus crashes if the argument is null, so operator functions whose merchant is optional are not delegated.
 DO $do$
 DECLARE
     v_function record;

@@ -1,6 +1,7 @@
--- Runs before each install of the functions, and copies any new composite types to the workers. Citus copies a type
--- when a function first needs it. If the transaction has already replaced other functions by then, the copy fails,
--- except for a superuser. This script therefore creates and drops a dummy function that needs all the new types.
+-- Runs before each install of the functions, and makes Citus copy any new composite types to the workers. Citus copies
+-- a type when a function first needs it. That fails if the transaction has already replaced other functions and the
+-- role is not a superuser. This script therefore triggers the copy early, by creating and dropping a dummy function
+-- that takes all the new types.
 DO $do$
 DECLARE
     v_types text;

@@ -1,6 +1,6 @@
 -- Creates the recovery tables on each worker, with the same columns and indexes as on the coordinator. They are plain
 -- local tables that Citus does not manage, because they must be lost or restored together with that worker's commits.
--- On a worker, the tables reference_lookups and servers stay empty.
+-- Two of them, reference_lookups and servers, hold rows only on the coordinator.
 DO $do$
 DECLARE
     v_table  regclass;
@@ -25,8 +25,8 @@ BEGIN
             (SELECT string_agg(format('IF to_regclass(%L) IS NULL THEN %s; END IF;', i.indexrelid::regclass, pg_get_indexdef(i.indexrelid)), '')
                FROM pg_index AS i WHERE i.indrelid = v_table));
     END LOOP;
-    -- The INSERT below adds a row only on a new worker. Only then is mark_loss called, to create the worker's row in
-    -- guard.continuity. On an existing worker, overwriting that row could hide a loss of commits.
+    -- mark_loss writes the worker's row in guard.continuity. Overwriting an existing row could hide a loss of commits,
+    -- so call it only on a new worker. A worker is new if the INSERT into payments.installation adds a row.
     v_script := format($script$
         BEGIN
             SET LOCAL citus.enable_ddl_propagation = off;

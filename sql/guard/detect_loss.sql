@@ -6,7 +6,8 @@
 --   - has another lineage: this is a promoted standby or another cluster;
 --   - was written before the last restart, on storage where the row would survive a crash or a snapshot restore.
 --
--- Locks: the continuity row, only after a restart or a loss. Concurrent callers all get the same time of detection.
+-- Locks: the row of guard.continuity, only after a restart or a loss. Concurrent callers all get the same time of
+-- detection.
 CREATE OR REPLACE FUNCTION guard.detect_loss()
 RETURNS timestamptz
 LANGUAGE plpgsql
@@ -35,8 +36,8 @@ BEGIN
     END IF;
 
     v_replaced := v_replaced OR (v_row.lineage <> guard.get_lineage()) IS TRUE;
-    -- A crash normally empties guard.continuity. It does not on Aurora, whose unlogged tables are crash-safe, or on
-    -- services that turn unlogged tables into logged ones. There, every restart counts as a possible loss.
+    -- A crash normally empties guard.continuity, but the row survives on Aurora and on services that turn unlogged
+    -- tables into logged ones. A crash then looks like a clean restart, so every restart counts as a possible loss.
     SELECT c.relpersistence <> 'u' OR (guard.detect_platform() = 'aurora') IS TRUE INTO v_survives
       FROM pg_class AS c WHERE c.oid = 'guard.continuity'::regclass;
     IF v_emptied OR v_replaced OR v_survives AND v_row.started_at IS NOT NULL THEN

@@ -1,6 +1,6 @@
 -- Detects Aurora and Neon. Both replace PostgreSQL's storage with their own, so their commits are durable even if
--- fsync is off. Aurora is detected in two ways, because some of its versions hide the function aurora_version from the
--- catalog.
+-- fsync is off. Some Aurora versions hide the function aurora_version from the catalog, so the setting rds.extensions
+-- is checked too.
 CREATE OR REPLACE FUNCTION guard.detect_platform()
 RETURNS text
 LANGUAGE plpgsql

@@ -1,6 +1,8 @@
--- Identifies the cluster and its timeline. A restore into another cluster changes the system identifier. A promotion or
--- a point-in-time recovery changes the timeline. Some managed services refuse to report these values, and the timeline
--- is then "unknown". For example, Aurora reports no WAL position unless wal_level is logical.
+-- Identifies the cluster and its timeline. A restore into another cluster changes the system identifier. A promotion
+-- or a point-in-time recovery changes the timeline.
+--
+-- If a managed service refuses to report either value, the result has the word "unknown" as its timeline. For example,
+-- Aurora refuses to report the WAL position, which gives the timeline, unless wal_level is logical.
 CREATE OR REPLACE FUNCTION guard.get_lineage()
 RETURNS text
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Citus runs a call on the key's worker only if the call is a transaction of its own. Callers therefore check this
--- function before they combine several calls in one transaction.
+-- Citus sends a whole function call to the worker that stores the key only if the call is alone in its transaction.
+-- Code that would batch several calls therefore first asks is_distributed whether the keys are on workers.
 CREATE OR REPLACE FUNCTION guard.is_distributed()
 RETURNS boolean
 LANGUAGE plpgsql

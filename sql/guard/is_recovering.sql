@@ -1,6 +1,6 @@
--- Reports whether commits may have been lost within the last p_ttl. This check is not part of guard.claim, because
--- only some callers need it. Also, on Citus the check must run on the coordinator, which has guard.continuity, whereas
--- guard.claim runs on a worker.
+-- Reports whether a possible loss of commits was detected within the last p_ttl. guard.claim does not make this check,
+-- because only some callers need it. Also, on Citus, guard.claim runs on a worker, and this check must read the
+-- coordinator's guard.continuity.
 CREATE OR REPLACE FUNCTION guard.is_recovering(p_ttl interval DEFAULT '24 hours')
 RETURNS boolean
 LANGUAGE plpgsql

@@ -10,8 +10,8 @@ DECLARE
     v_lineage text := guard.get_lineage();
 BEGIN
     INSERT INTO guard.continuity (only_row, stamp) VALUES (true, '0') ON CONFLICT (only_row) DO UPDATE SET stamp = excluded.stamp;
-    -- detect_loss expects the stamp to equal the row's xmin, so copy it from there. pg_current_xact_id() would be
-    -- wrong inside a savepoint, where xmin is the subtransaction's ID.
+    -- detect_loss expects stamp to equal the row's xmin, so copy the xmin that the statement above gave the row.
+    -- pg_current_xact_id() would be wrong inside a savepoint, where xmin is the subtransaction's ID.
     UPDATE guard.continuity AS c
        SET stamp = c.xmin, loss_detected_at = p_at, started_at = pg_postmaster_start_time(), lineage = v_lineage, restart_only = false
      WHERE c.only_row;

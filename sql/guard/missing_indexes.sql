@@ -2,13 +2,13 @@
 -- keep purge, stats and operator_list fast in a large table.
 --
 -- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
--- builds these indexes only if the table is small. Otherwise `payonce migrate` or an operator builds them.
+-- builds these indexes only if the table is small. For a large table, `payonce migrate` or an operator builds them.
 --
--- A lookup of one key must use the primary key, so these indexes are deliberately unusable for it. The two partial
--- indexes have a condition on response_status, whereas key lookups test completed_at. The other index has the scope in
--- the collation POSIX, which sorts like "C" but does not match the lookups' collation.
+-- The planner must always choose the primary key to look up one key, so the indexes are defined not to match such a
+-- lookup. The two partial indexes test response_status, whereas lookups test completed_at. The third index stores the
+-- scope in the collation POSIX, which sorts like "C" but is not the collation that lookups use.
 --
--- None of the indexes contains an expression, because PostgreSQL would plan the expression again for each row.
+-- No index is on an expression, because PostgreSQL would prepare that expression again for every INSERT of a key.
 CREATE OR REPLACE FUNCTION guard.missing_indexes()
 RETURNS SETOF text
 LANGUAGE plpgsql

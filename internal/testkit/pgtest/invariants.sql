@@ -1,5 +1,5 @@
--- These constraints must hold for every row, in addition to the shipped ones. Tests run on the shipped
--- schema, and Audited adds these constraints afterwards, which checks the rows that a test has left.
+-- These constraints must hold for every row, but the shipped schema does not have them. When a test ends, Audited adds
+-- them in a transaction that it rolls back, to check the rows that the test has left.
 -- Citus accepts only one constraint per statement.
 ALTER TABLE guard.idempotency_keys ADD CONSTRAINT scope_length CHECK (char_length(scope) BETWEEN 1 AND 255);
 ALTER TABLE guard.idempotency_keys ADD CONSTRAINT key_length CHECK (char_length(key) BETWEEN 1 AND 255);

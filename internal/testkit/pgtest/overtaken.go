@@ -12,7 +12,7 @@ import (
 )
 
 // Overtaken simulates a slow pool connection to force a race. Late and By are pieces of SQL text. A query that
-// contains Late is held back until the next query that contains By has finished, or until a short timeout.
+// contains Late is held back until a query that contains By has finished, for at most 500 ms.
 type Overtaken struct {
 	Late, By string
 	// Waiting receives a value when a query is being held back.
@@ -46,7 +46,7 @@ func (o *Overtaken) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQ
 	}
 }
 
-// Pool opens a pool with the application's role, whose queries o traces.
+// Pool opens a pool with the application's role, and makes o its query tracer.
 func (o *Overtaken) Pool(t testing.TB, db *DB) *pgxpool.Pool {
 	t.Helper()
 	config, err := pgxpool.ParseConfig(db.AppURL)

@@ -28,8 +28,8 @@ func PgBouncer(t *testing.T, config *pgx.ConnConfig, settings string) {
 	dir, err := os.MkdirTemp("", "payonce-pgbouncer-")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	// PgBouncer refuses to run as root, and its own account must be able to read this
-	// folder and create its socket there.
+	// PgBouncer refuses to run as root, so it may run as the user postgres. That user must be able to read this folder
+	// and create the socket there.
 	require.NoError(t, os.Chmod(dir, 0o777)) //nolint:gosec // as above
 
 	ini := fmt.Sprintf(`[databases]

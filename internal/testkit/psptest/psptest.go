@@ -1,6 +1,6 @@
-// Package psptest is the contract test that every provider adapter must pass. Whatever fails, the adapter's result
-// (its psp.Verdict) must be right about whether money moved, and a retry must never make a second payment. Start here
-// when you write a new adapter.
+// Package psptest is the contract test that every provider adapter must pass. After any failure, the adapter's result
+// (its psp.Verdict) must not be wrong about whether money moved, and a retry must never make a second payment. Start
+// here when you write a new adapter.
 package psptest
 
 import (
@@ -21,8 +21,8 @@ type Adapter struct {
 	// Charge is a valid request for 10.00. The tests generate its merchant reference and
 	// its Mark.
 	Charge psp.ChargeRequest
-	// SameNumber applies when the provider rejects a refund because the merchant's balance is too low. If it is true,
-	// the refund must be resent under the same reference.
+	// SameNumber is true if a refund that the provider rejected for a low merchant balance must be resent under the
+	// same reference.
 	SameNumber bool
 	// New creates the adapter and the simulator that it calls, whose buyers pay
 	// immediately. cut makes the simulator unreachable.

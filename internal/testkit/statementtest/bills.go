@@ -91,8 +91,8 @@ func October() (trades, funds []Line) {
 	return trades, Book(1, 500_000, funds...)
 }
 
-// MidnightRefund returns the lines of a refund that is accepted in the last seconds of October. The provider takes the
-// 49.70 from the balance only in November.
+// MidnightRefund returns the lines of a refund of 50.00 that is accepted in the last seconds of October. The provider
+// debits the balance in November, by 49.70, because it returns a fee of 0.30.
 func MidnightRefund() (trade, funds Line) {
 	trade = Line{Kind: "refund", At: "2025-10-31 23:59:58", Reference: "till2", RefundReference: "back1", Amount: -5000, Fee: -30}
 	funds = trade
@@ -101,8 +101,8 @@ func MidnightRefund() (trade, funds Line) {
 }
 
 // NovemberWithLateFee returns a month whose fees appear only in the funds report. That report books a payment and its
-// fee of 12.00 in the last second of the month, but the trade bill lists the payment on 1 December. late is that
-// December line.
+// fee of 12.00 in the last second of November, but the trade bill lists the payment on 1 December. The third result is
+// the payment's line in December's trade bill.
 func NovemberWithLateFee() (trades, funds []Line, late Line) {
 	paid := Line{Kind: "payment", At: "2025-11-10 10:00:00", Reference: "till1", Amount: 10_000}
 	late = Line{Kind: "payment", At: "2025-11-30 23:59:59", Reference: "till2", Amount: 200_000}

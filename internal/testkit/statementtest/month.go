@@ -22,7 +22,7 @@ type Month struct {
 
 // RunMonth simulates a month of daily sales and imports its statements. The month includes coupons, a currency
 // conversion, a failed bank debit, a day without sales, and another program's payments on the same accounts. It also
-// has one wrong statement file, and one real discrepancy at each provider.
+// has one statement file with a wrong amount and, at each provider, one discrepancy that must open a case.
 func (s *Shop) RunMonth() Month {
 	s.T.Helper()
 	const quietDay, days = 9, 30

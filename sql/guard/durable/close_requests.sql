@@ -1,6 +1,6 @@
 -- Locks: the rows that it completes. It skips locked rows, so it never waits and cannot deadlock.
--- Plans: a session may cache a query plan that it made while the table was small, and such a plan could read a whole
--- index. The planner settings below and the LATERAL subquery force one index lookup per key.
+-- Plans: a query plan that was cached while the table was small could scan a whole index, even after the table has
+-- grown. The planner settings below and the LATERAL subquery force one index lookup per key instead.
 CREATE OR REPLACE FUNCTION guard.close_requests(
     p_scopes   text[],
     p_keys     text[],

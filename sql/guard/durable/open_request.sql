@@ -1,5 +1,5 @@
--- Locks: the same as claim. With p_transactional, it first takes the advisory locks of lock_key. The short lock_timeout
--- keeps a blocked call from claiming the key long after its caller gave up.
+-- Locks: the same as guard.claim. With p_transactional, it may first take some of the advisory locks that lock_key
+-- describes. The short lock_timeout keeps a blocked call from claiming the key long after its caller gave up.
 CREATE OR REPLACE FUNCTION guard.open_request(
     p_scope            text,
     p_key              text,
@@ -65,8 +65,8 @@ BEGIN
                 check_first := false;
                 RETURN;
             END IF;
-        -- Try to take the key's presence lock (see lock_key). If that succeeds, no other session is running this
-        -- request through enter_request.
+        -- With p_transactional, another session may be running this request through enter_request. That session would
+        -- hold the advisory lock that lock_key calls "presence", so insert the row only if that lock is free.
         ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
             v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (
@@ -98,9 +98,9 @@ BEGIN
     END IF;
 
     v_path := guard.request_path(p_target);
-    -- Another server may be running this request through enter_request, which holds the key with advisory locks and
-    -- writes no row, so check those locks. The check is skipped if the key has a row with an active lease, because
-    -- claim_request then refuses the request anyway.
+    -- Another server may be running this request through enter_request, which writes no row for the key, so check its
+    -- advisory locks. That is unnecessary if the key has a row with an active lease, because claim_request will refuse
+    -- the request anyway.
     IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
              THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
     THEN

@@ -1,5 +1,6 @@
--- Locks: the rows that it inserts, in the order of scope and key, so two batches cannot deadlock.
--- It waits only for a transaction that is inserting one of the same keys.
+-- Locks: the rows that it inserts, in the order of scope and key, so two batches cannot deadlock. If any request sets
+-- p_recovers, it also calls detect_loss, which may lock the row of guard.continuity.
+-- Waits: for that row, and for a transaction that is inserting one of the same keys.
 CREATE OR REPLACE FUNCTION guard.open_requests(
     p_scopes         text[],
     p_keys           text[],

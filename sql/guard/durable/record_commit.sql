@@ -1,5 +1,5 @@
--- Locks: the key's row until the transaction ends. If another server tries to take the key over after this call, it
--- waits for the handler's commit, and then sees has_effects.
+-- Locks: the key's row, until the handler's transaction ends. A server that tries to take the key over meanwhile must
+-- wait. If the handler commits, that server sees that has_effects is set.
 CREATE OR REPLACE FUNCTION guard.record_commit(p_scope text, p_key text, p_fence text, OUT ok boolean)
 LANGUAGE plpgsql
 VOLATILE

@@ -27,9 +27,9 @@ DECLARE
     v_path  text := guard.request_path(p_target);
     v_claim guard.result;
 BEGIN
-    -- Earlier releases of the packages set p_recovers for a route that runs in one transaction. A newer server may be
-    -- running the same request through enter_request, which holds the key only with advisory locks, so check those
-    -- locks.
+    -- p_recovers may mean that the route runs in one transaction, because the old packages that call this function set
+    -- it for such routes. A server with a newer package may be running the same request through enter_request. That
+    -- function writes no row for the key, so check its advisory locks.
     IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
         v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     END IF;

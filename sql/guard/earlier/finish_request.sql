@@ -24,8 +24,8 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 BEGIN
-    -- After a timeout status (408, 503 or 504), end_request keeps the lease if p_recovers is set. Callers of this
-    -- older function expect the lease to end. Passing the result 'unknown' makes end_request end it.
+    -- Callers of finish_request expect the lease to end after a timeout status (408, 503 or 504). With p_recovers,
+    -- end_request would leave the lease running, so pass it the result 'unknown', which ends the lease.
     RETURN guard.end_request(
         p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
         p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
