@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// move is one step of a path in the systematic search. Unlike the actions of a random history, it has no random part.
+// move is one step of a path, such as a charge or a one-minute wait. It involves no random choice.
 type move struct {
 	kind string
 	// method is set for a charge.
@@ -37,7 +37,8 @@ const (
 	failOver    = "fail over harmlessly"
 )
 
-// path is a short history for the systematic search. It has a single order, which buys the last item in stock.
+// path is a short, fixed sequence of moves, into which systematic.go injects faults. It has a single order, which buys
+// the last item in stock.
 type path struct {
 	moves         []move
 	losesWebhooks bool
@@ -69,8 +70,8 @@ func (p path) endsWith(kinds ...string) bool {
 	return len(p.moves) > 0 && slices.Contains(kinds, p.moves[len(p.moves)-1].kind)
 }
 
-// awaitsPassword reports whether the path's only charge is a payment code that the buyer can still confirm with their
-// password.
+// awaitsPassword reports whether the path has exactly one charge, and that charge is by a payment code that the buyer
+// can still confirm with their password.
 func (p path) awaitsPassword() bool {
 	return p.moves[0].method.name == passwordCode && p.count(opCharge) == 1 && p.count(payLast, waitDay) == 0
 }
@@ -182,8 +183,8 @@ func (w *world) perform(kind string) {
 	}
 }
 
-// needsBackup reports whether a backup must be taken before move n. That is so if a later move of the path loses all
-// commits from move n onwards.
+// needsBackup reports whether a backup must be taken before move n. loseAll restores a backup from before the first
+// move. loseLast restores one from before the move that precedes it.
 func (p path) needsBackup(n int) bool {
 	return n == 0 && p.count(loseAll) > 0 || n+1 < len(p.moves) && p.moves[n+1].kind == loseLast
 }

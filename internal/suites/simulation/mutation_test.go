@@ -63,8 +63,8 @@ func TestBrokenRulesAreFound(t *testing.T) {
 	}
 }
 
-// Each mutation makes a case give advice that would repay a buyer twice or resell a buyer's item. The simulation must
-// find each of them.
+// Each mutation breaks the advice that a case shows to the operator. Following that advice could, for example, repay a
+// buyer twice or resell a buyer's item. The simulation must find each mutation.
 func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 	l := newLab(t)
 	for _, m := range []mutation{
@@ -83,8 +83,8 @@ func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 	} {
 		l.requireFound(t, m, hasStripeBackOffice)
 	}
-	// payonce refuses to retry a refund that has been replaced, which would hide the next mutation. Disable that check
-	// too.
+	// The next mutation causes a double refund only if a second safeguard is off too: payonce refuses to retry a
+	// refund whose money the buyer has received in another way.
 	defer l.mutate(t, "is_refund_replaced", "BEGIN", "BEGIN RETURN false;")()
 	l.requireFound(t, mutation{
 		"a transfer completes its refund", "operator_record_repayment", "AND m.amount = p_amount", "AND false", "double_refund", 43,
@@ -96,8 +96,8 @@ func TestBrokenRulesOfFailoversAreFound(t *testing.T) {
 	l.requireFound(t, mutation{
 		"a harmless failover delays no refund", "weigh_loss", "r.verdict IS DISTINCT FROM 'harmless'", "true", "needless_block/recovery", 1334,
 	}, func(s setup) bool { return s.weights["end recovery"] > 2 && slices.Contains(s.providers, stripe) })
-	// payonce also searches Stripe's list of PaymentIntents for a lost payment, which would hide the next mutation.
-	// Disable that search too.
+	// The next mutation causes a double charge only if a second safeguard is off too: payonce also looks for lost
+	// payments in Stripe's list of PaymentIntents.
 	defer l.mutate(t, "is_charge_lost", "BEGIN", "BEGIN RETURN false;")()
 	l.requireFound(t, mutation{
 		"a list is final only after its lag", "claim_list", "p_lag > interval '0'", "false", "retry_debited/stripe", 1408,
@@ -152,7 +152,8 @@ func (l *lab) requireFound(t *testing.T, m mutation, relevant func(setup) bool) 
 
 func hasStripeBackOffice(s setup) bool { return s.backOffice && slices.Contains(s.providers, stripe) }
 
-// A single fault is enough to expose each of these mutations, so the systematic search must find them.
+// A single fault is enough to expose each of these mutations, so searchFaults, which injects one fault per run, must
+// find them.
 func TestBrokenRulesOfProgressAreFound(t *testing.T) {
 	l := newLab(t)
 	for _, m := range []struct{ rule, function, original, broken, violation, methods, faults string }{

@@ -46,8 +46,8 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 		in.stop()
 		in.halt()
 	}
-	// Record the call with placeholders for its provider and name. pspsim calls Observe for the operations that
-	// support injected faults, and Observe then fills in the real values. Other calls keep the name "list".
+	// The provider and the operation are not known yet, so record placeholders. If the operation supports injected
+	// faults, pspsim calls Observe, which replaces them. Any other call stays recorded as "list".
 	w.recordCall(call{provider: "provider", name: "list", isAboutOrder: true})
 	w.calling = r.URL.Path
 	defer func() { w.calling = "" }()
@@ -68,7 +68,7 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 	disarm()
 	w.checkRetryAfter(s, r, response)
 	// WeChat Pay responds 429 if two refunds of one payment come too close together. payonce normally spaces them out,
-	// but not in a recovery window. After such a 429, let checkProgress allow the same delay as for an expiring lease.
+	// but not in a recovery window. Setting leased makes checkProgress allow for the resulting delay.
 	w.leased = w.leased || w.hasRecovered() && response != nil && response.StatusCode == http.StatusTooManyRequests
 	if canCrash && w.strikes(crashAfter) {
 		w.crash()
@@ -106,8 +106,8 @@ func (w *world) checkRetryAfter(s *shop, r *http.Request, response *http.Respons
 
 type pause struct{ start, end time.Time }
 
-// crash simulates a server crash. It freezes the running handler until the history is over, so that not even the
-// handler's deferred calls reach the database.
+// crash simulates a server crash. It blocks the running handler until the end of the simulation run, so that not even
+// the handler's deferred calls reach the database.
 func (w *world) crash() {
 	w.returned <- false
 	<-w.over

@@ -51,9 +51,10 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 			k.trade = o.view.payment
 		}
 	}
-	// Treat two other kinds of advice as RefundAgain, because they also ask the operator to repay a failed refund:
-	//   - RepayOutside, in a refund_failed case with no disputed amount.
-	//   - CheckTransfers, if the database has lost no record of a bank transfer for this payment.
+	// The simulated operator handles two kinds of advice like RefundAgain, because they too ask to repay a failed
+	// refund:
+	//   - RepayOutside, if the case is refund_failed and no amount is disputed.
+	//   - CheckTransfers, unless the database has lost the record of a bank transfer for this payment.
 	k.isFinal = k.action == casetext.RepayOutside && k.Kind == "refund_failed" && k.State.Disputed == 0
 	if k.isFinal || k.action == casetext.CheckTransfers && (k.trade == nil || len(w.listLostTransfers(k.trade)) == 0) {
 		k.action = casetext.RefundAgain
@@ -140,20 +141,19 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 	}
 }
 
-// isSeparateRefund reports whether the shop must stop retrying refund i, which the operator has just replaced with a
-// bank transfer. replacedID is the refund that payonce linked to the transfer. The shop must stop if payonce had no
-// way to link i, for example because the shop has resent i as a new refund. payonce would then be right to pay out a
-// retry.
+// isSeparateRefund is called after the operator has replaced refund i with a bank transfer. It reports whether payonce
+// had no way to link the transfer to i, for example because the shop has resent i as a new refund. payonce would then
+// be right to pay out a retry of i, so the shop must stop retrying. replacedID is the refund that payonce did link.
 //
-// If payonce has i stored as failed, it should have linked i. The shop then keeps retrying, so that a missing link
-// shows up as a second payout.
+// A missing link is not excused if payonce has stored i as failed. The shop then keeps retrying, so that the bug shows
+// up as a second payout.
 func (w *world) isSeparateRefund(i *intent, replacedID string) bool {
 	id, hasID := i.body["refund_id"].(string)
 	return i.startedOver || hasID && id != replacedID && w.get(i.order.shop, "refunds", id).Status != "failed"
 }
 
-// refundExtra refunds an extra payment, one that pays for no order. A refund of the order would not return that
-// payment, so the operator uses the case's refund action or the provider's dashboard.
+// refundExtra refunds an extra payment, such as a second payment for an order that is already paid. Refunding the
+// order would not return it, so the operator uses the case's refund action or the provider's dashboard.
 func (w *world) refundExtra(k task) {
 	t := k.trade
 	if t.order.shop != k.shop || t == t.order.view.payment {
@@ -179,8 +179,8 @@ func (w *world) refundOrder(k task, r *rand.Rand) {
 	}
 }
 
-// endCharge follows the advice to end an unpaid charge. The operator first has payonce query the provider again, and
-// ends the charge only if the case still advises that.
+// endCharge acts on a case whose advice is EndCharge. The operator first makes payonce query the provider again. The
+// operator then ends the charge if the advice is unchanged and the order has no payment at the provider.
 func (w *world) endCharge(k task, reported *reportedCase) {
 	charges := queryAll[string](k.shop.installation.db, "SELECT charge_id FROM payments.cases WHERE case_id = $1", k.ID)
 	w.disarmFaults()

@@ -17,8 +17,8 @@ import (
 type ending int
 
 const (
-	// refundsRetried means that clients retry only their refunds. checkProgress is skipped, so that open charges can
-	// still expire or be paid late.
+	// refundsRetried means that clients retry their refunds but not their charges. checkProgress does not run, because
+	// it makes buyers pay. Open charges are thus left to expire or to be paid late.
 	refundsRetried ending = iota
 	// clientsRetry means that clients repeat each unfinished request with the same key.
 	clientsRetry
@@ -72,9 +72,9 @@ func (w *world) noteFault(fault string) {
 	if sent != nil && sent.intent.method.direct && (!inDatabase || isCrash(fault)) && fault != responseLost {
 		sent.intent.order.debitUnknown = true
 	}
-	// An unpaid charge by WeChat Pay payment code blocks its order until the reconciler reverses the charge. Two faults
-	// can delay the reversal: a fault in a call about this charge, and a WeChat Pay rate limit, which pauses all calls.
-	// After either fault, the buyer may be kept waiting longer.
+	// An unpaid charge by WeChat Pay payment code blocks its order until the reconciler reverses the charge. Allow the
+	// buyer a longer wait if this fault can delay the reversal. It can if it hits a call whose URL names the charge,
+	// or if it is a WeChat Pay rate limit, which pauses the calls for other charges too.
 	isPaused := fault == "rate_limit" && strings.Contains(w.calling, "/v3/")
 	for _, t := range w.trades {
 		if sent == nil && t.Provider == wechat && t.debit != nil && t.Paid == 0 && (isPaused || strings.Contains(w.calling, t.OutTradeNo)) {
@@ -83,9 +83,9 @@ func (w *world) noteFault(fault string) {
 	}
 }
 
-// endLeftovers records that a server has no unstored results left. A server keeps a result in memory if a database
-// fault prevents storing it. It later stores the result, or dies. If it dies, the result is lost, and clients may have
-// to wait longer.
+// endLeftovers is called when a server has restarted (died) or has finished a reconciler round without a database
+// fault. Until then, it may hold results in memory that a database fault kept it from storing. The round stores them.
+// A restart loses them, so clients may have to wait longer.
 func (w *world) endLeftovers(in *installation, died bool) {
 	for _, o := range w.orders {
 		if o.shop.installation == in && o.claimUnwritten {
@@ -195,8 +195,8 @@ func (w *world) canRefund(i *intent) bool {
 	return t != nil && t.Kept()-t.transferred >= i.amount && !t.EverDisputed && !t.staffRefunded && (t.Provider != stripe || !w.storedError)
 }
 
-// isRefundOwed reports whether payonce must send the refund even if the client never retries it. That duty ends once
-// the buyer has been repaid by bank transfer. payonce then only queries the refund's status and reports a failure.
+// isRefundOwed reports whether payonce must send the refund even if the client never retries it. It need not if the
+// buyer has been repaid by bank transfer. payonce then only queries the refund's status and reports a failure.
 func (w *world) isRefundOwed(i *intent) bool {
 	return w.canRefund(i) && i.order.view.payment.transferred == 0 && i.wasAccepted() && !i.bounced && !i.order.view.failed[i.amount] && !w.suspectsLoss()
 }
@@ -257,9 +257,9 @@ func (w *world) watchReservation(i *intent) (check func()) {
 		shown.intent.method.provider == i.method.provider && shown.intent.method.name == i.method.name {
 		return func() {}
 	}
-	// A request counts as a change of payment method only if the earlier QR code or page can still be paid. A 2C2P
-	// trade cannot be closed, so it looks payable even after its page has expired. After that expiry, it can be paid
-	// only with a voucher that the buyer already has.
+	// The request is a change of payment method only if the earlier QR code or page can still be paid. 2C2P trades
+	// cannot be closed, so Payable stays true after their page has expired. Such a trade can really be paid only if
+	// the buyer got a voucher before the expiry.
 	t := cmp.Or(shown.opened, w.tradeBehind(shown.next))
 	if t == nil || !t.Payable || t.Provider == twoctwop && t.LinkExpired && !t.awaitsFunds() {
 		return func() {}

@@ -13,7 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
-// renewalKinds are the actions that only histories with renewals have.
+// renewalKinds are the actions that withRenewals enables.
 var renewalKinds = []string{"change the price", "change the card"}
 
 // renewalCards are the saved test cards for renewals. One pays immediately, one takes days, and two are declined.
@@ -95,8 +95,8 @@ func (w *world) replaceOrder(o *order) {
 	w.chargeBy(o.replacement, renewalCards[0])
 }
 
-// checkReplacement checks that an order and its replacement were not both paid, unless a paid_after_close case reports
-// it (invariant 8).
+// checkReplacement applies when the shop has replaced order o with a new order (see replaceOrder). If both orders were
+// paid, o must have a paid_after_close case (invariant 8).
 func (w *world) checkReplacement(o *order, cases []ledger.Case) {
 	if o.replacement != nil && o.view.confirmed && o.replacement.view.confirmed && !slices.ContainsFunc(cases, func(c ledger.Case) bool {
 		return c.OrderID == o.id && c.Kind == "paid_after_close"
@@ -109,11 +109,11 @@ func (w *world) checkReplacement(o *order, cases []ledger.Case) {
 // charge such as a renewal must not close that payment. The value comes from docs/orders.md.
 const buyerVisit = time.Hour
 
-// mustWait reports whether charge i may correctly get charge_in_progress although no direct debit is in progress. That
-// is so in three situations:
-//   - The charge is off-session, and a voucher was issued for the order.
-//   - The charge is off-session, and the buyer started a charge of their own within buyerVisit.
-//   - The order has expired or was cancelled, but is not closed yet.
+// mustWait reports whether charge_in_progress is a correct response to charge i even if no direct debit is in
+// progress. It is correct in three situations:
+//   - i is off-session, and the buyer has been given a voucher with which to pay the order.
+//   - i is off-session, and the buyer started a charge of the order less than buyerVisit ago.
+//   - The order has expired or was cancelled but is not closed yet, and this is not its only charge request.
 func (w *world) mustWait(i *intent) bool {
 	o, now := i.order, clock.Now()
 	others := slices.DeleteFunc(slices.Clone(w.intents), func(other *intent) bool { return other.order != o || other.op != opCharge })

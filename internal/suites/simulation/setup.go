@@ -41,8 +41,8 @@ type method struct {
 
 const passwordCode = "payment code with password"
 
-// methods are the payment methods that random histories pick from. Changing this list would change the histories of
-// the regression seeds, so add any new method to directDebits.
+// methods are the payment methods that newSetup picks from. Do not add to this list: the regression seeds would then
+// generate different histories. Add a new method to directDebits instead.
 var methods = []method{
 	{alipay, "QR code", false, nil},
 	{alipay, "page", false, map[string]any{"method": "page"}},
@@ -69,8 +69,8 @@ func inFlightWindow(provider, op string) time.Duration {
 	return 10 * time.Minute
 }
 
-// setup is what stays fixed during a history, which is one run of the simulation. Each history enables only a few
-// providers, faults and actions, so that those few are likely to combine into long sequences.
+// setup is the configuration of one history (one run of the simulation). It enables only a few providers, faults and
+// actions, so that those few are likely to combine into long sequences.
 type setup struct {
 	start     time.Time
 	providers []string
@@ -89,13 +89,15 @@ type setup struct {
 	listLag time.Duration
 	// backOffice means that staff also move money, by dashboard refund or bank transfer. See withBackOffice.
 	backOffice bool
-	// obeys means that the shop follows the instructions in error messages (see withRenewals). transfersFreely means
-	// that staff make bank transfers even while a refund is pending or commits may be lost (see withTransfers).
+	// If obeys is set, the shop follows the instructions in error messages (see withRenewals).
+	// If transfersFreely is set, staff make bank transfers even while a refund is pending, and even if losses > 0 (see
+	// withTransfers).
 	obeys, transfersFreely bool
 	// singleRefund lets a shop refund an order only once, so that a case's advice can only be about that refund.
 	singleRefund bool
-	// neighbor adds a second installation with the same provider accounts and order IDs. prefixes gives each shop its
-	// own prefix for references.
+	// If neighbor is set, a second payonce installation, with its own database, uses the same provider accounts and
+	// order IDs as the first.
+	// If prefixes is set, each shop has its own prefix for references.
 	neighbor, prefixes bool
 	// listed names the additional merchants in the first installation's merchants file. All of them use the same
 	// provider accounts and order IDs as the default merchant.
@@ -130,7 +132,8 @@ func newSetup(seed uint64) setup {
 		offered := listMethods(provider, methods)
 		s.methods = append(s.methods, pick(r, offered...), pick(r, offered...))
 	}
-	// These two faults lead to the longest chains of events, so some histories concentrate on them.
+	// The faults pending and error_then_apply lead to the longest chains of events, so a third of the setups inject
+	// one of them often.
 	if focus := pick(r, "", "", "", "", "pending", "error_then_apply"); focus != "" {
 		s.faults, s.faultRate = append(s.faults[:1], focus, focus), 0.6
 	}

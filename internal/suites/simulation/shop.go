@@ -46,8 +46,8 @@ func (s *shop) notifyURL(provider string) string {
 
 func (s *shop) sku() string { return "tea-" + s.name }
 
-// newRefundID returns a new refund ID. With reference prefixes, all shops deliberately use the same IDs, because the
-// prefixes must keep them apart. Without prefixes, the ID includes the shop's name.
+// newRefundID returns a new refund ID. If each shop has its own reference prefix, all shops use the same IDs, to test
+// that the prefixes keep their refunds apart. Otherwise the ID includes the shop's name.
 func (s *shop) newRefundID(prefixes bool) string {
 	s.refunds++
 	if prefixes {
@@ -195,7 +195,8 @@ func (w *world) applyEvent(s *shop, e event) {
 	}
 }
 
-// findOrder finds an order by its ID, or by a merchant reference, because some cases have only the reference.
+// findOrder finds one of the shop's orders. id is the order ID, or a reference that contains it. A case may name its
+// order by such a reference.
 func (w *world) findOrder(s *shop, id string) *order {
 	for _, o := range w.orders {
 		if o.shop == s && strings.Contains(id, o.id) {
@@ -246,8 +247,8 @@ func (w *world) checkShop(o *order, recorded response) {
 	}
 }
 
-// sumFailedRepeats returns the total of duplicate payouts that later failed. A payout is a duplicate if the provider
-// paid the same refund twice. Only the amounts that refunded_twice cases have reported count.
+// sumFailedRepeats adds up the duplicate payouts of refunds that later failed. It considers only the duplicates that
+// the shop knows of: reported holds their amounts, taken from refunded_twice cases.
 func (t *trade) sumFailedRepeats(reported []int64) (total int64) {
 	cases, payouts, failures := map[int64]int64{}, map[int64]int64{}, map[int64]int64{}
 	for _, amount := range reported {

@@ -64,8 +64,8 @@ func (l *lab) runIsolated(h history) result {
 	return got
 }
 
-// These seeds once found a bug in a history with a theme, such as renewals. In most of them, money moved twice, or
-// would have, although the shop and its staff followed payonce's advice.
+// Each of these seeds once found a bug. They run with the theme that newHistory picks, such as renewals. In most of
+// the bugs, a shop or its staff could follow payonce's advice and still move money twice.
 func TestRegressionSeedsOfAdvice(t *testing.T) {
 	l := newLab(t)
 	for _, seed := range []uint64{68245421, 68268994, 68287342, 70000792, 70000882, 70001204, 70008334, 70007322, 70010678, 70014851, 70020100} {

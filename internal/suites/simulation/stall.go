@@ -41,7 +41,8 @@ const (
 const connectionFailure = "08006"
 
 // link is the network between a server and its database. It simulates a lost response by replacing the response with
-// an error. Cutting the connection would be slow, because a new backend has to plan every statement again.
+// an error. Cutting the connection would be slow, because PostgreSQL has to plan every statement again on a new
+// connection.
 type link struct {
 	intercept func(function string, args []any) delivery
 	next      atomic.Int32

@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// call is a provider call or database call into which the systematic search can inject a fault. Only the calls in the
-// last step of a path are used.
+// call is a provider call or database call into which the systematic search can inject a fault. The search records
+// only the calls made during a path's last move.
 type call struct {
 	// provider is empty for a database call. name is the provider's operation, or the SQL function.
 	provider, name string
@@ -78,7 +78,8 @@ func (l *lab) walk(p path, last trouble, before func(*world)) *world {
 	return w
 }
 
-// inject runs a path with its fault, and then the checks. It reports whether a client was left with something to retry.
+// inject runs i's path, injects i's fault, and checks the invariants. unfinished is true if commits were lost, or if a
+// client's last response calls for a retry with the same key.
 func (l *lab) inject(i injection, e ending) (got result, unfinished bool) {
 	w := l.walk(i.path, i.trouble, func(*world) {})
 	defer w.close()
@@ -93,7 +94,8 @@ func (l *lab) inject(i injection, e ending) (got result, unfinished bool) {
 	return w.result, unfinished
 }
 
-// searchFaults injects each kind of fault at each call of each path, until the callback returns false.
+// searchFaults runs the injections that explore yields and s selects. It passes each result to visit, and stops when
+// visit returns false.
 func (l *lab) searchFaults(s search, visit func(injection, result) bool) {
 	n := 0
 	l.explore(s.methods, func(i injection) bool {
@@ -115,8 +117,9 @@ func (l *lab) searchFaults(s search, visit func(injection, result) bool) {
 	})
 }
 
-// explore yields the injections of every path, shortest path first. It skips a call that an earlier path already made
-// in the same situation. It does not extend a path that ends in the same state as an earlier path.
+// explore builds paths move by move, shortest first. For each call in a path's last move, it yields the faults that
+// can be injected there. It skips a call that an earlier path made in the same situation (see describeSituation). It
+// adds no moves to a path that ends in the same state as an earlier path.
 func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
 	var queue []path
 	for _, m := range listCharges(allowed) {
@@ -146,7 +149,7 @@ func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
 				}
 			}
 		}
-		// To save time, stop extending a path if its last step is a second charge that made no new kind of call. Most
+		// To save time, add no moves after a second charge if all its calls were skipped above as already seen. Most
 		// pairs of payment methods behave alike from then on.
 		isWorthExtending := p.count(opCharge) == 1 || len(injections) > 0 || !p.endsWith(opCharge)
 		if isWorthExtending && isNew(w.describeState(), p.losesWebhooks, p.count(waitDay), p.count(loseAll, loseLast), p.count(failOver)) {
@@ -172,8 +175,8 @@ func countCalls(calls []call, matches func(call) bool) (n int) {
 	return n
 }
 
-// fact describes the state of one order, movement or trade. For a database call, describeSituation uses the text field
-// of every fact. For a provider call, it uses only that provider's facts, with both their text and their detail.
+// fact describes the state of one order, movement or trade. provider is empty for an order. text matters to both
+// database calls and provider calls, but detail matters only to provider calls (see describeSituation).
 type fact struct{ provider, text, detail string }
 
 const factsSQL = `
@@ -236,7 +239,8 @@ func (w *world) listFaults(p path, c call) []string {
 	return faults
 }
 
-// aimAtCall arms the step's fault if it is meant for the provider call that is about to be made.
+// aimAtCall runs before each provider call. If the systematic search has chosen this call for a provider fault, it
+// tells the simulated providers to produce that fault.
 func (w *world) aimAtCall() (disarm func()) {
 	t := &w.trouble
 	if !t.aimed || t.fault != "stale" && !slices.Contains(providerFaults, t.fault) || !t.isDue() {

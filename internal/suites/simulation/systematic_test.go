@@ -52,7 +52,8 @@ func compileFlag(t *testing.T, expression string) *regexp.Regexp {
 // findings sums up the results of a run.
 type findings struct {
 	coverage map[string]int
-	// These list the histories that had a violation or used an exemption.
+	// violations lists, for each kind of violation, the histories in which it occurred. exempted does the same for the
+	// violations that were excused as known limits (see exemptions).
 	violations, exempted map[string][]string
 }
 
@@ -62,7 +63,8 @@ func newFindings() findings {
 
 const failedHistories = "histories that fail"
 
-// add records a history's result, and returns the violation signatures that no earlier history had.
+// add records a history's result. It returns the kinds of violation that occurred in this history and in no earlier
+// one.
 func (f findings) add(history string, got result) (first []string) {
 	f.coverage["histories"]++
 	if len(got.violations) > 0 {

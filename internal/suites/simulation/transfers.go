@@ -14,7 +14,7 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// transferKinds are the actions that occur only in histories set up by withTransfers.
+// transferKinds are the actions that withTransfers enables.
 var transferKinds = []string{"transfer beside a refund"}
 
 // withTransfers changes a setup so that the shop's staff repay buyers by bank transfer, even while a refund is pending
@@ -55,7 +55,9 @@ func (w *world) addTransferActions(a actions) {
 // transfer repays the buyer by bank transfer. It submits the record of the transfer twice, as an operator would after
 // a lost response. i is the refund that the transfer replaces, or nil.
 func (w *world) transfer(t *trade, amount int64, i *intent) {
-	if w.losses > 0 && w.backedUpAt.IsZero() { // Back up now. A backup at a random time would rarely lose only the transfer's record.
+	// Back up just before the transfer, so that a restore can lose its record and keep everything earlier. Backups at
+	// random times would rarely test that.
+	if w.losses > 0 && w.backedUpAt.IsZero() {
 		w.backUp()
 	}
 	made := &bankTransfer{trade: t, Repayment: operator.Repayment{Reference: w.newName("transfer"), Amount: amount, Actor: "operator", Reason: "card closed"}}

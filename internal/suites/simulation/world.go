@@ -32,13 +32,13 @@ func newLab(t *testing.T) *lab {
 	return &lab{t: t, keys: keys, databases: [2]*database{newDatabase(t), newDatabase(t)}}
 }
 
-// result is what a history produced.
+// result is the outcome of one simulation run.
 type result struct {
 	timeline []string
 	// violations maps each kind of violation (its signature, such as "double_refund/wechat") to its first message.
 	violations map[string]string
 	coverage   map[string]int
-	// exempted lists the exemptions that were used, each with the signature of the violation that it excused.
+	// exempted holds the violations that were excused as known limits, in the form "EXEMPTION: SIGNATURE".
 	exempted map[string]bool
 }
 
@@ -96,7 +96,7 @@ type cause struct {
 	// postponed marks a request that the provider applies later. overdue marks one that it applies only after its
 	// in-flight window.
 	postponed, overdue bool
-	// earlierTrades is how many trades existed when a postponed request was sent.
+	// earlierTrades is set if postponed is. It is the number of trades that existed when the request was sent.
 	earlierTrades int
 }
 

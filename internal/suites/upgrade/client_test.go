@@ -57,8 +57,8 @@ func runCommand(t *testing.T, db *pgtest.DB, program string, args ...string) str
 
 // skipLostRefundWait turns off a ten-minute wait that would slow the test. Call it before the server starts.
 //
-// Restoring a dump counts as a loss of commits. After a loss, payonce holds back the merchant webhook of a failed
-// refund. It waits ten minutes, and also until it has looked up the order at the provider.
+// Restoring a dump counts as a loss of commits. After a loss, payonce sends the merchant webhook of a failed refund
+// only when ten minutes have passed and it has looked up the order at the provider.
 func skipLostRefundWait(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
 	_, err := conn.Exec(t.Context(), "ALTER DATABASE "+conn.Config().Database+" SET payonce.test_lost_refund_wait = '0'")

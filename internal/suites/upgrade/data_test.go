@@ -253,8 +253,8 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 				t.Logf("%s: %d %s", key, got.Status, got.Body)
 			}
 			// The reconciler may reach the unfinished Stripe charge before this retry does. It then cancels the
-			// PaymentIntent or, if the dump is over a day old, finds none. Either way, the client gets 402 and must
-			// use a new key.
+			// PaymentIntent. If the dump is over a day old, it finds no PaymentIntent to cancel. Either way, the
+			// client gets 402 and must use a new key.
 			isClosed := strings.Contains(got.Body, "cancelled unpaid") || strings.Contains(got.Body, "no payment was started")
 			if c.Key == "charge-running" && got.Status == http.StatusPaymentRequired && isClosed {
 				c.Key = "charge-running-again"

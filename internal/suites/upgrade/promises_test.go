@@ -56,9 +56,9 @@ func checkPromises(t *testing.T, release Release) {
 	require.Empty(t, broken, "programs that know the released version depend on these, which are gone or changed:\n%s", strings.Join(broken, "\n"))
 }
 
-// namesFile lists the public names of all releases. Each line has a list of schema versions, a tab, and a name. The
-// list has every release in which that name was seen, not only the first, because some names show up only with the
-// data in a particular release's dump.
+// namesFile lists the public names of all releases. Each line has the schema versions of the releases in which a name
+// was seen, a tab, and the name. Recording only the first release would not do, because some names appear only with
+// the data in one release's dump.
 const namesFile = "testdata/names.txt.gz"
 
 func readNames(t *testing.T) map[string][]string {
@@ -337,8 +337,8 @@ func (f facts) server(t *testing.T, program, url string, calls map[string]call, 
 			require.NoError(t, err)
 		}
 	}
-	// Restoring the dump has opened a recovery window. A card charge then succeeds only after recovery has read
-	// Stripe's event list, so retry until it does.
+	// payonce treats the restored dump as a loss of commits. It accepts a card charge only after it has searched
+	// Stripe's event list for lost payments, so retry until the charge succeeds.
 	counted := call{Method: http.MethodPost, Path: "/v1/charges", Key: "counted", Body: `{"order_id":"counted",
 		"provider":"stripe","payment_method":"pm_card_visa","amount":1000,"currency":"USD","subject":"Tea"}`}
 	require.Eventually(t, func() bool {

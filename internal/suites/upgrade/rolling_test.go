@@ -28,7 +28,7 @@ var (
 )
 
 // oldestWorkingSchema identifies the oldest release whose running servers keep working after the current version has
-// migrated their database. It may be raised, but servers of the previous release must always keep working.
+// migrated their database. You may raise this number, but never above the schema of the previous release.
 const oldestWorkingSchema = 18
 
 // listReleasesToRun returns the releases whose programs are built and run: with -short, only the newest.

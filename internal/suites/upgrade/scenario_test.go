@@ -91,8 +91,9 @@ func (s *scenario) pay(order, provider string) string {
 	return paid.ChargeID
 }
 
-// leaveFailedRefund makes a refund that a released server records as failed: the provider returns a system error, and
-// the status query then finds nothing. It returns a request that retries the same refund_id under a new key.
+// leaveFailedRefund makes a refund that the old release records as failed. Alipay rejects the refund. The other
+// providers return a system error, and the status query then finds nothing. The returned request retries the same
+// refund_id under a new key.
 func (s *scenario) leaveFailedRefund(provider string) call {
 	s.t.Helper()
 	order := "late" + provider

@@ -10,7 +10,7 @@ type Figures struct {
 	Requests int64
 	// Replays, Conflicts and Mismatches count the requests with those outcomes.
 	Replays, Conflicts, Mismatches int64
-	// Prevented counts the requests that would have charged twice if they had reached the provider:
+	// Prevented counts the charge requests that could have charged a buyer again without the guard:
 	//   - a replay of a successful charge
 	//   - a request whose key or order is in use by another request
 	//   - a request for a paid order

@@ -1,7 +1,7 @@
 // Package metrics exports payonce's counters and database backlogs to Prometheus. docs/observability.md lists
 // each metric and how to respond to it.
 //
-// No label has a client-controlled value: routes, outcomes, providers and statuses are closed sets.
+// Clients cannot create label values: routes, outcomes, providers and statuses each come from a fixed list.
 package metrics
 
 import (

@@ -19,7 +19,8 @@ type Reading struct {
 	Gauges []Gauge
 }
 
-// Gauge is a column of a Reading. Its optional Label is a name and a value.
+// Gauge describes the metric for one column of a Reading's query. Label, if set, holds the name and the value of a
+// Prometheus label.
 type Gauge struct {
 	Name  string
 	Help  string
@@ -31,8 +32,8 @@ const (
 	scrapeWait = 5 * time.Second
 	// readTimeout limits one query. A result that is too late for one scrape serves the next.
 	readTimeout = time.Minute
-	// A result is cached for at least freshFor. A slow query's result is cached for freshTimes times the query's
-	// duration: a query that took 3 seconds runs at most once a minute. That limits the load on a large table.
+	// A result is cached for freshFor, or for the query's duration multiplied by freshTimes if that is longer. So a
+	// query that takes 3 seconds runs at most once a minute, which limits the load on a large table.
 	freshFor   = 15 * time.Second
 	freshTimes = 20
 )

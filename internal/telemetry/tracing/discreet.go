@@ -7,9 +7,9 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace"
 )
 
-// discreet removes possible secrets from spans, whichever library added them. It exports only the attributes in the
-// allowlist below. For an error, it exports the type but not the text, which may quote a URL, a value or a response.
-// The log line with the same trace ID has the full error.
+// discreet removes possible secrets from all spans, including those that third-party libraries create. It exports only
+// the attributes in the allowlist below. For an error, it exports the type but not the text, which may quote a URL, a
+// value or a response. The log line with the same trace ID has the full error.
 type discreet struct{ trace.SpanExporter }
 
 // attributes is the allowlist for export. Except for the order ID, no value comes from a body, header, path,

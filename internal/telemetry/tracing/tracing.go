@@ -1,7 +1,7 @@
 // Package tracing sends OpenTelemetry traces of requests, SQL calls and provider calls to the collector at
 // OTEL_EXPORTER_OTLP_ENDPOINT. docs/observability.md lists the spans.
 //
-// Without that variable, *Tracing is nil. Its methods then leave handlers, transports and pools unwrapped, so disabled
+// If no endpoint is set, *Tracing is nil. Its methods then leave handlers, transports and pools unwrapped, so disabled
 // tracing costs nothing.
 package tracing
 

@@ -19,9 +19,9 @@ func FindPython(ctx context.Context, root string) (string, error) {
 	return path, nil
 }
 
-// buildPython returns the command of a Python app. runtime is "python" or "debian-python", optionally followed by "/"
-// and the name of a tutorial app. An optional suffix "@FOLDER" selects older libraries from that folder of the virtual
-// environment.
+// buildPython returns the command of a Python app. runtime has the form PYTHON[/APP][@FOLDER]. PYTHON is "python" or
+// "debian-python", and APP names a tutorial app. FOLDER is a folder in the virtual environment that holds older
+// versions of libraries. It is added to PYTHONPATH.
 func buildPython(ctx context.Context, root, _, runtime string) ([]string, error) {
 	venv, err := FindPython(ctx, root)
 	runtime, older, _ := strings.Cut(runtime, "@")

@@ -11,9 +11,9 @@ const (
 	LockRelease = "3eff043c"
 )
 
-// extractScript extracts the release $0 into the cache and prints its folder. It replaces the release's dependency
-// lists with the current ones, because only those libraries are installed. The folder is published last, through a
-// symbolic link, so concurrent callers never see it half written.
+// extractScript takes a release's Git commit as $0, extracts it into the cache, and prints the folder. It replaces the
+// release's dependency lists with the current ones, because only the current libraries are installed. It creates the
+// symbolic link to the folder last, so that concurrent callers never see a half-written folder.
 const extractScript = `
 lists=$(ls clients/conformance/package*.json clients/conformance/conda-packages.txt clients/python/tests/requirements*.txt scripts/node/conda-packages.txt)
 cache=${PAYONCE_CACHE_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/payonce}
@@ -30,7 +30,8 @@ fi
 cd "$link"
 pwd -P`
 
-// ExtractRelease returns a cached folder with the packages and apps of LockRelease. It can serve as the root of Build.
+// ExtractRelease returns a cached folder with the packages and apps of LockRelease. To build those apps, pass the
+// folder as Build's root argument.
 func ExtractRelease(ctx context.Context, root string) (string, error) {
 	return Run(ctx, root, "sh", "-euc", extractScript, LockRelease)
 }

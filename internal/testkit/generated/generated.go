@@ -1,8 +1,7 @@
 // Package generated keeps generated files in step with the code they describe.
 //
-// A package builds the content in a test named TestGenerated... in its file
-// generated_test.go. The test fails if the committed file differs, and
-// `make generate` runs the same test to rewrite the file.
+// A test named TestGenerated..., in a package's generated_test.go, builds the expected content of a file. It fails if
+// the file in the repository differs. `make generate` runs the same test to rewrite the file.
 package generated
 
 import (

@@ -35,9 +35,9 @@ func openCaseSQL(kind, orderID, payment string) string {
 	return fmt.Sprintf(`SELECT payments.open_case('shop', '%s', '%s', 'ch_%s', '%[3]s', '{"trade_no": "%[3]s"}');`, kind, orderID, payment)
 }
 
-// inventEvidence stores the orders of storeOrdersSQL, runs the script, and reads the result as Evidence. In its
-// ledger, none of the three payments was refunded. The argument "declined" names the payment whose refund a provider
-// declined.
+// inventEvidence stores the orders of storeOrdersSQL, runs the script, and reads the result as Evidence. It adds a
+// provider ledger in which A, B and C are paid and not refunded. declined names the payment, if any, whose refund the
+// provider declined.
 func inventEvidence(t *testing.T, conn *pgx.Conn, script, declined string) *Evidence {
 	t.Helper()
 	tx, err := conn.Begin(t.Context())
@@ -175,7 +175,7 @@ func TestUnpaidRefundNeedsAPendingResponseAWebhookAndACause(t *testing.T) {
 }
 
 // After a database crash, payonce waits up to 10 seconds for the servers to confirm that no commits were lost. During
-// that wait, the recovery window is "provisional" and its merchant webhook has not been sent. The checker must
+// that wait, the recovery window is "provisional" and the recovery_started webhook has not been sent. The checker must
 // therefore count the window as unfinished work.
 func TestAProvisionalWindowIsNotSettled(t *testing.T) {
 	t.Parallel()

@@ -21,8 +21,8 @@ type Evidence struct {
 	Webhooks []testenv.Mail
 	// Stock is the initial quantity of each SKU.
 	Stock map[string]int64
-	// Wavered has the orders whose buyer changed the payment method or left. In these orders, a charge that got 201
-	// may never have been paid.
+	// Wavered has the orders whose buyer changed the payment method or left. For these orders, a 201 response to a
+	// charge does not imply that the buyer paid.
 	Wavered map[string]bool
 	// Outages are the crashes and failovers that the run caused. Exposed has the orders that were active while the
 	// database lost commits (see FindExposed).
@@ -40,8 +40,8 @@ type Database struct {
 	Cases  []Case
 	// Events names each merchant webhook that should have been sent, in the form "ORDER KIND REFERENCE".
 	Events []string
-	// Refunds holds the recorded refunds. Each key has the form "ORDER refund_failed REFUND_ID", so that a refund can
-	// be looked up by the name of its refund_failed webhook.
+	// Refunds holds all recorded refunds, failed or not. The keys have the form "ORDER refund_failed REFUND_ID", as in
+	// Events, so that the checker can find the refund for a refund_failed webhook.
 	Refunds map[string]struct {
 		OrderID, ID string
 		// Cases counts the refund's refund_failed cases, including resolved ones.
@@ -119,8 +119,8 @@ func (d *Database) Read(ctx context.Context, conn *pgx.Conn) (err error) {
 		conn.QueryRow(ctx, databaseSQL).Scan(&d.Orders, &d.Events, &d.Refunds, &d.Items, &d.Inventory))
 }
 
-// Unfinished counts the work that has not reached a final state. Windows counts the provisional recovery windows,
-// which still wait for servers to confirm whether commits were lost.
+// Unfinished counts the work that has not reached a final state. Windows counts the recovery windows in which payonce
+// is still waiting for its servers to confirm whether commits were lost.
 type Unfinished struct{ Charges, Refunds, Webhooks, Keys, Windows int }
 
 // Read counts the unfinished work in the database.

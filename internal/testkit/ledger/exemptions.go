@@ -27,20 +27,20 @@ const (
 	// ruleDeclined accepts a second_payment case if the provider declined the automatic refund of that payment. It
 	// does not apply to direct debits.
 	ruleDeclined = "automatic refund declined"
-	// ruleOutage accepts an unverified_payment case if the database crashed or failed over during the charge. The
-	// payment may then have been refunded in commits that were lost, so payonce is right to ask an operator.
+	// ruleOutage accepts an unverified_payment case if the database crashed or failed over during the charge. payonce
+	// may then have refunded the payment and lost the record of that refund, so it is right to ask an operator.
 	ruleOutage = "charge across a database outage"
 	// ruleRefundFailed accepts the refund_failed webhooks of a refund in two situations:
-	//   - An attempt is recorded as failed, or the provider declined a refund of the order. Each attempt may then have
-	//     one webhook.
-	//   - A retry reopened the failed attempt, so it is no longer recorded as failed. For each webhook, there must then
-	//     be one refund_failed case, and one refund request for which the client got no final response.
+	//   - An attempt is recorded as failed, or the provider declined a refund of the order. There may then be one
+	//     webhook per attempt.
+	//   - Each webhook is matched by a refund_failed case and by a refund request that got no final response. This
+	//     covers an attempt that failed and was then reopened by a retry.
 	ruleRefundFailed = "webhook about a failed refund"
 	// rulePendingFailed accepts a refund that got 201 with the status pending, but was never paid. The merchant must
-	// have got its refund_failed webhook, and the failure must have one of these causes:
+	// have received its refund_failed webhook, and the failure must have one of these causes:
 	//   - The provider declined a refund of the order.
-	//   - The database crashed or failed over before that webhook. Commits may then have been lost, so the reconciler
-	//     does not send a queued refund.
+	//   - The database crashed or failed over between the request and the webhook. When commits may have been lost,
+	//     the reconciler does not send the refunds that were already queued.
 	rulePendingFailed = "pending refund failed later"
 	// ruleLostCommits accepts a violation in an order that was active while commits were lost. It never covers money
 	// that moved twice.
@@ -54,9 +54,9 @@ func (p Period) overlaps(from, until time.Time) bool {
 	return !from.After(p.Until) && !until.Before(p.From)
 }
 
-// FindExposed fills Exposed with the orders that a loss of commits may have visibly affected: those with a request, a
-// ledger entry or a merchant webhook during the loss. It does not rely on payonce's own report of the loss. The given
-// calls must include the cancel requests.
+// FindExposed fills Exposed with the orders that lost commits may have affected. Each of losses is a period whose
+// commits were lost. An order is exposed if one of its requests, ledger entries or merchant webhooks may have involved
+// a commit in such a period. payonce's own report of the loss is not used. calls must include the cancel requests.
 func (e *Evidence) FindExposed(losses []Period, calls []*apiclient.Call, lease time.Duration) {
 	e.Exposed = map[string]bool{}
 	for _, loss := range losses {
@@ -124,7 +124,8 @@ func (e *Evidence) findPayment(orderID, tradeNo string) *Payment {
 	return nil
 }
 
-// excuseExcess reports whether an open case hands this particular excess payment over to an operator.
+// excuseExcess reports whether p is an excess payment that is not fully refunded, but that an open case reports to an
+// operator.
 func (e *Evidence) excuseExcess(orderID string, p *Payment) bool {
 	return p != nil && p.Kept() > 0 && p.TradeNo != e.Orders[orderID].TradeNo && slices.ContainsFunc(e.Cases, func(c Case) bool {
 		return Rules{}.ReportsExcess(c, p) && p.TradeNo != e.Orders[c.OrderID].TradeNo &&

@@ -21,9 +21,8 @@ type Case struct {
 		TradeNo  string `json:"trade_no"`
 		Amount   int64  `json:"amount"`
 		Excess   int64  `json:"excess"`
-		// Announced is set only in a refunded_twice case. It says whether the shop can see in its refund webhooks that
-		// the buyer was repaid twice. It is false if the same refund_id was paid out twice, because a shop records one
-		// amount per refund_id.
+		// Announced is set only in a refunded_twice case. It says whether the shop's refund webhooks show both
+		// payouts. It is false if both have the same refund_id, because a shop records one amount per refund_id.
 		Announced *bool `json:"announced"`
 	} `json:"detail"`
 	// Charge is the attempt that the case refers to, if any.
@@ -55,8 +54,8 @@ type Rules struct {
 	Unmarked bool
 }
 
-// ReportsExcess reports whether c is an open case that tells an operator that payment p may need a refund. An excess
-// payment that has neither a refund nor such a case means that the buyer has paid twice.
+// ReportsExcess reports whether c is an open case that tells an operator that payment p may need a refund. The checker
+// treats an excess payment as a violation unless it was refunded or has such a case.
 func (r Rules) ReportsExcess(c Case, p *Payment) bool {
 	switch {
 	case c.Detail.TradeNo != p.TradeNo:

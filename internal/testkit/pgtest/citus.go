@@ -159,8 +159,8 @@ func runAt(ctx context.Context, url string, statements ...string) error {
 	return nil
 }
 
-// distributeTemplate prepares a template database on every node. Copying the template on each node
-// gives a distributed database.
+// distributeTemplate turns the template into a distributed database that exists on every node. A test gets its own
+// distributed database by copying the template on each node.
 func (s *server) distributeTemplate(ctx context.Context, template *pgx.Conn) error {
 	var install string
 	err := template.QueryRow(ctx, `
