@@ -61,9 +61,10 @@ func longPrograms() []program {
 	}
 }
 
-// pairs returns the plans for all pairs of programs. Above READ COMMITTED, each transaction takes its snapshot in a
-// separate step. In READ COMMITTED there is no such step, and each transaction that writes is also tried with a
-// rollback.
+// pairs returns the plans for all pairs of programs. The isolation level decides what else the plans vary:
+//   - In READ COMMITTED, each transaction that writes is also tried with a rollback.
+//   - At higher levels, taking a transaction's snapshot is a step of its own, so the other session can run between
+//     the snapshot and the first call.
 func pairs(level pgx.TxIsoLevel, programs []program) []plan {
 	var plans []plan
 	for _, initial := range initialStates() {
@@ -79,8 +80,8 @@ func pairs(level pgx.TxIsoLevel, programs []program) []plan {
 	return plans
 }
 
-// triples returns the plans for three sessions, without rollbacks. It uses only four of the initial states: those with
-// the most possible outcomes.
+// triples returns the plans for three sessions, without rollbacks. It starts from only four of the initial states,
+// chosen because concurrent calls can end in the most different ways there.
 func triples() []plan {
 	var plans []plan
 	programs := basicPrograms()

@@ -142,8 +142,8 @@ func TestPurgeSkipsLockedKeys(t *testing.T) {
 	require.Equal(t, 1, due)
 }
 
-// TestPurgeKeepsEvidence checks that a purge keeps a key in doubt for the grace period, and never deletes a running
-// claim.
+// TestPurgeKeepsEvidence checks that a purge keeps a key in doubt until p_in_doubt_grace after it expires, and never
+// deletes a claim whose lease is still running.
 func TestPurgeKeepsEvidence(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))
@@ -199,9 +199,9 @@ func TestPurgeCommitsBatches(t *testing.T) {
 	require.Equal(t, "2D000", guard.SQLState(err), "%v", err)
 }
 
-// A purge pauses after each batch, for a multiple of the time that the batch took. A batch can take very long, for
-// example if it waits for a table lock or the machine sleeps. The pause must still be short, because VACUUM cannot
-// remove newly dead rows anywhere in the database during the pause.
+// A purge pauses after each batch, for a multiple of the time that the batch took. This test makes one batch slow by
+// locking the table. The pause after it must still be short, because a pausing purge keeps VACUUM from removing newly
+// dead rows anywhere in the database.
 func TestPurgeDoesNotRestForWhatItWaited(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t, newTarget(t))

@@ -25,7 +25,8 @@ const (
 	viaSet
 )
 
-// performRequest makes a claim or a completion through guard.Attempt. A completion always uses request 1.
+// performRequest makes a claim or a completion through guard.Attempt. A completion leaves c.request unset, so it gets
+// the first test request, requestOf(c.key, 1).
 func performRequest(ctx context.Context, db guard.DB, c call) (answer, error) {
 	db = requestDB{db, c.via}
 	attempt := guard.Attempt{Request: requestOf(c.key, max(c.request, 1)), Recovers: true, Lease: lease, TTL: life, Fence: c.fence}
@@ -60,8 +61,8 @@ type requestDB struct {
 
 // QueryRowInSet implements guard.SetQuerier.
 func (r requestDB) QueryRowInSet(ctx context.Context, set *postgres.SetStatement, sql string, args ...any) pgx.Row {
-	// Always tell close_request that it runs inside a transaction. Otherwise, a completion that arrives too late may
-	// make it claim the key again, and the model would never see the new fencing token.
+	// Pass p_transaction = 'open' instead of 'none'. With 'none', close_request may claim the key again for a
+	// completion that arrives too late. That creates a fencing token that the model would never see.
 	sql = strings.Replace(sql, "'none'", "'open'", 1)
 	if r.via == viaRequest {
 		return r.QueryRow(ctx, sql, args...)

@@ -135,9 +135,11 @@ func TestLostProcessingCardBlocksOnlyItsOrder(t *testing.T) {
 	}
 }
 
-// Charge A's request to confirm its PaymentIntent is still on its way to Stripe when the database loses the record of
-// that request. Charge B then pays the order under another key. A's request finally reaches Stripe when the test calls
-// deliverWebhooks, and must not debit the card again.
+// A delayed request must not debit a card a second time:
+//  1. payonce asks Stripe to confirm charge A's PaymentIntent, and the request is delayed.
+//  2. The database loses commits, so payonce no longer knows that it sent the request.
+//  3. Charge B pays the order under another key.
+//  4. A's request reaches Stripe, when the test calls deliverWebhooks.
 func TestLostConfirmInFlightIsBarred(t *testing.T) {
 	t.Parallel()
 	for name, keep := range map[string]func(*world){
@@ -170,8 +172,8 @@ func TestLostConfirmInFlightIsBarred(t *testing.T) {
 	}
 }
 
-// Charge A is in doubt, and its row says that it was last sent an hour ago. But the database has lost commits, so A
-// may have been resent since then, and could still debit the card. The order must refuse charge B until A's
+// Charge A is in doubt, and its row says that it was last sent an hour ago. But the lost commits could have included a
+// more recent retry of A, which could still debit the card. The order must therefore refuse charge B until A's
 // PaymentIntent is cancelled.
 func TestUnresolvedChargeHoldsItsOrderUntilItsIntentIsCancelled(t *testing.T) {
 	t.Parallel()

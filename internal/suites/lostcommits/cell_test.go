@@ -115,7 +115,7 @@ func (c *cell) pay(page *pspsim.Trade) {
 	}
 }
 
-// outcome says how a cell, which is one order in the test's table, ended.
+// outcome is the final state of one test order (see cell).
 type outcome string
 
 const (

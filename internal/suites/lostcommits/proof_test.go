@@ -81,8 +81,8 @@ func TestHarmlessCrashCostsNothing(t *testing.T) {
 }
 
 // After a database crash, a recovery window stays open unless the payonce servers can prove that no commits were lost.
-// Most subtests make that proof fail, each in a different way. The test simulates the crash by emptying the unlogged
-// table guard.continuity. A real crash changes no other committed data.
+// Most subtests make that proof fail, each in a different way. To simulate the crash, it is enough to empty
+// guard.continuity, because PostgreSQL empties unlogged tables after a crash and keeps the other committed data.
 func TestWindowOpensWithoutFullProof(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t, pgtest.Durable())

@@ -52,8 +52,9 @@ var situations = []situation{
 	{name: "cancellation; a charge follows", kept: "order", lost: "cancel", after: "charge pay"},
 }
 
-// TestLostCommits runs every situation with every payment method, and loses commits once in the middle. After the
-// loss, the shop retries its requests before any background work has run. No operator intervenes.
+// TestLostCommits creates one order for each situation and each payment method that fits it. It runs all orders
+// partway, and then makes the database lose its recent commits. The shop then retries its requests before any
+// background work has run. No operator intervenes.
 func TestLostCommits(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -98,8 +98,8 @@ func TestWindowThatLostCommitsIsNotHarmless(t *testing.T) {
 }
 
 // The shop refunds its orders, and the database loses those commits. The shop retries the refunds during the recovery
-// window. A second loss then erases both the retries and the record of that window. Each refund must still be paid
-// only once.
+// window. A second loss then erases the retries, and also the row that shows that a recovery window was opened. Each
+// refund must still be paid only once.
 func TestSecondLossThatLosesTheFirstWindow(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Server(t)

@@ -70,8 +70,8 @@ func TestPaymentCodeWaitsUntilQueriesCanShowALostDebit(t *testing.T) {
 	t.Parallel()
 	w, code := newWorld(t, pgtest.New(t)), method{"payment code", "alipay", `,"auth_code":"290000000000000001"`}
 	// Just after a loss of commits, a provider query may not show a lost debit yet, so the charge must wait. A minute
-	// after the loss, it must succeed. The first step dates the loss an hour in the future, so that it counts as
-	// recent however slow the machine is.
+	// after the loss, it must succeed. To test "just after" reliably on a slow machine, the first step sets the time
+	// of the loss to an hour from now.
 	for _, step := range [][2]string{{"1 hour", "recovery_in_progress"}, {"-1 minute", ""}} {
 		_, err := w.db.Conn(t).Exec(t.Context(), "SELECT guard.mark_loss(now() + $1::text::interval)", step[0])
 		require.NoError(t, err)
@@ -83,7 +83,8 @@ func TestPaymentCodeWaitsUntilQueriesCanShowALostDebit(t *testing.T) {
 
 // A retry of a lost direct debit must not charge the buyer again under another reference. The situation is:
 //  1. The buyer is debited under the reference order1, and the record of that debit is lost.
-//  2. Alipay reports the payment without our mark. Recovery cannot prove that it is ours, and does not restore it.
+//  2. Alipay reports the payment without the mark (the charge ID) that would prove that payonce made it. Recovery
+//     therefore does not restore the payment.
 //  3. A new payment page for the order uses the reference order1 again.
 //  4. The shop retries the debit.
 func TestLostUnmarkedDebitIsNotRepeatedUnderAnotherReference(t *testing.T) {
@@ -99,8 +100,8 @@ func TestLostUnmarkedDebitIsNotRepeatedUnderAnotherReference(t *testing.T) {
 			require.NoError(t, err)
 			w.openOldWindow("1 minute")
 			require.Equal(t, want, w.sendOnce(http.MethodPost, "/v1/charges", "page", page.body("order1")).HTTPStatus)
-			// Backdate the request of the payment page's charge, so that it is no longer in flight. Also move that
-			// charge's creation forward, so that it looks much newer than the lost debit.
+			// Change two timestamps of the page's charge. An earlier sent_at ends its in-flight window. A later
+			// created_at makes it look much newer than the lost debit.
 			w.exec("UPDATE payments.movements SET created_at = now() + interval '10 minutes', sent_at = now() - interval '1 hour'")
 			require.Equal(t, "charge_in_progress", w.sendOnce(http.MethodPost, "/v1/charges", "lost", paymentCode(1).body("order1")).Code)
 			require.Len(t, w.simulator.Ledger(), 1)
@@ -219,8 +220,8 @@ func readFlakyList(t *testing.T, entries int) {
 	w.inBackground(w.newServer().Recovery.Run)
 	w.await("listed @> '{alipay/,stripe/}' FROM payments.recovery_status()")
 	// Expect these successful calls:
-	//   - one query for each of the other program's payments, and none for the payment that payonce has recorded
-	//   - one call for each page of Alipay's log, which has 1000 rows a page and two rows (payment and fee) a payment
+	//   - one query for each payment that payElsewhere made, and none for the payment that payonce has recorded
+	//   - one call for each page of Alipay's log (a page has 1000 rows, and a payment takes two: itself and its fee)
 	//   - two calls that list Stripe's events and PaymentIntents
 	pages := 2*(entries+1)/1000 + 1
 	require.EqualValues(t, entries+pages+2, calls.Load()-failures.Load())
@@ -302,9 +303,9 @@ func TestRejectedKeyHoldsOnlyItsMerchant(t *testing.T) {
 	require.Equal(t, before, w.countQueries())
 	require.Equal(t, "recovery_in_progress", w.sendAs(otherKey, http.MethodPost, "/v1/charges", "k3", card.body("order3")).Code)
 
-	// Lose commits a second time. Recovery normally reads a provider's list starting at the last server heartbeat
-	// before the loss. But the merchant "other" has an expired Stripe key, so its list was never read after the first
-	// loss. That list must still be read from the start time of the first loss.
+	// Lose commits a second time. Recovery normally lists a provider's payments from the last server heartbeat before
+	// the loss. But after the first loss, it could not list the Stripe payments of the merchant "other", whose key has
+	// expired. That merchant's listing must therefore still reach back to the first loss.
 	w.openOldWindow("1 minute")
 	w.settle()
 	require.Equal(t, "other/stripe", w.ask(`string_agg(account || '/' || provider, ' ') FROM payments.recovery_lists

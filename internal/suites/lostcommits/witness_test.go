@@ -49,8 +49,8 @@ func TestLossOfAnOperatorsCommitOpensAWindow(t *testing.T) {
 			w.checkIn()
 			snapshot, journal := w.ask("max(beat_at) FROM payments.servers"), w.ask("count(*) FROM payments.journal")
 
-			// Hold back the server's next heartbeat (checkIn) until the operator's change has committed. Then send
-			// heartbeats until the command returns.
+			// The operator's command commits its change, and then waits for a server heartbeat (checkIn). Send no
+			// heartbeat before that commit. After it, send heartbeats until the command returns.
 			done := make(chan error, 1)
 			go func() { done <- change(t.Context(), desk, cases[0].ID) }()
 			w.await("count(*) > " + journal + " FROM payments.journal")

@@ -54,8 +54,9 @@ func (a actions) addIf(possible bool, kind, target string, do func(*rand.Rand)) 
 	}
 }
 
-// choose picks an action and stores the choice in c. If c already holds a choice from an earlier run, choose picks an
-// action of the same kind, with the same target if possible. It returns nil if no action of that kind is possible.
+// choose picks a step's action and stores the choice in c. When a history is rerun, c is already set. choose then
+// picks an action of the same kind, with the same target if possible, or returns nil if no action of that kind is
+// possible.
 func (w *world) choose(c *choice, r *rand.Rand) func(*rand.Rand) {
 	possible := w.listActions()
 	if c.kind == "" {
@@ -143,7 +144,8 @@ var jumps = []time.Duration{
 	25 * time.Hour, 4 * day, 35 * day,
 }
 
-// longestHistory limits a history's simulated duration, so that refunds stay within the providers' time limits.
+// longestHistory is the most simulated time that a history's "wait" steps may jump past its start. It keeps refunds
+// within the providers' time limits.
 const longestHistory = 80 * day
 
 func (w *world) passTime(r *rand.Rand) {

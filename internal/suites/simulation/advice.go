@@ -9,8 +9,9 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-// checkOpenAdvice checks the advice of every open case (invariant 8). Back-office histories call it after every step,
-// because an operator could read a case at any time.
+// checkOpenAdvice checks the advice of the open cases that the shops have received (invariant 8 in
+// docs/simulation.md). If w.backOffice is set, it runs after every step, because an operator could read a case at any
+// time.
 func (w *world) checkOpenAdvice() {
 	for _, in := range w.installations {
 		for _, s := range in.shops {
@@ -29,8 +30,8 @@ func (w *world) checkOpenAdvice() {
 // told of everything that happened to the payment, the harm is also reported as a violation.
 func (w *world) checkAdvice(k task) string {
 	t, harm := k.trade, w.findHarm(k)
-	// The operator may have repaid this refund by a bank transfer whose record was lost. The provider's dashboard does
-	// not show transfers, so the advice must say to check for one, and not just to refund again.
+	// The buyer may already have been repaid by a bank transfer whose record was lost. The provider's dashboard does
+	// not show transfers. The case must therefore tell the operator to look for a transfer before refunding again.
 	if k.action == casetext.RefundAgain && slices.ContainsFunc(w.listLostTransfers(t), func(made *bankTransfer) bool { return made.Amount == k.amount }) {
 		w.violateOrderf(t.order, "harmful_advice/lost_transfer", "case %s says %s, but %d was repaid in lost commits", k.Kind, k.action, k.amount)
 	}
@@ -45,8 +46,8 @@ func (w *world) checkAdvice(k task) string {
 func (w *world) findHarm(k task) string {
 	t, i := k.trade, w.findRefund(k.trade.order, k.amount)
 	isRefunded := t.Paid-t.Disputed > t.left()
-	// It is harmful to advise refunding a payment that is already fully refunded. A paid_twice case is the exception.
-	// payonce knows that case's payment only from a statement, and so never learns that it was refunded.
+	// Advice to refund a fully refunded payment is harmful, but is tolerated in a paid_twice case. There, payonce
+	// knows of the second payment only from a statement, and so does not learn that it was refunded.
 	refundsTheRest := k.Kind != "paid_twice" && slices.Contains([]casetext.Action{
 		casetext.RefundExtra, casetext.RefundAtProvider, casetext.ComparePayments, casetext.DeliverOrRefund,
 	}, k.action)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// backOfficeKinds are the kinds of action that occur only in histories with the back-office theme.
+// backOfficeKinds are the kinds of action that occur only if withBackOffice enables them.
 var backOfficeKinds = []string{"take a voucher", "start a refund in dashboard", "replace a refund in dashboard"}
 
 // withBackOffice changes a setup to concentrate on what happens after a payment. Refunds stay pending or fail, buyers

@@ -19,7 +19,7 @@ type offer struct {
 	name   string
 	intent *intent
 	next   map[string]string
-	// opened is the trade that was created when the buyer opened the signed link.
+	// opened is the trade that Alipay created when the buyer opened the offer's link (see link).
 	opened *trade
 	dead   bool
 }
@@ -34,7 +34,8 @@ func (o *offer) link() string {
 	return ""
 }
 
-// tradeBehind returns the trade that a response's next_action leads to, through a payment page or a client secret.
+// tradeBehind returns the trade whose payment page URL or client secret is in next, a response's next_action. It
+// returns nil if there is no such trade.
 func (w *world) tradeBehind(next map[string]string) *trade {
 	for _, t := range w.trades {
 		for _, value := range next {

@@ -24,7 +24,8 @@ func listCases(in *installation) []ledger.Case {
 	return cases
 }
 
-// orderOfCase returns the order whose money a case is about. That order may belong to a different shop than the case.
+// orderOfCase returns the order whose money a case is about. Shops share provider accounts, so one shop's case can
+// name a payment for another shop's order.
 func (w *world) orderOfCase(in *installation, c ledger.Case) *order {
 	if t := w.findTrade(c.Detail.TradeNo); t != nil {
 		return t.order
@@ -38,7 +39,8 @@ func (in *installation) shopOfCase(c ledger.Case) *shop {
 	return in.shops[max(0, slices.IndexFunc(in.shops, func(s *shop) bool { return s.name == c.Merchant }))]
 }
 
-// checkCases looks for cases that claim something the ledger does not show (invariant 4).
+// checkCases compares the cases with the providers' ledger (invariant 4 in docs/simulation.md). It reports cases that
+// opened without cause, and missing refunded_twice cases after lost disputes.
 func (w *world) checkCases(in *installation) {
 	cases := listCases(in)
 	for _, t := range w.trades {
@@ -73,13 +75,16 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 	case "earlier_payment":
 		return len(paid) > 0 && w.walletRules.OmitPassback && !w.lostAt.IsZero()
 	case "unverified_payment":
-		// The case is justified if the order has two payments, and payonce had reason to suspect lost commits when it
-		// first opened the case. It does not matter whether one payment has been refunded since.
+		// This case is justified in two situations:
+		//   - The order has a payment, and Alipay's status queries omit the mark.
+		//   - The order has several payments, refunded or not, and the case first opened after a loss of commits or
+		//     during a failover's recovery window.
 		first := cases[slices.IndexFunc(cases, func(other ledger.Case) bool { return other.Kind == c.Kind && other.Detail.TradeNo == c.Detail.TradeNo })]
 		return len(paid) > 0 && w.walletRules.OmitPassback || len(paid) > 1 && w.wasLossPossible(first.OpenedAt)
 	case "refunded_at_provider":
-		// WeChat Pay reports a payment as refunded as soon as it accepts a refund. So after lost commits, even a
-		// WeChat Pay refund that later failed (Bounced) justifies this case.
+		// After lost commits, payonce may have no record of its own refund, so that refund justifies this case. At
+		// WeChat Pay, so does a refund that later failed (Bounced), because WeChat Pay reports a payment as refunded
+		// as soon as it accepts the refund.
 		return some(func(t *trade) bool {
 			return t.staffRefunded || t.reversed || (t.Refunded > 0 || t.Bounced && t.Provider == wechat) && !w.lostAt.IsZero()
 		})
@@ -87,9 +92,9 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		if c.Detail.Excess != 0 {
 			return w.isTrueExcess(c)
 		}
-		// The last condition tolerates a false alarm. Suppose that a refund fails and payonce is not told. Staff then
-		// repay the buyer, partly by bank transfer and partly in the provider's dashboard. payonce adds the failed
-		// refund to these two, and concludes that more than the payment was returned.
+		// The condition with t.Bounced tolerates a false alarm. A refund fails, and payonce is not told. Staff then
+		// repay the buyer, partly by bank transfer and partly in the provider's dashboard. payonce still counts the
+		// failed refund as paid, so its total of repayments exceeds the payment.
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
 			some(func(t *trade) bool { return slices.Contains(t.seemRepeated, c.Detail.Amount) }) ||
 			some(func(t *trade) bool { return t.repaidEarly || t.transferred > 0 && t.staffRefunded && t.Bounced })
@@ -123,8 +128,8 @@ func (t *trade) excess() int64 {
 // isTrueExcess reports whether a case states the right excess: the amount that the buyer got back beyond the payment.
 // For example, a payment of 50 is refunded by 20, and a lost dispute then returns all 50. The excess is 20.
 //
-// An open case must state the ledger's current excess. A case may be out of date if it is closed, or if payonce has
-// missed a webhook. It is then enough that the amount is the sum of some of the real repayments.
+// An open case must state the ledger's current excess. But a case may be out of date if it is closed, or if payonce
+// has missed an event (see isReported). Its excess may then be the sum of any subset of t.repayments.
 func (w *world) isTrueExcess(c ledger.Case) bool {
 	t := w.findTrade(c.Detail.TradeNo)
 	if t == nil || !t.everLost {

@@ -57,8 +57,8 @@ func (r response) deniesMovement() bool {
 	return r.code == http.StatusPaymentRequired || r.Problem == "provider_unavailable" || r.Problem == "provider_rejected" || r.refusesField()
 }
 
-// refusesField reports whether the response passes on an injected provider error about a field of the request, such as
-// an amount that is too large.
+// refusesField reports whether the response says that the provider rejected a field of the request, for example
+// because the amount is too large. The simulation injects these provider errors.
 func (r response) refusesField() bool {
 	return r.Problem == "field_invalid" && (r.ProviderCode == "9010" || r.ProviderCode == "amount_too_large" || r.ProviderCode == "charge_exceeds_transaction_limit")
 }
@@ -121,10 +121,11 @@ type intent struct {
 	// moved counts how often the provider has applied this charge or refund, minus reversals. overdue counts how often
 	// the provider applied it after the in-flight window had ended.
 	moved, overdue int
-	// movedOn lists each payment that this charge has made, or that this refund was paid from.
+	// movedOn lists the payments on which money moved. For a charge, these are the payments that it created. For a
+	// refund, they are the payments that were refunded.
 	movedOn []*trade
-	// bounced means that this refund may have failed at the provider. It is set if any refund of the same order fails
-	// while the provider has not paid this refund out.
+	// bounced means that a refund of this order failed at the provider while moved was 0. The simulation does not
+	// track which refund failed, so it may have been this one.
 	bounced bool
 	// handedOver means that staff have taken over this refund, for example in the provider's dashboard, so the shop no
 	// longer retries it. transferred means that the operator has repaid the buyer by bank transfer.
@@ -132,17 +133,17 @@ type intent struct {
 	// repaidEarly means that the bank transfer was made while the refund was still pending. payonce then cannot prevent
 	// a second payout, and can only report it in a case.
 	repaidEarly bool
-	// startedOver means that the client has resent this refund as a new refund, and has not yet got 201 for it. A
-	// refund counts as new if it has a new refund_id, or a new key and no refund_id.
+	// startedOver means that the client has resent this refund in a form that payonce cannot recognize as a retry:
+	// with a new refund_id, or with a new key and no refund_id. A 201 response clears it.
 	startedOver bool
 }
 
-// request is one HTTP request of an intent.
+// request is one HTTP request for a charge or refund: the first try or a retry.
 type request struct {
 	intent *intent
 	// denied means that the response to this request, or to a later retry, said that no money moved.
 	denied bool
-	// during is the bank debit that was in progress when the request was sent.
+	// during is the order's bank debit, if one was in progress when this request was sent. Otherwise it is nil.
 	during *trade
 	// calls counts the request's provider calls. faulted means that a fault hit one of them.
 	calls   int
@@ -261,8 +262,8 @@ const keyTTL = 23 * time.Hour
 
 // canRetry reports whether the documentation lets the client send the intent again.
 func (i *intent) canRetry() bool {
-	// Do not retry a refund that staff have taken over. After a bank transfer, retry only if payonce can recognize the
-	// refund by its key or its refund_id. Otherwise the retry would ask for a second refund.
+	// Do not retry a refund that staff have taken over. If the buyer was repaid by bank transfer, a retry needs the
+	// same key or a refund_id. With neither, payonce would treat it as a new refund and repay the buyer twice.
 	if i.handedOver || i.transferred && i.body["refund_id"] == nil && !i.last.wantsSameKey() {
 		return false
 	}

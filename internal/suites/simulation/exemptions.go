@@ -27,7 +27,7 @@ var exemptions = []struct {
 
 // failedRepeat names a violation that arises in these steps:
 //  1. The provider pays one refund out twice. A case reports that, and the shop records both payouts.
-//  2. One payout fails. payonce sends no webhook, because the other payout means that the refund still succeeded.
+//  2. One payout fails. The refund still counts as succeeded, so payonce sends no merchant webhook.
 //  3. The shop's refund total stays too high by one payout.
 const failedRepeat = "shop_state/failed_repeat"
 
@@ -36,17 +36,19 @@ func (w *world) hasOverdueRefund(o *order) bool {
 	return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.op == opRefund && i.overdue > 0 })
 }
 
-// notPromisedAfterLoss matches the violations that docs/simulation.md allows after lost commits. Recovery restores
-// only what the providers know. They have no record of cancelled orders, payonce's responses, delivered merchant
-// webhooks or requests in flight. These guarantees still hold:
+// notPromisedAfterLoss matches the violations that docs/simulation.md allows after lost commits. They are allowed
+// because recovery restores only what the providers know. Providers have no record of cancelled orders, payonce's
+// responses, delivered merchant webhooks or requests in flight.
+//
+// Even after lost commits, payonce must keep these guarantees:
 //   - A second debit is refunded or gets a case.
 //   - A retry never causes a second debit.
-//   - Two Stripe cards are never both debited.
+//   - Stripe debits at most one card per order.
 var notPromisedAfterLoss = regexp.MustCompile(
 	`^(confirmed_after_cancel|double_debit/(payment_code|bank_debit)|false_denial/charge|shop_state|refund_lost|false_case/(unknown_|paid_after_close))`)
 
-// promisedUnmarked matches the violations that still count when payonce cannot tell another installation's Alipay
-// payment from its own (see hasUnmarkedCollision). In that situation, all other violations are excused.
+// promisedUnmarked matches the violations that are not excused by an unmarked collision (see hasUnmarkedCollision):
+// recording or refunding someone else's payment, and any violation that names a provider other than Alipay.
 var promisedUnmarked = regexp.MustCompile(`^foreign_payment_|/(wechat|stripe|2c2p)`)
 
 // touch notes that something happened to an order.
@@ -71,7 +73,8 @@ func (w *world) sharesAlipayReference(o *order) bool {
 	})
 }
 
-// violateOrderf reports a violation that concerns one order, unless an exemption covers it. The order may be nil.
+// violateOrderf reports a violation that concerns order o. If an entry in exemptions excuses the violation for that
+// order, it is only logged. If o is nil, nothing is excused.
 func (w *world) violateOrderf(o *order, signature, format string, args ...any) {
 	for _, e := range exemptions {
 		if o != nil && e.covers(signature) && e.applies(w, o) {

@@ -16,8 +16,8 @@ import (
 // failoverKinds are the kinds of action that occur only in histories with a failover that loses no commits.
 var failoverKinds = []string{"fail over", "end recovery"}
 
-// withFailovers turns a setup into one whose database fails while buyers are debited and refunded. The database may
-// lose commits up to twice. It may also fail over to a synchronous standby, which loses none.
+// withFailovers changes a setup so that the database fails while buyers are debited and refunded. A history can then
+// have up to two restores that lose commits, and one failover to a synchronous standby, which loses nothing.
 func (s setup) withFailovers(seed uint64) setup {
 	r := newRandom(seed, "failover setup")
 	s.methods = nil
@@ -88,9 +88,9 @@ func (w *world) endRecovery() {
 	w.notef("verdict: %s", verdict)
 	w.count("verdict after a harmless failover:", string(verdict))
 	w.failover.ended, w.failover.endedAt, w.failover.harmless = true, clock.Now(), verdict == operator.Harmless
-	// If staff made a refund in the provider's dashboard, recovery may mistake it for a refund whose record payonce
-	// has lost. Recovery then wrongly concludes that commits were lost. The simulation tolerates that mistake only if
-	// payonce may have missed a webhook about the payment, or received one in the period that recovery checks.
+	// Recovery may mistake a refund that staff made in the provider's dashboard for a lost refund of payonce's own.
+	// Its verdict is then that commits were lost. Tolerate that verdict only if payonce may not have been told about
+	// the payment's events, or got a webhook about the payment during the period that recovery checks.
 	looksLost := verdict == operator.Adopted && slices.ContainsFunc(w.trades, func(t *trade) bool {
 		return t.staffRefunded && t.order.shop.installation == in && (!w.isReported(t) || !t.reportedAt.Before(since))
 	})

@@ -41,23 +41,23 @@ var (
 // trouble is the fault that is injected during one step.
 type trouble struct {
 	fault string
-	// The fault leaves the first `skip` calls alone, and then hits the next `times` calls.
+	// The fault lets the first `skip` calls pass, and then hits the next `times` calls.
 	skip, times int
-	// aimed makes a pspsim fault hit particular provider calls. For example, with skip = 2 and times = 1, it hits only
-	// the step's third provider call, whatever its operation. Without aimed, a pspsim fault ignores skip, and hits the
-	// next calls of each operation. Other faults ignore aimed.
+	// aimed matters only for the faults that pspsim injects. If it is true, skip and times count the step's provider
+	// calls: skip = 2 and times = 1 hit only the third call. If it is false, skip is ignored, and the fault hits the
+	// next `times` calls of each operation, such as charge or refund.
 	aimed bool
 	// holds is true if the simulated network may delay webhooks during this step.
 	holds bool
-	// lateness says how late the provider applies a postponed request, in units of the request's in-flight window. For
-	// example, 0.5 is halfway through the window, and 2 is long after its end.
+	// lateness is the delay with which the provider applies a request that a *_then_apply fault hits. It is a multiple
+	// of the request's in-flight window: 0.5 is halfway through the window, and 2 is long after its end.
 	lateness float64
-	// window is the in-flight window of the request that is about to be postponed.
+	// window is that request's in-flight window. Observe sets it, and Schedule uses it to compute the delay.
 	window time.Duration
 }
 
-// armFaults chooses the faults of a step. It ignores errors from pspsim, which rejects a fault that does not fit the
-// operation.
+// armFaults randomly chooses which faults, if any, to inject during the current step. It ignores errors from Arm,
+// which rejects a fault that does not fit the operation.
 func (w *world) armFaults(r *rand.Rand) {
 	w.trouble = trouble{holds: true}
 	if !chance(r, w.faultRate) {

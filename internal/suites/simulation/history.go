@@ -15,12 +15,12 @@ import (
 
 const stepsPerHistory = 24
 
-// dice holds two random numbers for each step of a history. One chooses the action, the other the faults. Zero means
-// "none", so the property-testing library rapid can simplify a failing history by setting numbers to zero.
+// dice holds two random numbers for each step of a history. One chooses the action, the other the faults. A zero skips
+// the step or its faults, so the property-testing library rapid can simplify a failing history by zeroing numbers.
 type dice [stepsPerHistory]struct{ action, faults uint64 }
 
-// rolls generates the random numbers of a history, last step first. When rapid simplifies a failing history, it then
-// removes late steps first, before the early steps that they depend on.
+// rolls generates the dice of a history. rapid simplifies values in the order in which they were drawn, so the actions
+// are drawn from the last step to the first. A late step is then removed before the early steps that it depends on.
 var rolls = rapid.Custom(func(t *rapid.T) (d dice) {
 	for i := len(d) - 1; i >= 0; i-- {
 		d[i].action = rapid.Uint64().Draw(t, "action")
@@ -50,13 +50,13 @@ type history struct {
 	// stopAt is the signature of a violation, such as "double_refund/stripe". If that violation occurs, the history
 	// ends.
 	stopAt string
-	// ending is what the clients do after the faults stop. Any ending other than refundsRetried has two more effects:
-	// the history's steps can also get database faults, and checkProgress runs after the last step.
+	// ending is what the clients do after the faults stop. The endings clientsRetry and clientsGiveUp also turn on
+	// database faults and gateway 503s during the steps, and checkProgress after the last step.
 	ending ending
 	theme  theme
 }
 
-// theme names the part of payonce on which a history concentrates. A plain history has none.
+// theme names what a history mainly tests, such as failovers. It is empty for a plain history.
 type theme string
 
 const (
@@ -183,8 +183,8 @@ func (w *world) settle() {
 	}
 }
 
-// finishRefunds retries the refunds that got an error. With healthy providers and
-// enough money left, each must now be accepted (invariant 6).
+// finishRefunds retries the refunds that got an error. The faults have stopped, so payonce must accept each one,
+// unless its payment was disputed or has too little money left (invariant 6 in docs/simulation.md).
 func (w *world) finishRefunds() {
 	for _, i := range w.intents {
 		unfinished := func() bool {

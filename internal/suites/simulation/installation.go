@@ -46,7 +46,8 @@ type installation struct {
 	// calls counts the provider calls of the current reconciler round. stop ends that round.
 	calls int
 	stop  context.CancelFunc
-	// halt stops the background work that outlives a reconciler round, so that it cannot affect the next history.
+	// halt cancels the server's running provider calls, which can outlive a reconciler round. It is used when a
+	// history is aborted, so that those calls cannot disturb the history that the test runs next.
 	halt   func()
 	paused map[string]pause
 	// restartedAt is when the payonce server last restarted.
@@ -114,7 +115,8 @@ func (w *world) configureMerchant(s *shop) (m merchants.Merchant) {
 	return m
 }
 
-// serverLog turns a logged SQL error into a violation, unless the simulation caused it.
+// serverLog receives the server's error log. It reports each SQL error as a violation, except for the connection
+// failures that the simulation injects.
 type serverLog struct{ w *world }
 
 func (l serverLog) Write(line []byte) (int, error) {
@@ -138,8 +140,9 @@ func (d *database) hasWork(sql string) bool {
 
 // reconcile runs one round of the reconciler and returns the number of provider calls.
 func (w *world) reconcile(in *installation) int {
-	// Skip a round that has no due work. The end of a history has many such rounds, and each would cost eight database
-	// calls.
+	// To save eight database calls, skip the round if no work is due. Such rounds are common while the simulation
+	// waits for the final state. Do not skip it if the history allows lost commits, or has had a failover or a
+	// database fault.
 	if w.aborted || w.losses == 0 && !w.hasRecovered() && !w.databaseFailed && !in.db.hasWork(dueWorkSQL) {
 		return 0
 	}

@@ -37,11 +37,11 @@ func (w *world) checkDebit(t *trade) {
 func (w *world) checkMovement(t *trade, i *intent, by *request, overdue bool) {
 	isOtherPayment := !slices.Contains(i.movedOn, t)
 	i.movedOn = append(i.movedOn, t)
-	// A refund may be paid out again on a different payment after lost commits. For example:
+	// After lost commits, a refund may be paid out a second time from a different payment. For example:
 	//  1. Payment A pays the order, and 20 of it is refunded.
 	//  2. The database loses these records, and payment B pays the order.
 	//  3. The shop retries the refund, and 20 of B is refunded.
-	// The buyer has not got too much: A has become an extra payment, which must be returned in full anyway.
+	// This is not a double refund. A is now an extra payment, so the buyer is owed all of A, including the first 20.
 	if i.op == opRefund && i.moved > 0 && isOtherPayment && !w.lostAt.IsZero() {
 		return
 	}
@@ -76,8 +76,8 @@ func (w *world) checkResponse(i *intent) {
 	if (i.last.Problem == "order_mismatch" || i.last.Problem == "order_closed") && i.order.view.confirmed {
 		w.violateOrderf(i.order, "harmful_advice/payment_unreported", "%s got %s, although its order is paid", i.name, i.last)
 	}
-	// If payonce suspects no lost commits, no request should have to wait for recovery. The exception is a refund
-	// whose status query to the provider failed.
+	// A request may get recovery_in_progress only if commits may have been lost, or if it is a refund and one of its
+	// provider calls failed or was rate-limited.
 	if i.last.Problem == "recovery_in_progress" && !w.suspectsLoss() && (i.op != opRefund || !w.metFault(i)) {
 		w.violateOrderf(i.order, "needless_block/recovery", "%s has to wait, although the operator has declared that nothing was lost", i.name)
 	}
@@ -90,9 +90,9 @@ func (w *world) checkResponse(i *intent) {
 	}
 }
 
-// mayMeetBankDebit reports whether the order may still have an open Stripe payment page, which justifies blocking
-// direct debit i. The buyer could start a bank debit on that page, and so pay twice. The page may still be open if i's
-// last request made no provider call, or if one of its calls failed.
+// mayMeetBankDebit reports whether direct debit i is rightly blocked because the order may have an open Stripe payment
+// page. The buyer could start a bank debit on that page, and so pay twice. payonce may have been unable to close the
+// page if i's last request made no provider call, or if one of its calls failed.
 func (w *world) mayMeetBankDebit(i *intent) bool {
 	return i.method.direct && (i.requests[len(i.requests)-1].calls == 0 || w.metFault(i)) &&
 		slices.ContainsFunc(i.order.trades, func(t *trade) bool { return t.Provider == stripe && t.debit == nil })
@@ -103,9 +103,9 @@ func (w *world) metFault(i *intent) bool {
 	return i.requests[len(i.requests)-1].faulted || clock.Now().Sub(w.rateLimitedAt) < rateLimitPause
 }
 
-// wouldDebitAgain reports whether direct debit i is rightly blocked because its buyer has already paid at the same
-// provider. This happens when commits may have been lost: payonce cannot tell whose that payment is, and an open case
-// asks an operator to decide.
+// wouldDebitAgain reports whether direct debit i is rightly blocked because it could debit the buyer twice. That is so
+// if commits may have been lost, and the order already has a payment at the same provider that payonce cannot verify
+// as its own. An open case must ask an operator to check that payment.
 func (w *world) wouldDebitAgain(i *intent) bool {
 	return i.method.direct && w.suspectsLoss() && slices.ContainsFunc(i.order.payments(), func(t *trade) bool {
 		return t.Provider == i.provider() && slices.ContainsFunc(listCases(i.order.shop.installation), func(c ledger.Case) bool {
@@ -169,9 +169,9 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	if t != nil {
 		final.Paying = &t.Payment
 		final.SucceededRefunds = queryAll[int64](o.shop.installation.db, succeededRefundsSQL, recorded.PaidChargeID)[0]
-		// payonce's refund total includes bank transfers. The provider's total does not, so subtract them. But payonce
-		// caps its total at the price, so the result can be too low. With a price of 50, refunds of 40 and a transfer
-		// of 20, it would be 50 - 20 = 30, not 40. So at the cap, use at least the sum of the successful refunds.
+		// Subtract bank transfers from payonce's refund total, because the provider's total does not include them.
+		// payonce caps its total at the price, so a total that equals the price may have been cut off. The subtraction
+		// could then leave too little, so never go below the sum of the successful refunds.
 		if final.Refunded -= t.transferred; t.transferred > 0 && recorded.Refunded == price {
 			final.Refunded = max(final.Refunded, final.SucceededRefunds)
 		}
@@ -181,19 +181,19 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 		return found
 	}
 	returnedByStaff := t.Bounced && t.staffRefunded // after payonce's own refund had failed
-	// If payonce refunded the order's own payment without being asked to, a case must report that. The case is
-	// normally refunded_at_provider. After lost commits it can be unverified_payment, if recovery first found another
-	// payment of the same order.
+	// If payonce reversed the payment that pays the order, an open case must report that. The case is normally
+	// refunded_at_provider. After lost commits it can be unverified_payment, if recovery first found another payment
+	// of the same order.
 	reported := final.HasOpenCase("refunded_at_provider") || !w.lostAt.IsZero() && final.HasOpenCase("unverified_payment")
-	// The rule is stricter if the buyer paid with a WeChat Pay payment code. The open case then excuses the refund only
-	// if WeChat Pay applied payonce's reversal after the in-flight window, or if commits of this order were lost.
+	// For a WeChat Pay payment code, an open case is not enough. In addition, either WeChat Pay must have applied the
+	// reversal after the in-flight window, or commits of this order must have been lost.
 	reported = reported && (t.Provider != wechat || t.debit == nil || t.reversedLate || w.hasLostCommits(o))
 	if t.reversed && t.Refunded == t.Paid && o.view.confirmed && !returnedByStaff && !reported {
 		add("payment_returned/"+t.Provider, "payonce returned %s, which pays the order", t.name)
 	}
-	// A failed refund normally needs an open refund_failed case. This is the exception:
-	//  1. A dispute is lost. That resolves the case, because the buyer has the money back.
-	//  2. The dispute is later won after all, and only a statement shows that.
+	// A failed refund needs an open refund_failed case, except after these steps:
+	//  1. The merchant loses a dispute. The buyer has the money back, so the refund_failed case is resolved.
+	//  2. The bank reverses its decision. payonce learns of that only from the provider's statement.
 	//  3. An open "disputed" case then tells the operator to repay the buyer.
 	wonUnreported := t.everLost && !t.disputeLost && recorded.Disputed > 0 && final.HasOpenCase("disputed")
 	for _, i := range w.intents {
@@ -218,9 +218,9 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 
 // checkFinalState runs after the faults have stopped and all deadlines have passed.
 func (w *world) checkFinalState(in *installation) {
-	// The statements are imported if findUnexplained finds a discrepancy, but that function can miss a failed refund.
-	// payonce caps an order's refund total at the price, so if the refunds add up to more, one can fail without
-	// changing the total. The statements are therefore also imported if a shop's refunds exceed an order's price.
+	// Import the statements if there is a discrepancy for them to explain. Also import them if the refunds that a shop
+	// has recorded exceed an order's price, because findUnexplained can then miss a failed refund: payonce caps the
+	// order's refund total at the price, so the failure may not change that total.
 	overbooked := slices.ContainsFunc(w.orders, func(o *order) bool { return sum(o.view.refunds) > price })
 	imports := w.readStatements || overbooked || len(w.findUnexplained(in)) > 0
 	if imports {
@@ -306,9 +306,9 @@ func (w *world) checkBackoff() {
 		}
 		return false
 	}
-	// Each round waits 10 seconds, and the check passes at the first round without a provider call. But recovery
-	// retries each unread list of payments at least every 15 seconds. With several unread lists, these retries can put
-	// a call into every round, so the check is then repeated with shorter rounds.
+	// The check passes as soon as one 10-second round has no provider call. But recovery may retry each provider's
+	// unread payment list every 15 seconds, so two such lists can put a call into every round. With two or more, try
+	// again with rounds that are short enough to fit between those retries.
 	unread := queryAll[int](w.installations[0].db, "SELECT count(*) FROM payments.recovery_lists WHERE required AND NOT is_read")[0]
 	if !rests(10*time.Second) && (unread < 2 || !rests(15*time.Second/time.Duration(unread+2))) {
 		w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds", rounds)

@@ -28,8 +28,8 @@ type order struct {
 	// debitUnwritten means that the direct debit's result may exist only in the server's memory, and not yet in the
 	// database.
 	debitUnwritten bool
-	// claimUnwritten means that a database fault may have left a finished request's key claimed. The key stays claimed
-	// until the server stores the result that it holds in memory, or until the lease ends.
+	// claimUnwritten means that a database fault may have kept the server from storing a request's result. The
+	// request's key then stays claimed until the server stores the result from memory, or until the lease ends.
 	claimUnwritten bool
 	touchedAt      []time.Time
 	hadVoucher     bool
@@ -69,8 +69,8 @@ type trade struct {
 	// repaidEarly means that a bank transfer was recorded when payonce could not link it to a refund, because the
 	// refund was still pending or commits had been lost.
 	repaidEarly bool
-	// seemRepeated has the amounts of the bank transfers that payonce may mistake for a second payout. That happens
-	// when a refund fails, and staff repay the buyer before payonce learns of the failure.
+	// seemRepeated has the amounts of the bank transfers that replaced a failed refund before payonce learned of the
+	// failure. payonce still counts that refund as paid, so it may report that the buyer was repaid twice.
 	seemRepeated []int64
 	// reportedAt is when payonce last received a new webhook about the trade.
 	reportedAt time.Time
@@ -85,8 +85,9 @@ type trade struct {
 	staffRefunded bool
 	// reversedLate means that the provider applied payonce's reversal only after its in-flight window.
 	reversedLate bool
-	// returnedByOperator means that the operator refunded this payment because a case called it an extra payment. A
-	// case may say so if payonce does not know when the payment was made.
+	// returnedByOperator means that the operator refunded this payment because a case called it an extra payment. That
+	// is tolerated even if the buyer paid before the order was cancelled, because payonce may not know the payment's
+	// time.
 	returnedByOperator bool
 }
 
@@ -99,7 +100,7 @@ func (w *world) findTrade(tradeNo string) *trade {
 	return nil
 }
 
-// readLedger reads the providers' ledger, and attributes every new change to the current cause, w.cause.
+// readLedger reads the providers' ledger. It attributes each new change to w.cause, which says who is acting now.
 func (w *world) readLedger() {
 	for n, current := range w.psp.Trades() {
 		if n == len(w.trades) {

@@ -16,15 +16,15 @@ import (
 // period is the time from a backup to its restore.
 type period struct{ from, to time.Time }
 
-// wasLost reports whether a restore has lost the commits made at the given time. The moment of the backup counts as
-// lost, because a webhook can commit just after the backup, before the simulated clock has advanced.
+// wasLost reports whether a restore has lost the commits made at the given time. A commit with the same timestamp as
+// the backup counts as lost, because a webhook can commit after the backup while the simulated clock stands still.
 func (w *world) wasLost(at time.Time) bool {
 	return slices.ContainsFunc(w.lost, func(p period) bool { return !at.Before(p.from) && !at.After(p.to) })
 }
 
 // addLossActions adds the actions that back up the first installation's database and restore it. A restore loses every
-// commit since the backup. A second restore uses either a newer backup or the first one again. Using the first one
-// again also erases payonce's record of the first loss.
+// commit since the backup. A second restore may use a newer backup, or the same backup as before. Restoring the same
+// backup also erases payonce's record of the first loss.
 func (w *world) addLossActions(a actions) {
 	if w.losses == 0 {
 		return
@@ -89,9 +89,9 @@ func (w *world) countWindows(in *installation) int {
 // produces.
 func (w *world) crashHarmlessly(r *rand.Rand) {
 	in := pick(r, w.installations...)
-	// Do not crash within a minute of a server restart, a loss of commits or a failover. The database would still list
-	// the old server process as running, and expect it to confirm that no commits were lost. A dead process cannot
-	// confirm that, so a recovery window would rightly open.
+	// A server restart, a loss of commits or a failover can leave a dead server listed as running, so do not crash in
+	// the minute after one. After a crash, every listed server must confirm that no commits were lost. A dead server
+	// cannot, so payonce would be right to open a recovery window.
 	if !chance(r, 0.08) || clock.Now().Sub(in.restartedAt) < time.Minute || clock.Now().Sub(w.lostAt) < time.Minute || clock.Now().Sub(w.failover.at) < time.Minute {
 		return
 	}
@@ -106,9 +106,9 @@ func (w *world) crashHarmlessly(r *rand.Rand) {
 	}
 }
 
-// importAfterLoss runs before the simulated clock jumps forward by wait. payonce searches statements for lost payments
-// only for 35 days after a loss of commits. So if the jump would pass day 34, importAfterLoss advances the clock to
-// that day and imports the statements. It returns how far it has advanced the clock.
+// importAfterLoss imports the statements on day 34 after a loss of commits, because payonce searches statements for
+// lost payments only for 35 days. Call it before the simulated clock jumps forward by wait. If the jump would reach
+// day 34, it advances the clock to that day and imports. It returns how far it has advanced the clock.
 func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	start, in := clock.Now(), w.installations[0]
 	for _, p := range w.lost {
@@ -127,9 +127,9 @@ func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	return min(clock.Now().Sub(start), wait)
 }
 
-// refundedOnlyExtraPayment reports whether refund i was made only on a payment that no longer pays its order. For
-// example, payment A is partly refunded, the database loses those records, and payment B then pays the order. A is now
-// an extra payment, so payonce may correctly respond that the order was not refunded.
+// refundedOnlyExtraPayment reports whether refund i was paid only from a payment that lost commits have turned into an
+// extra payment. For example, payment A is partly refunded, the database loses both records, and payment B then pays
+// the order. B has no refund, so payonce may correctly respond that the order was not refunded.
 func (w *world) refundedOnlyExtraPayment(i *intent) bool {
 	if i.op != opRefund || w.lostAt.IsZero() || !w.hasLostCommits(i.order) {
 		return false
