@@ -1,5 +1,5 @@
--- Lists the disputed charges. If a provider sends no dispute webhooks, a chargeback appears only in its statement and
--- becomes a case. This function therefore reads those cases too.
+-- Lists the disputed charges. If a provider sends no dispute webhooks, a chargeback appears only in the provider's
+-- statement, and reconciliation opens a case for it. This function therefore reads those cases too.
 CREATE OR REPLACE FUNCTION payments.list_disputed_charges(p_order_ids text[] DEFAULT NULL, p_since timestamptz DEFAULT NULL)
 RETURNS TABLE (
     merchant  text,

@@ -1,7 +1,7 @@
 -- Schedules an immediate status query for a charge or refund, and journals who requested it.
 --
--- Locks: the order, then its charge or refund. The key's row is only read, because the reconciler claims the key later,
--- when it makes the query.
+-- Locks: the order, then its charge or refund. The idempotency key is not locked or claimed here. The reconciler
+-- claims it later, when it makes the query.
 CREATE OR REPLACE FUNCTION payments.operator_ask(p_charge_id text, p_refund_id text, p_actor text, p_merchant text DEFAULT NULL, p_order_id text DEFAULT NULL)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,7 +1,7 @@
 -- Finds the charges and refunds that the given idempotency keys started. Movements have no index on the key, because
 -- such an index would slow every charge. So the function reads the order ID from the key's stored response, and
--- searches that order. A key may have no response yet or may have been purged, so it also scans the unresolved
--- movements and the newest ones.
+-- searches that order. A key may have no response yet or may have been purged. The function therefore also scans all
+-- unresolved movements, and the most recent charges and refunds (c_newest of each).
 --
 -- Plans: enable_sort is off because the planner underestimates how many refunds there are. It would read and sort all
 -- of them to find the newest.

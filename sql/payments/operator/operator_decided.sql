@@ -1,6 +1,6 @@
--- Lists the keys to leave out of the operator's list of keys in doubt. Such a key may have no stored response, but its
--- charge or refund is already pending, succeeded or failed. The reconciler will store the response, so no operator is
--- needed.
+-- Lists the idempotency keys whose charge or refund is already pending, succeeded or failed, but that may still lack a
+-- stored response. The reconciler will store that response, so these keys are left out of the operator's list of keys
+-- in doubt.
 CREATE OR REPLACE FUNCTION payments.operator_decided()
 RETURNS TABLE (
     scope text,

@@ -2,7 +2,7 @@
 -- charge's provider account is no longer in use. A payment that is reported later still counts, as it does for any
 -- closed charge.
 --
--- Locks: the order, then the charge, then the items' stock.
+-- Locks: the order, then the charge, then the stock rows of the order's items.
 CREATE OR REPLACE FUNCTION payments.operator_end_charge(
     p_merchant  text,
     p_order_id  text,

@@ -27,7 +27,8 @@ DECLARE
     v_owners jsonb;
     v_others jsonb;
 BEGIN
-    -- Movements have no index on the idempotency key, so keys are searched only if no ID matches.
+    -- Search by ID first. The search by idempotency key is slower, because movements have no index on the key, so it
+    -- runs only if no ID matches.
     v_ids := ARRAY(SELECT s.s FROM unnest(p_numbers) AS n, unnest(payments.operator_spelled(p_text => n.n)) AS s);
     SELECT jsonb_object_agg(p.charge_id, p.provider_id) INTO v_others FROM payments.provider_ids AS p WHERE p.provider_id = ANY (v_all);
     v_ids := v_ids || ARRAY(SELECT jsonb_object_keys(v_others)) || ARRAY(
@@ -44,7 +45,7 @@ BEGIN
     END IF;
 
     -- A case about the shared provider account may name no merchant. Take the merchant from the order that has the
-    -- case's order ID. Only orders on the shared account (NOT listed) qualify.
+    -- case's order ID. That order must use the shared account too, which means that orders.listed is false.
     v_orders := ARRAY(SELECT t.order_id FROM payments.cases AS t WHERE lower(t.detail ->> 'trade_no') COLLATE "C" = ANY (v_all)) || v_all;
     SELECT jsonb_object_agg(o.order_id, o.merchant) INTO v_owners FROM payments.orders AS o WHERE o.order_id = ANY (v_orders) AND NOT o.listed;
     RETURN QUERY

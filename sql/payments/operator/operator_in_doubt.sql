@@ -1,4 +1,4 @@
--- Lists the charges and refunds that have neither a final state nor an active lease.
+-- Lists the charges and refunds whose status is processing or in_doubt, and whose key has no active lease.
 CREATE OR REPLACE FUNCTION payments.operator_in_doubt(p_limit int DEFAULT 100)
 RETURNS TABLE (
     kind         text,

@@ -24,9 +24,9 @@ AS $function$
 DECLARE
     -- One call scans at most c_read rows. If too few match, the next page continues the scan.
     --
-    -- Refunds and failed charges are read through the index movements_apart, in the order of created_at. Each of these
-    -- rows costs a read of a different table page, so one call scans only c_apart of them. The index also
-    -- contains failure_kind, so a search for failed rows skips the other rows without reading the table.
+    -- Refunds and failed charges are read through the index movements_apart, newest first. That costs about one table
+    -- page for each row, so the lower limit c_apart applies. A search for failed rows tests failure_kind in the index,
+    -- and does not read the table for rows that did not fail.
     c_read  CONSTANT int := 5000;
     c_apart CONSTANT int := 1000;
     v_apart boolean := p_kind = 'refund' OR coalesce(p_status = 'failed', false);

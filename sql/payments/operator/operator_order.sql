@@ -19,8 +19,9 @@ BEGIN
         RETURN NULL;
     END IF;
     -- Read the refunded sum before the list of refunds, so that every refund in the sum is also in the list. This
-    -- matters when an operator double-clicks the refund button. If the second request saw the first click's refund
-    -- only in the sum, the console would report that somebody else had refunded the order.
+    -- matters when an operator double-clicks the refund button. The second request must find the first click's refund
+    -- in the list. If it saw a higher sum without that refund, the console would report that somebody else had
+    -- refunded the order.
     SELECT * INTO v_paid FROM payments.movements AS m WHERE m.merchant = v_order.merchant AND m.movement_id = v_order.paid_charge_id;
     v_sums := payments.sum_repayments(p_charge => v_paid);
     SELECT coalesce(jsonb_object_agg(k.kind || 's', k.list), '{}') INTO v_movements
@@ -31,7 +32,7 @@ BEGIN
              WHERE m.merchant = v_order.merchant AND m.order_id = p_order_id
              GROUP BY m.kind) AS k;
     -- If a payment was reported on the shared provider account before its order existed, its case has no merchant. So
-    -- for an order on that account (NOT listed), also read the cases whose merchant is empty.
+    -- if this order uses the shared account (orders.listed is false), also read the cases without a merchant.
     v_cases := payments.operator_case_list(p_order_id => p_order_id, p_merchant => v_order.merchant, p_limit => 1000) -> 'rows';
     IF NOT v_order.listed THEN
         v_cases := v_cases || (payments.operator_case_list(p_order_id => p_order_id, p_merchant => '', p_limit => 1000) -> 'rows');

@@ -1,8 +1,9 @@
 -- Lists the orders of one merchant or of all, newest first.
 --
--- There is no index of all orders by time, because it would slow every payment. Unless a filter can use another index,
--- the list is therefore built from two sources. Most orders were created together with their only charge, and are
--- found by the time in that charge's ID. The rest are found through the partial index orders_exceptions.
+-- There is no index of all orders by time, because it would slow every payment. Some filters, such as the merchant,
+-- have an index of their own. Without such a filter, the list combines two sources. Most orders were created together
+-- with their only charge, and are found by the time in that charge's ID. The rest are found through the partial index
+-- orders_exceptions.
 CREATE OR REPLACE FUNCTION payments.operator_orders(
     p_merchant text DEFAULT NULL,
     p_status   text DEFAULT NULL,

@@ -28,7 +28,7 @@ BEGIN
     IF FOUND THEN
         RETURN;
     END IF;
-    -- The webhook's key was purged, or was stored before keys recorded their order. Most webhook keys contain a
+    -- The webhook's key has been purged, or its row does not name an order. The text of most webhook keys contains a
     -- payment's reference or provider ID, which leads to the order. For the other keys, the newest journal entries and
     -- cases are scanned. The journal is append-only, so its newest entries are at the end of the table.
     IF payments.get_node_role() = 'single' THEN -- On Citus, the journal's shards have no common end to scan.

@@ -1,5 +1,5 @@
--- Returns what was bought, for the rows on one page of a list. The list functions do not join this data themselves,
--- because they are also used to compute totals, which reads thousands of rows.
+-- Returns what was bought in each order on one page of an operator's list. operator_orders and operator_movements do
+-- not join this data themselves, because they are also called to compute totals over thousands of rows.
 CREATE OR REPLACE FUNCTION payments.operator_purchases(p_merchants text[], p_order_ids text[])
 RETURNS jsonb
 LANGUAGE plpgsql

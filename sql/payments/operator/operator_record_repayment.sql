@@ -1,9 +1,9 @@
 -- Records that the buyer was repaid outside the provider, such as by bank transfer. The repayment is stored as a
 -- successful refund of the order, and no provider is ever asked about it.
 --
--- If the order has a queued or failed refund of the same amount, the repayment becomes that refund's next attempt. A
--- retry with that refund_id then gets refund_exists. The repayment also inherits the refund's idempotency key, so that
--- a retry without a refund_id finds it too.
+-- If the order has a queued or failed refund of the same amount, the repayment replaces it, and is stored as a new
+-- attempt of that refund. If the shop then retries with that refund_id, it gets refund_exists. The repayment also
+-- inherits the refund's idempotency key, so that a retry without a refund_id finds the repayment too.
 --
 -- Locks: the order, then its movements.
 CREATE OR REPLACE FUNCTION payments.operator_record_repayment(
@@ -48,8 +48,8 @@ BEGIN
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
     SELECT * INTO v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_id;
     v_sums := payments.sum_repayments(p_charge => v_charge);
-    -- Find the refund that this repayment replaces, which could otherwise repay the buyer a second time. Take a queued
-    -- refund if there is one. Otherwise take the newest failed refund, because the shop may retry it.
+    -- Find the refund that this repayment replaces. If that refund were sent later, the buyer would be repaid twice.
+    -- Take a queued refund if there is one. Otherwise take the newest failed refund, because the shop may retry it.
     SELECT * INTO v_replaced
       FROM payments.movements AS m
      WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.of_id = v_charge.movement_id
@@ -67,12 +67,12 @@ BEGIN
         WHEN v_row.movement_id IS NOT NULL THEN 'exists'
         WHEN v_sums.running THEN 'refund_in_progress'
         -- The operator has already paid the buyer, so the repayment is recorded even if the payment has a dispute or a
-        -- pending refund. A dispute's case then gives different advice. If a pending refund succeeds later and the
-        -- buyer has received too much, a case opens.
+        -- pending refund. The dispute's case then advises contesting the dispute. If a pending refund succeeds later
+        -- and the buyer has received too much, a case opens.
         WHEN p_amount <= v_charge.amount - v_sums.refunded + v_pending THEN 'recorded'
-        -- After a loss of commits, the operator may be entering a repayment again because its record was lost.
-        -- Meanwhile, other refunds may have returned the rest of the payment. Record the repayment anyway. A case then
-        -- opens, because the buyer has received too much.
+        -- The repayment exceeds what is left of the payment. After a loss of commits, record it anyway: its first
+        -- record may have been lost, and other refunds may have returned the same money since. A case then opens,
+        -- because the buyer has received too much.
         WHEN p_amount <= v_charge.amount AND (payments.weigh_loss(p_charge => v_charge, p_refund => NULL)).in_flight_until IS NOT NULL THEN 'recorded'
         ELSE 'exceeds_payment' END;
     IF v_outcome <> 'recorded' THEN

@@ -1,6 +1,6 @@
 -- Queues a refund of the extra payment that a case is about. This is the same refund that the option `--second-payment
 -- refund` would have made. Its reference is derived from the payment, so repeated requests refund only once. The case
--- is resolved when the refund succeeds.
+-- is not resolved here, but later, when the refund succeeds.
 --
 -- Locks: the order, then the case, then the refund.
 CREATE OR REPLACE FUNCTION payments.operator_refund_extra(p_merchant text, p_case_id bigint, p_returned bigint, p_actor text)
@@ -37,9 +37,9 @@ BEGIN
         WHEN v_case.resolved_at IS NOT NULL THEN 'resolved'
         WHEN v_state ->> 'extra' <> 'refundable' THEN v_state ->> 'extra'
         WHEN (v_state ->> 'returned')::bigint IS DISTINCT FROM p_returned THEN 'changed'
-        -- Lost commits may have included a refund of either of the order's two payments, so refuse the request during
-        -- the recovery window. If checks are still unfinished after the window's minimum length, the window stays
-        -- open and narrowed_at is set. From then on, refuse only if this order still needs a look-up at the providers.
+        -- If the charge began before a loss of commits, a refund of either of the order's two payments may have been
+        -- lost. So refuse the request during the recovery window. A window that outlasts its minimum length has
+        -- narrowed_at set. In that phase, refuse only if this order still needs a look-up at the providers.
         WHEN v_charge.created_at < (payments.get_recovery()).detected_at
              AND ((payments.get_recovery()).narrowed_at IS NULL
                   OR payments.needs_lookup(p_merchant => p_merchant, p_order_id => v_case.order_id, p_provider => '*')) THEN 'recovering'

@@ -1,6 +1,6 @@
 -- Reverses a repayment that an operator recorded, because the bank transfer came back or the record was a mistake. The
--- repayment becomes a failed refund, with the usual effects: its amount is refundable again, the merchant gets the
--- event refund_failed, and a refund_failed case opens.
+-- repayment becomes a failed refund, so its amount is refundable again. As for other failed refunds, the merchant gets
+-- a refund_failed event and a case of the same name opens.
 --
 -- Locks: the order, then its movements.
 CREATE OR REPLACE FUNCTION payments.operator_reverse_repayment(p_merchant text, p_order_id text, p_reference text, p_actor text, p_reason text)

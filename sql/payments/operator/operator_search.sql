@@ -1,4 +1,4 @@
--- Searches by a metadata value, or by the start of an ID. Each index is read for at most p_limit rows.
+-- Finds orders by a metadata value, or by the start of an ID. Each index scan stops after p_limit rows.
 CREATE OR REPLACE FUNCTION payments.operator_search(p_text text, p_by text, p_limit int DEFAULT 100)
 RETURNS jsonb
 LANGUAGE plpgsql

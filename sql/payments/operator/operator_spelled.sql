@@ -1,6 +1,6 @@
--- Finds order, charge and refund IDs regardless of letter case, although their indexes are case-sensitive. It takes
--- p_text one letter at a time and tries each letter in both cases. For "ab" it tries "a" and "A", drops a spelling if
--- no ID starts with it, and then adds "b" and "B" to the spellings that are left.
+-- Finds order, charge and refund IDs regardless of letter case, although their indexes are case-sensitive. It builds
+-- the spellings one letter at a time, and keeps those with which some ID starts. For "ab", it tries "a" and "A". If
+-- IDs start with "A" but none with "a", it continues with "Ab" and "AB".
 CREATE OR REPLACE FUNCTION payments.operator_spelled(p_text text)
 RETURNS text[]
 LANGUAGE plpgsql

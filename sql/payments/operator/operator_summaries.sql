@@ -1,4 +1,5 @@
--- Sums the 15-minute totals in payments.summaries by day, so its cost does not grow with the number of orders.
+-- Returns daily totals of charges and refunds. It adds up the 15-minute totals in payments.summaries, so its cost does
+-- not grow with the number of orders.
 CREATE OR REPLACE FUNCTION payments.operator_summaries(p_bounds timestamptz[], p_merchant text DEFAULT NULL)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -1,7 +1,7 @@
 -- Cancels an order. Repeating it is harmless, so it needs no idempotency key.
 -- A payment that was provably made before the cancel still pays the order: see credit_payment.
 --
--- Locks: the order, its movements and its stock rows, in that order.
+-- Locks: the order, then its movements, then its stock rows.
 CREATE OR REPLACE FUNCTION payments.cancel_order(p_merchant text, p_order_id text)
 RETURNS text
 LANGUAGE plpgsql

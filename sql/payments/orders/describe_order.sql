@@ -1,5 +1,5 @@
--- Returns an order together with its disputed amount, which is computed here. Callers call this function in a loop and
--- not within a query, because Citus refuses a query that calls a function which runs another query.
+-- Returns an order together with its disputed amount, which is computed here. Call this function from a PL/pgSQL loop,
+-- not from a query on a table. It runs a query of its own, which Citus does not allow inside another query.
 CREATE OR REPLACE FUNCTION payments.describe_order(p_order payments.orders)
 RETURNS payments.order_state
 LANGUAGE plpgsql

@@ -1,7 +1,8 @@
 -- Closes an expired order. It also releases the stock of an order whose buyer began to change the payment method but
 -- never started the new charge.
 --
--- Locks: the order, then its stock rows. If another transaction has locked the order, the function skips it.
+-- Locks: the order, then its stock rows. If another transaction has locked the order, the function does nothing and
+-- returns null.
 CREATE OR REPLACE FUNCTION payments.expire_order(p_merchant text, p_order_id text)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -18,8 +19,8 @@ BEGIN
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
-    -- If the order has expired, clear its due_at even if an unresolved charge still keeps the order open. That charge
-    -- has its own due_at, and the order closes when the charge has a result.
+    -- Clear the due_at of an expired order, so that list_expired_orders stops listing it. An unresolved charge may
+    -- still keep the order open. The reconciler keeps querying that charge, and the order closes when it has a result.
     UPDATE payments.orders AS o SET due_at = CASE WHEN o.expires_at > v_now THEN o.expires_at END
      WHERE o.merchant = p_merchant AND o.order_id = p_order_id;
     RETURN payments.settle_order(p_merchant => p_merchant, p_order_id => p_order_id);

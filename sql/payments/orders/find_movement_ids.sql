@@ -1,6 +1,6 @@
 -- Finds a merchant's charges, refunds or disputes by an ID that the provider shows: our reference, or an ID that the
--- provider assigned. A refund can have several attempts. If the ID belongs to a superseded attempt, the result is the
--- refund's current attempt.
+-- provider assigned. If the ID belongs to a refund attempt that another attempt has replaced (superseded), the result
+-- is the replacement.
 CREATE OR REPLACE FUNCTION payments.find_movement_ids(p_merchant text, p_kind text, p_number text, p_trade_no text)
 RETURNS text[]
 LANGUAGE plpgsql
@@ -13,8 +13,9 @@ DECLARE
     v_numbered text[];
     v_traded   text[];
 BEGIN
-    -- Charges and other movements have separate partial indexes on number, so each needs its own query. The third query finds a
-    -- charge of schema 3, whose reference was its order ID.
+    -- Charges and other movements have separate partial indexes on number, so each needs its own query. The third
+    -- query finds a charge that was stored under schema version 3. Such a charge has no number, and used its order ID
+    -- as its reference.
     v_numbered := ARRAY(
         SELECT m.movement_id FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.number = p_number AND m.kind = 'charge'
         UNION ALL

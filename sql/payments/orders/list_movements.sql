@@ -1,9 +1,9 @@
 -- Lists a merchant's charges, refunds or disputes, newest first.
 --
 -- There is no index of movements by merchant, because it would slow every charge. If a merchant has few orders, its
--- movements are found through those orders. A larger merchant's charges are read in primary key order, which works
--- because the key includes the merchant and charge IDs grow with time. Its refunds and disputes are read from the
--- index movements_apart.
+-- movements are found through those orders. For a larger merchant, charges are read from the primary key (movement_id,
+-- merchant), because charge IDs sort by time. Refunds and disputes are read from the index movements_apart, which is
+-- sorted by kind and time.
 CREATE OR REPLACE FUNCTION payments.list_movements(
     p_merchant  text,
     p_kind      text,

@@ -1,5 +1,6 @@
--- Refuses to delete an order that has charges. A foreign key would do the same, but it would look the order up again for every new
--- charge, although the function that inserts the charge has already locked it.
+-- Refuses to delete an order that has charges. A foreign key would do the same, but would cost an extra read of the
+-- order for every new charge. That read is not needed, because the function that inserts a charge has already locked
+-- the order.
 CREATE OR REPLACE FUNCTION payments.refuse_order_removal()
 RETURNS trigger
 LANGUAGE plpgsql

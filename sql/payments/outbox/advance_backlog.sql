@@ -1,10 +1,12 @@
 -- Retries a merchant's failed events early, because the merchant's endpoint has just accepted another event. Each call
--- reads one page of the backlog. It makes the events of an order due together, so that they stay in sequence.
+-- reads one page of the backlog. All failed events of an order are handled in the same call, so that they stay in
+-- sequence.
 --
--- The early retries have their own backoff, which doubles until it is longer than the regular backoff. So an event
--- that the endpoint always rejects gets at most nine early retries, however many other events succeed.
+-- An event must wait longer for each early retry: 0, 10, 30, 70 seconds and so on since its last try. After nine early
+-- retries, that wait exceeds the longest regular wait of 1 hour. So an event that the endpoint always rejects gets at
+-- most nine, however many other events succeed.
 --
--- Locks: the events that it makes due. It skips events that are already locked.
+-- Locks: the events that it reschedules. Events that another transaction has locked are skipped.
 CREATE OR REPLACE FUNCTION payments.advance_backlog(p_merchant text, p_after timestamptz, p_limit int)
 RETURNS jsonb
 LANGUAGE plpgsql

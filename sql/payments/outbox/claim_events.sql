@@ -1,7 +1,8 @@
--- Claims a merchant's due events for delivery. The events of one order are claimed in the sequence in which they were
--- created.
+-- Claims a merchant's due events for delivery. It claims the events of one order oldest first, except that a failing
+-- event blocks the later ones only for a limited time (c_hold).
 --
--- Locks: the claimed rows. It skips rows that are already locked, so several servers can deliver concurrently.
+-- Locks: the claimed rows. Events that another transaction has locked are skipped, so several servers can deliver
+-- concurrently.
 CREATE OR REPLACE FUNCTION payments.claim_events(p_merchant text, p_listed boolean, p_limit int)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -13,9 +14,9 @@ SET jit = off
 AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
-    -- c_hold is how long an undelivered event blocks the later events of its order, counted from its first try. Even
-    -- with the polling interval added, that is less than a minute. After c_hold, the event blocks them only while its
-    -- own retry is due or running, so that a backlog is still sent in sequence.
+    -- c_hold is how long an undelivered event blocks the later events of its order, counted from its first try. It is
+    -- 55 seconds so that their delay stays under a minute, including the polling interval. After c_hold, the event
+    -- blocks them only while its own retry is due or running, so that a backlog is still sent in sequence.
     c_hold  CONSTANT interval := interval '55 seconds';
     v_now    timestamptz := clock_timestamp();
     v_due_at timestamptz;

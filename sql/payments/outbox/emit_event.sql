@@ -34,9 +34,10 @@ BEGIN
 
     IF p_kind IN ('refund_notice', 'refund_failed') THEN
         SELECT * INTO STRICT v_refund FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_reference;
-        -- Attempt A of a refund has failed, but attempt B has already replaced it (superseded). If B or any other
-        -- attempt has not failed, store the event as withdrawn, because it could make the shop refund again. If all
-        -- attempts have failed, send the event, because the shop may have been told earlier that A succeeded.
+        -- This failure is about an attempt that a later attempt of the same refund has replaced (superseded). While
+        -- any attempt of the refund has not failed, store the event as withdrawn, because it could make the shop
+        -- refund again. If all have failed, send it: the shop may still believe an earlier event that reported this
+        -- attempt as successful.
         IF p_kind = 'refund_failed' AND v_refund.superseded THEN
             SELECT bool_or(m.status <> 'failed') INTO v_outdated
               FROM payments.movements AS m

@@ -1,9 +1,9 @@
 -- Reads a merchant's event feed.
 --
--- A new event has no position in the feed yet, because transactions commit in any order. Instead, the feed's readers
--- number the committed events, one reader at a time. An event that commits late therefore gets a position after every
--- cursor issued so far. Positions come from the clock and not from a sequence or transaction ID, so they are not reused
--- after the database is restored or moved.
+-- An event gets no position when it is inserted, because transactions commit in any order and a reader could miss one
+-- that commits late. Instead, this function numbers the committed events, for one reader at a time. An event that
+-- commits late therefore gets a position after every cursor issued so far. Positions come from the clock and not from
+-- a sequence or transaction ID, so they are not reused after the database is restored or moved.
 --
 -- The queries compare the merchant twice. COLLATE "POSIX" selects the index outbox_feed, and the plain comparison lets
 -- Citus route the query.
@@ -43,8 +43,8 @@ BEGIN
 
     SELECT greatest(v_clock, max(e.feed_position)) INTO v_position FROM payments.outbox AS e
      WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant;
-    -- Each pass numbers the new events and then fills the page. An event that is held back (is_event_in_doubt) leaves
-    -- room in the page, so the loop then makes another pass.
+    -- Each pass numbers the new events and then fills the page. An event for which is_event_in_doubt is true is held
+    -- back, which means that it is left out of the page. Another pass then fills its place.
     LOOP
         FOR v_event IN
             SELECT n.* FROM payments.outbox AS n
@@ -77,8 +77,8 @@ BEGIN
         EXIT WHEN v_is_last;
     END LOOP;
 
-    -- The held-back events move to the end of the feed, so that they do not block it and the reader's cursor does not
-    -- pass them.
+    -- Move the events that is_event_in_doubt held back to the end of the feed. The reader can then continue past their
+    -- old positions, and still gets them in a later call.
     FOREACH v_event IN ARRAY v_held LOOP
         v_position := v_position + 1;
         UPDATE payments.outbox AS e

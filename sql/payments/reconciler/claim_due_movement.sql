@@ -1,8 +1,8 @@
--- Claims one due attempt for the reconciler. If the attempt's idempotency key has no stored response yet, it takes that
--- key over too. The function waits for no lock, so it cannot deadlock. If another transaction has locked a row, it
--- returns null and the attempt stays due.
+-- Claims one due attempt for the reconciler. If the attempt's idempotency key has no stored response yet, it takes
+-- that key over too.
 --
--- Locks: the order, then the attempt, then the key's row.
+-- Locks: the order, then the attempt, then the key's row. It waits for none of these, which avoids deadlocks. If one
+-- is already locked, it returns null, and list_due lists the attempt again later.
 CREATE OR REPLACE FUNCTION payments.claim_due_movement(
     p_merchant    text,
     p_order_id    text,
@@ -55,8 +55,8 @@ BEGIN
         v_row.due_at := least(v_key.lease_until, v_now + interval '10 seconds');
     ELSIF v_row.status = 'pending' AND payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id) THEN
         -- After a loss of commits, the order may have payments that the database lacks. Wait until the order has been
-        -- looked up at the providers. The look-up reads all of the order's payments before it chooses the one that
-        -- pays the order.
+        -- looked up at the providers. If the buyer paid more than once, the look-up sees all of the payments, and can
+        -- decide which one counts and which are extra.
         v_task.task := 'skip';
         v_row.due_at := v_now + interval '10 seconds';
     ELSIF v_turn > v_now THEN
@@ -91,8 +91,9 @@ BEGIN
             v_task.task := CASE WHEN v_row.request_state = 'unsent' AND NOT (payments.weigh_loss(p_charge => v_task.charge, p_refund => v_row)).ask_first
                                 THEN 'send' ELSE 'resend' END;
         ELSIF v_row.request_state = 'unsent' THEN
-            -- The refund looks unsent, but the record of sending it may be among lost commits. Treat it as in flight,
-            -- so that a "not found" from the provider does not fail it before the in-flight window has passed.
+            -- The row says that the refund was never sent, but the commit that recorded the sending may have been
+            -- lost. Treat the refund as in flight, so that a "not found" from the provider does not fail it before the
+            -- in-flight window has passed.
             v_row.request_state := 'in_flight';
             v_row.sent_at := v_now;
         END IF;

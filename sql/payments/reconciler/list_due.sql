@@ -1,14 +1,14 @@
--- Lists the attempts that the reconciler has to work on: those at the given providers whose due_at has passed. It takes
--- no lock, because claim_due_movement checks each again. Reconciler.Run in Go polls about once a second.
+-- Lists the attempts at the given providers whose due_at has passed. The reconciler (Reconciler.Run in Go) calls this
+-- about once a second. It takes no lock, because claim_due_movement checks each attempt again.
 --
 -- An attempt first becomes due:
 --   - 5 seconds after a new charge starts (start_charge, add_charge);
---   - one lease after a client's refund starts, or after an attempt is taken over (add_refund, resume_movement);
+--   - when the lease ends, for a client's refund or an attempt that was taken over (add_refund, resume_movement);
 --   - immediately, for an automatic refund;
 --   - when its turn comes, for a queued refund (queue_refund).
 --
--- After that, schedule_query sets due_at. The wait depends on the attempt's status, and grows each time the reconciler
--- claims the attempt. A change of status does not reset the number of claims.
+-- After that, schedule_query sets due_at. The wait depends on the attempt's status, and on how many times the
+-- reconciler has worked on the attempt (inquiries). A change of status does not reset that count.
 --   processing, in_doubt  The wait doubles from 2 seconds up to 1 hour. One query comes just after the in-flight
 --                         window ends.
 --   pending refund        The wait doubles from 1 minute up to 1 day.
@@ -22,8 +22,8 @@
 -- A recheck is a query of an attempt that already has a final status. A query that fails does not use up a recheck,
 -- but the remaining rechecks are dropped after 30 days of failed queries (decide_check).
 --
--- For an attempt that is not in doubt, a failed query may be repeated sooner than the table above says. The wait then
--- equals the time for which queries have been failing, and is at least 1 minute.
+-- After a failed query, the wait is at most as long as the queries have been failing, or 1 minute if that is longer.
+-- This limit does not apply to an attempt that is in doubt.
 --
 -- A provider's Retry-After postpones the next planned query (apply_evidence). The following functions make an attempt
 -- due immediately, even during a Retry-After:
@@ -35,9 +35,9 @@
 -- refund. It postpones the attempt if its key is still leased, or if it is a queued refund whose turn has not come.
 -- After lost commits, it also postpones a pending attempt until the order has been looked up at the providers.
 --
--- At a peak, more attempts are due than a provider's rate limit allows. Attempts whose money may be moving therefore go
--- first. Expired charges come next, because they keep inventory reserved. Charges that only wait for their buyer come
--- last.
+-- At a peak, more attempts may be due than a provider's rate limit allows. Attempts whose money may be moving are
+-- therefore listed first. Expired charges come next, because they keep stock reserved. Charges that are still waiting
+-- for their buyer come last.
 CREATE OR REPLACE FUNCTION payments.list_due(
     p_providers   text[],
     p_movement_id text DEFAULT NULL,

@@ -1,6 +1,6 @@
 -- Makes an attempt due for a status query immediately, for example after a report that proves nothing by itself. An
 -- attempt in a final state gets at least one more query. An attempt with the status processing is not changed, because
--- its lease holder is still working on it.
+-- a server has claimed it and is still working on it. External charges and manual repayments are not changed either.
 --
 -- Locks: the attempt.
 CREATE OR REPLACE FUNCTION payments.request_status_query(p_attempt payments.movements)

@@ -1,5 +1,6 @@
--- Plans the next status query of an attempt. The result is in the future, or null for a final state with no rechecks left.
--- The waits grow with the number of queries so far (inquiries). The header of list_due summarizes the whole schedule.
+-- Returns the time of an attempt's next status query, or null if the attempt has a final status and no rechecks left.
+-- For a queued refund, it returns the unchanged time at which the refund is to be sent. The header of list_due
+-- summarizes the schedule.
 CREATE OR REPLACE FUNCTION payments.schedule_query(p_attempt payments.movements, p_in_flight_window interval DEFAULT NULL)
 RETURNS timestamptz
 LANGUAGE plpgsql
@@ -26,17 +27,17 @@ BEGIN
     ELSIF p_attempt.debiting AND p_attempt.payable_until <= v_now + interval '2 minutes'
         AND p_attempt.payable_until >= v_now - (CASE WHEN p_attempt.direct THEN interval '2 minutes' ELSE interval '0' END)
     THEN
-        -- A debit that expires within two minutes has a buyer who is waiting, for example at a till, so query it
-        -- often. A direct debit is also queried often for two minutes after it expires, because the buyer is then
-        -- waiting for it to be closed.
+        -- The buyer is waiting, for example at a till, so query often during the last two minutes before the debit
+        -- expires. For a direct debit (by card or payment code), continue for two minutes after it expires, while the
+        -- buyer waits for it to be closed.
         RETURN v_now + interval '4 seconds';
     END IF;
 
     v_wait := least(interval '5 seconds' * pow(1.5::float8, v_count), '1 day');
     SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_attempt.merchant AND o.order_id = p_attempt.order_id;
-    -- Shorten the wait around each deadline, so that the charge is closed on time. Before the deadline, wait no longer
-    -- than until the deadline. After it, wait no longer than the time since the deadline, or 30 seconds if that is
-    -- more.
+    -- Shorten the wait around each deadline, so that the charge is closed on time. If a deadline is still ahead, query
+    -- at that time at the latest. If it passed 5 minutes ago, for example, wait at most 5 minutes. This limit after a
+    -- deadline is never below 30 seconds.
     FOREACH v_deadline IN ARRAY ARRAY[v_order.expires_at, v_order.cancelled_at, payments.closes_at(p_order => NULL, p_charge => p_attempt)] LOOP
         IF isfinite(v_deadline) THEN
             v_wait := least(v_wait, CASE WHEN v_deadline > v_now THEN v_deadline - v_now ELSE greatest(v_now - v_deadline, '30 seconds') END);

@@ -1,6 +1,6 @@
--- Counts the attempts that a server cannot resolve, because they need a status query at a provider that is not among
--- its configured providers (p_providers). Attempts that already have a final status and only wait for a recheck are
--- not counted.
+-- Counts the unresolved attempts at each provider that this server is not configured for (not in p_providers). The
+-- server cannot query those attempts. An attempt that has a final status and is waiting for a recheck counts as
+-- resolved.
 CREATE OR REPLACE FUNCTION payments.unasked(p_providers text[])
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -1,7 +1,7 @@
 -- Restores the lost row of a charge from a provider's report, which is called adopting the charge. If the order was
--- lost too, it is restored as well. The report must carry our charge ID (mark), and must show that the charge is paid.
--- If the report comes from a status query, a debit in progress is enough. The caller then applies the report by the
--- usual rules.
+-- lost too, it is restored as well. The report must carry our charge ID (mark). It must also show that the charge is
+-- paid, or be a status query's result that shows a debit in progress. The caller then applies the report to the
+-- restored charge.
 --
 -- Locks: the order.
 CREATE OR REPLACE FUNCTION payments.adopt_charge(p_evidence payments.evidence)
@@ -35,8 +35,8 @@ BEGIN
         RETURN NULL;
     END IF;
     UPDATE payments.orders AS o SET fast_path = false WHERE o.merchant = v_merchant AND o.order_id = v_order.order_id AND o.fast_path;
-    -- The idempotency key was lost with the row. Some digits of the charge ID are derived from the key, so
-    -- charge_known_order can still recognize a retry with that key.
+    -- The charge's idempotency key was lost too, so store the placeholder '(adopted)'. Some digits of the charge ID
+    -- are derived from the real key, so charge_known_order can still recognize a retry with that key.
     INSERT INTO payments.movements AS m (
         movement_id, order_id, merchant, idempotency_key, fence, provider, account, number, direct, amount, currency, status, due_at,
         origin, created_at, updated_at)
@@ -49,10 +49,11 @@ BEGIN
         RETURN payments.find_charge(p_evidence => p_evidence);
     END IF;
     PERFORM payments.write_journal(p_attempt => v_charge, p_event => 'charge_adopted', p_detail => payments.describe_evidence(p_evidence => p_evidence));
-    -- An operator may have declared that a failover lost nothing (the verdict harmless). If that failover came after
-    -- this charge began, the lost row proves the operator wrong, so change the verdict.
+    -- An operator may have declared that a failover lost nothing (the verdict 'harmless'). But this charge was lost,
+    -- so that verdict cannot be trusted for a failover after the charge began. Change it to 'adopted'.
     UPDATE payments.recoveries AS r SET verdict = 'adopted' WHERE r.detected_at > v_created_at AND r.verdict = 'harmless';
-    -- A restored order may have more lost attempts, so queue it for a look-up.
+    -- If this call restored the order too, other attempts of the order may also be lost. needs_lookup queues the order
+    -- to be looked up at the providers.
     PERFORM payments.needs_lookup(p_merchant => v_merchant, p_order_id => v_order.order_id) WHERE v_order.adopted AND v_order.updated_at = v_now;
     RETURN v_charge;
 END;

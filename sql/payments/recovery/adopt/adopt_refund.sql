@@ -1,6 +1,7 @@
--- Handles a client's retry of a refund whose row was lost. If the provider has reported the refund since the loss,
--- payonce did not recognize it and stored it as an external refund (one made outside payonce). The retry takes over
--- that row, so the buyer is not refunded again. This works for any attempt of the refund, not only the first.
+-- Handles a client's retry of a refund whose row was among lost commits. The provider may already have reported that
+-- refund. payonce then did not recognize it, and stored it as an external refund (one made outside payonce). The retry
+-- takes over the external refund's row, so the buyer is not refunded again. The lost row may have been the refund's
+-- first attempt or a later one.
 --
 -- The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.adopt_refund(
@@ -37,19 +38,19 @@ BEGIN
           FROM payments.movements AS m
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'refund'
            AND m.origin = 'external' AND m.amount = p_request.amount AND m.status <> 'failed'
-           -- If the external refund has the same ID as the client's request, take it over only if the database may
-           -- have lost this payment's refunds. Without such a loss, the request is not a retry of a lost refund, and
-           -- it gets refund_exists.
+           -- The request may name the external refund's own ID. That counts as a retry only if this payment's refunds
+           -- may be among lost commits. Otherwise the request gets refund_exists.
            AND (v_may_be_lost OR m.movement_id IS DISTINCT FROM p_request.movement_id)
-           -- A row normally matches by its reference. But if the provider reported only that the payment is fully
-           -- refunded, payonce made up the row's reference (rf_...). During a recovery window, such a row matches too.
+           -- A row normally matches by its reference. But a provider may report only that the payment is fully
+           -- refunded, and payonce then stores that refund under a placeholder reference (rf_...). During a recovery
+           -- window, a full refund with a placeholder matches too.
            AND (m.number = ANY (v_references) OR m.trade_no = ANY (v_references)
                 OR v_recovering AND m.trade_no IS NULL AND m.amount = p_charge.amount AND starts_with(m.number, 'rf_'))
          LIMIT 1;
         v_row.attempt := v_attempt;
         EXIT WHEN FOUND;
     END LOOP;
-    -- Give up if no row matched, or if another payment's refund has taken the refund ID since the loss.
+    -- Give up if no row matched, or if the refund ID is already in use for a different payment.
     IF v_row.movement_id IS NULL OR EXISTS (
         SELECT 1 FROM payments.movements AS m
          WHERE m.movement_id = v_id AND m.of_id IS DISTINCT FROM v_row.of_id AND (m.merchant = v_row.merchant OR v_row.account = '' AND m.account = ''))
@@ -58,8 +59,9 @@ BEGIN
     END IF;
 
     IF v_row.trade_no IS NULL AND v_row.number <> ALL (v_references) THEN
-        -- The provider reported no reference for this refund, so payonce made one up. Replace it with the reference
-        -- that the lost request used, so that later reports match the row.
+        -- The row has a placeholder reference, because the provider reported none. Give it the reference that the lost
+        -- request used, so that later reports match the row. Keep the placeholder if another row already has that
+        -- reference.
         PERFORM 1 FROM payments.movements AS m
           WHERE (v_row.account = '' OR m.merchant = v_row.merchant)
             AND m.number = v_references[1] AND m.provider = v_row.provider AND m.account = v_row.account AND m.kind <> 'charge';

@@ -1,6 +1,6 @@
--- Finds the merchant that a derived reference belongs to, by deriving each merchant's references for the order and
--- comparing them. Only this installation can derive them, so a match proves that a payment is ours even if the
--- provider does not pass our charge ID back.
+-- Finds the merchant that the reference p_number belongs to. It computes the references that each merchant would use
+-- for the order, and compares them with p_number. Only this installation can compute them. A match therefore proves
+-- that a payment is ours, even if the provider's report lacks our charge ID (mark).
 CREATE OR REPLACE FUNCTION payments.find_reference_owner(p_number text, p_prefix text, p_order_id text, p_attempts int)
 RETURNS text
 LANGUAGE plpgsql

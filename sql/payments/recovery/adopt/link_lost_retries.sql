@@ -1,7 +1,7 @@
 -- Links a failed refund to its retries whose rows were lost. When the provider reports such a retry, payonce stores it
--- as an external refund (one made outside payonce). This function recognizes the retry by its reference, which only
--- this installation can derive. Without the link, the refund would still show as failed, and the merchant would refund
--- again. The provider may report the retry before or after the failure.
+-- as an external refund (one made outside payonce). This function recognizes the retry by computing the references
+-- that the refund's retries would have used. Without the link, the refund would still show as failed, and the merchant
+-- would refund again. The provider may report the retry before or after the failure.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.link_lost_retries(p_failed payments.movements, p_prefix text)
@@ -27,9 +27,9 @@ BEGIN
         UPDATE payments.movements AS m
            SET retry_of = coalesce(p_failed.retry_of, p_failed.movement_id), attempt = p_failed.attempt + v_later
          WHERE m.merchant = v_retry.merchant AND m.movement_id = v_retry.movement_id;
-        -- An operator may have declared that a failover lost nothing, which is stored as the verdict 'harmless'. If
-        -- that failover came after this refund began, the lost retry proves the operator wrong. Change the verdict to
-        -- 'adopted', which means that a lost record was restored from the provider.
+        -- An operator may have declared that a failover lost nothing (the verdict 'harmless'). But this retry was
+        -- lost, so that verdict cannot be trusted for a failover after the refund began. Change it to 'adopted', which
+        -- means that a lost record was restored from the provider.
         UPDATE payments.recoveries AS r SET verdict = 'adopted' WHERE r.detected_at > p_failed.created_at AND r.verdict = 'harmless';
     END LOOP;
 END;

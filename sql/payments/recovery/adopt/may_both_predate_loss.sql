@@ -1,8 +1,9 @@
--- For an order with two payments, reports whether lost commits may include a refund of one of them. Suppose that the
--- order is now paid by A (p_paid_by), and B (p_charge) looks like the excess payment. Before the loss, payonce may
--- have counted B first and refunded A. Refunding B would then return both payments.
+-- For an order with two payments, reports whether lost commits may include a refund of one of them. Suppose that A
+-- (p_paid_by) pays the order, and B (p_charge) looks like the excess payment. The lost commits may have had it the
+-- other way around: B paid the order, and A was refunded. If payonce then refunded B, the buyer would get both
+-- payments back.
 --
--- This is possible if all of the following are true:
+-- The result is true if all of the following hold:
 --   - A recovery window is open.
 --   - Both payments may have been made before the loss.
 --   - A was recorded as paid after the loss.

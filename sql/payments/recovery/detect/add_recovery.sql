@@ -1,6 +1,6 @@
--- Opens a recovery window, and sends merchants the event recovery_started. The window may already exist provisionally,
--- while the servers check whether a crash lost their commits (decide_recovery). It then becomes final. If an earlier
--- window is still open, the new window replaces it and normally covers its period too.
+-- Opens a recovery window, and sends merchants the event recovery_started. After a crash, the window may already exist
+-- as a provisional one, while the servers check whether their commits survived (decide_recovery). This function then
+-- makes it final. If an earlier window is still open, the new window replaces it and takes over its remaining work.
 --
 -- The caller has locked the row of guard.continuity.
 CREATE OR REPLACE FUNCTION payments.add_recovery(p_detected_at timestamptz, p_since timestamptz)
@@ -15,8 +15,9 @@ DECLARE
     v_merchant text;
     v_window   payments.recovery;
 BEGIN
-    -- Include the period of an earlier open window, unless that window only waits for its last unchecked accounts and
-    -- orders (narrowed_at). Those are still queued in recovery_lists and order_lookups, so nothing is missed.
+    -- If an earlier window is still open, extend the new one back to where that window's period starts (since). This
+    -- is not needed once the earlier window has narrowed_at set. All of its remaining work is then queued in
+    -- recovery_lists and order_lookups, so nothing is missed.
     SELECT least(p_since, p_detected_at, min(r.since)) INTO v_since FROM payments.recoveries AS r WHERE r.ended_at IS NULL AND r.narrowed_at IS NULL;
     INSERT INTO payments.recoveries AS r (detected_at, since) VALUES (p_detected_at, v_since)
     ON CONFLICT (detected_at) DO UPDATE SET awaited = NULL WHERE r.awaited IS NOT NULL;

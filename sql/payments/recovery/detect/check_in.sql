@@ -1,9 +1,9 @@
 -- Records the heartbeat of a payonce server, which calls this about once a second. After a restart of the database, it
 -- also checks that the commits which were confirmed to this server still exist.
 --
--- PostgreSQL can lose only its most recent commits. So if a server's last confirmed check-in still exists, so does
--- everything that was confirmed before it. The server keeps a receipt for each write that was confirmed after that
--- check-in, and has_commits checks those receipts.
+-- PostgreSQL can lose only its most recent commits. The server passes the time of its last successful call
+-- (p_confirmed_at). If that heartbeat is still stored, so is everything that was committed before it. For each later
+-- write, the server keeps a receipt, which has_commits checks.
 --
 -- Locks: normally only the server's row in payments.servers. After a crash or a loss of commits, it first locks the
 -- row of guard.continuity and then the recovery windows.
@@ -58,10 +58,10 @@ BEGIN
         ELSIF NOT EXISTS (SELECT 1 FROM payments.recoveries AS r
                            WHERE r.detected_at >= coalesce(p_confirmed_at, v_row.beat_at) AND r.verdict IS DISTINCT FROM 'harmless')
         THEN
-            -- This server has found a loss of commits that the database did not notice, or that an operator ruled out.
-            -- Open a recovery window for it. The window must reach back at least to the last check-in before the
-            -- loss. The usual starting point, installation.heartbeat_at, may be too late here, because heartbeats have
-            -- kept moving it forward since the loss.
+            -- This server has found a loss of commits. Either the database did not notice the loss, or an operator
+            -- wrongly declared that nothing was lost. Open a recovery window for it. The window must reach back at
+            -- least to the last check-in before the loss. The usual starting point, installation.heartbeat_at, may be
+            -- too late here, because heartbeats have kept moving it forward since the loss.
             SELECT max(s.beat_at) INTO v_since FROM payments.servers AS s WHERE s.server_id > '' AND s.started_at <> v_started;
             SELECT least(i.heartbeat_at, coalesce(v_row.beat_at, v_since), p_confirmed_at, v_now) INTO v_since
               FROM payments.installation AS i WHERE i.only_row;
