@@ -4,7 +4,7 @@
 // The guard's functions for HTTP requests are in four folders:
 //   - guard/durable claims a key by committing a row.
 //   - guard/transactional claims a key with a lock, for callers whose open transaction cannot commit a row first.
-//   - guard/earlier has the wrappers that released packages call.
+//   - guard/earlier has wrappers for the functions that earlier releases of the client packages call.
 //   - guard/rules has the internal decisions that the other three share.
 package sql
 
@@ -37,7 +37,7 @@ func Before(guardVersion int, schemas ...string) string {
 }
 
 // Install returns the SQL that installs all functions of the given schemas, to run in one transaction. The SQL also
-// retires the installed functions that this version no longer has (see install.sql).
+// drops the installed functions that this version no longer has, or replaces them with stubs (see install.sql).
 func Install(files fs.FS, version int32, guardVersion int, schemas ...string) (string, error) {
 	// Skip the check of function bodies, so that the functions can be created in any order.
 	parts := []string{"SET LOCAL check_function_bodies = off;"}

@@ -1,6 +1,6 @@
--- Takes a refund out of the queue, so that the reconciler never sends it. The reconciler still queries the refund once
--- at its planned time, in case it was sent and the record of that was lost. The shop gets no refund_failed event,
--- because that event would make it retry the refund.
+-- Takes a refund out of the queue, so that the reconciler never sends it. The reconciler still queries the provider
+-- once, at the planned time, in case the refund was sent and the database lost that record. No refund_failed event is
+-- sent, because the shop would react by retrying the refund.
 --
 -- The caller has locked the order, and stores the attempt that replaces this one.
 CREATE OR REPLACE FUNCTION payments.withdraw_queued_refund(p_refund payments.movements)

@@ -1,6 +1,6 @@
--- Finds a month that was signed off without stored figures, and stores its current figures, so that later changes to
--- the month become visible. figures_at shows that they were taken after the sign-off. Each call handles only one
--- month, because it has to read all the lines of that month.
+-- Finds a month that was signed off without stored figures, and stores its current figures. Later changes to the month
+-- can then be detected. The column figures_at shows that the figures date from after the sign-off. Computing them
+-- reads all of the month's lines, so a call handles only one month.
 CREATE OR REPLACE FUNCTION payments.statement_backfill_figures()
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Starts an import. A file whose import was replaced by a later one still counts as already imported. Importing a whole
--- folder again therefore does not bring the outdated file back.
+-- Starts an import. A file still counts as imported after a later import has replaced it, so that importing a whole
+-- folder again does not bring the outdated file back. That rule does not apply to a download (p_download).
 CREATE OR REPLACE FUNCTION payments.statement_begin(p_account text, p_sha256 text, p_complete_days date[], p_download boolean)
 RETURNS TABLE (
     outcome   text,

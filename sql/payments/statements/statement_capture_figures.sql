@@ -1,5 +1,5 @@
--- Returns the figures that are stored when one month of an account is signed off. The month's report and the totals of
--- its transaction log are computed from them. The JSON object has four keys:
+-- Returns the figures to store when an account's month is signed off. They are enough to reproduce the monthly report
+-- and the totals of the transaction log. The JSON object has four keys:
 --   sums    the daily sums, from statement_day
 --   status  the covered days and the balances, from statement_status
 --   funds   the rows of statement_funds_status, summed by day

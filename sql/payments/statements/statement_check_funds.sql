@@ -1,6 +1,8 @@
--- Checks the funds report of each changed day. A funds report lists every change to the account's balance. Its running
--- balance must have no gaps, and its lines must match those of the payments report. Each call also checks the newest
--- month that was never checked, so that the history from before an upgrade is processed one month at a time.
+-- Checks the funds report of each day in p_days. A funds report lists every change to the account's balance. Its
+-- running balance must have no gaps, and its lines must match those of the payments report.
+--
+-- Days that were imported before an upgrade may never have been checked. Each call also checks one month of those
+-- days, starting with the newest month.
 CREATE OR REPLACE FUNCTION payments.statement_check_funds(p_provider text, p_account text, p_zone text, p_days date[])
 RETURNS date[]
 LANGUAGE plpgsql
@@ -36,8 +38,8 @@ BEGIN
     END IF;
 
     FOR v_day IN SELECT DISTINCT unnest(v_days) ORDER BY 1 LOOP
-        -- The day's two reports cannot be compared if a line has no settled amount (as in schema version 7), or if a
-        -- line of the funds report has no balance.
+        -- The payments report cannot be compared with the funds report if a line has no settled amount (schema version
+        -- 7 stored none), or if a line of the funds report has no balance.
         SELECT count(*) AS stored, array_agg(DISTINCT l.fee_in) FILTER (WHERE l.balance IS NOT NULL) AS currencies,
                bool_or(l.settled IS NULL OR l.balance IS NULL AND l.import_id = ANY (v_imports)) AS incomparable
           INTO v_lines
@@ -53,9 +55,10 @@ BEGIN
             v_matched := false; -- The day's lines were deleted, so its balances cannot be computed again and must stay.
         ELSE
             -- Compare the payments report with the funds report only if both are complete for the day. Two kinds of
-            -- funds import do not count as complete:
-            --   - an import from schema version 7 (upgrade), which stored no funds lines for payments;
-            --   - an operator's declaration that the day was empty, if the account has no funds report with lines.
+            -- import do not count as a complete funds report:
+            --   - An import from schema version 7 (source upgrade). That version stored no funds lines for payments.
+            --   - An operator's declaration that the day was empty. It counts only once the account has a funds report
+            --     that is not empty.
             v_matched := v_lines.incomparable IS NOT TRUE
                 AND EXISTS (SELECT 1 FROM payments.statements AS t
                              WHERE t.provider = p_provider AND t.account = p_account AND t.day = v_day AND NOT t.funds)
@@ -78,8 +81,8 @@ BEGIN
          WHERE t.provider = p_provider AND t.account = p_account AND t.day = v_day AND t.funds;
     END LOOP;
 
-    -- A day's opening balance must equal the previous closing balance. This is checked only within a run of
-    -- consecutive days whose reports were compared (matched).
+    -- A day's opening balance must equal the previous closing balance. The check does not reach across a day whose
+    -- payments report and funds report have not been compared, because money may have moved on that day.
     DELETE FROM payments.statement_leftovers AS o WHERE o.provider = p_provider AND o.account = p_account AND o.state = 'opening_gap';
     INSERT INTO payments.statement_leftovers (day, provider, account, line_id, state, item, funds, kind, at, currency, amount)
     SELECT g.day, p_provider, p_account, md5('opening ' || g.currency)::uuid, 'opening_gap', 'opening ' || to_char(g.day, 'YYYY-MM-DD'),

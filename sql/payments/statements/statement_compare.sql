@@ -13,9 +13,9 @@ BEGIN
     IF p_line.amount * v_sign < 0 THEN
         -- This line reverses an earlier payment or refund.
         --
-        -- If a provider reports only the total that it has refunded, payonce stores a refund row without a trade_no.
-        -- Such a row may combine several refunds, so a later line may repay only part of the reversed amount. That
-        -- counts as refund_failed: for example, this line reverses 30.00 and the later lines refund 20.00.
+        -- A refund row without a trade_no may combine several refunds, because it was made from the total that the
+        -- provider reported as refunded. Suppose this line reverses 30.00, and later lines refund only 20.00 again.
+        -- The buyer is still owed money, so the result is refund_failed.
         IF p_attempt.kind = 'refund' AND p_attempt.status = 'succeeded' AND p_attempt.trade_no IS NULL AND p_line.amount > (
             SELECT -sum(l.amount) FROM payments.statement_lines AS l
              WHERE l.movement_id = p_attempt.movement_id AND l.account = p_attempt.account AND l.in_force AND l.amount < 0 AND l.at > p_line.at)
@@ -25,7 +25,7 @@ BEGIN
         -- In three situations, a reversal is expected and does not count as a discrepancy:
         --   - The attempt has failed.
         --   - The charge is waiting for its buyer, who can pay again on the same payment page after a failed debit.
-        --   - A later line moves the money again.
+        --   - A later line books the payment or refund again.
         IF p_attempt.status = 'failed' OR p_attempt.kind = 'charge' AND p_attempt.status = 'pending' AND NOT p_attempt.debiting
             OR payments.statement_lists(p_attempt => p_attempt, p_sign => v_sign, p_except => p_line.line_id, p_since => p_line.at)
         THEN
@@ -40,8 +40,8 @@ BEGIN
         RETURN NULL;
     END IF;
     IF p_attempt.status = 'pending' AND p_attempt.debiting
-        -- The attempt failed after the line's day, so the line that reverses this one may be in a statement that has
-        -- not been imported yet.
+        -- If the attempt failed on a later day than this line, the provider may have booked a reversal on that day.
+        -- Wait until a statement for that day or a later one has been imported.
         OR p_attempt.status = 'failed' AND (p_attempt.updated_at AT TIME ZONE p_zone)::date > p_line.day
            AND NOT EXISTS (SELECT 1 FROM payments.statements AS t
                             WHERE t.provider = p_line.provider AND t.account = p_line.account AND NOT t.funds

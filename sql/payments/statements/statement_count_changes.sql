@@ -1,4 +1,5 @@
--- Counts the lines whose amounts differ from an earlier import's, so that an import can report what it overrides.
+-- Counts the lines of an import whose settled amount or fee differs from that in an earlier import. This tells the
+-- operator how many lines the new import overrides.
 CREATE OR REPLACE FUNCTION payments.statement_count_changes(p_import_id bigint)
 RETURNS bigint
 LANGUAGE plpgsql

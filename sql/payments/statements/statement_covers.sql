@@ -1,6 +1,6 @@
--- Records the days for which the active imports have a complete statement. A file that lists one settlement batch may
--- contain just a few of a day's payments. A day that has only such files counts as complete if they together list at
--- least half as many payments as payonce has for that day.
+-- Records the days for which the active imports have a complete statement. A file for one settlement batch may contain
+-- just a few of a day's payments. So if a day has only batch files, it counts as complete once the number of our
+-- payments in them is at least half the number that payonce recorded for that day.
 CREATE OR REPLACE FUNCTION payments.statement_covers(p_provider text, p_account text, p_zone text, p_days date[])
 RETURNS void
 LANGUAGE plpgsql

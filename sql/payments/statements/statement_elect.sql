@@ -1,7 +1,9 @@
--- Several imports may each contain a version of the same line. This function chooses the version that counts, and sets
--- its in_force. The amounts come from the newest active import that has the line. If several versions have those
--- amounts, the one from the most detailed report wins, and then the one with the earliest day. So if the imports agree
--- on the amounts, their order does not matter.
+-- Several imports may each contain a version of the same line. This function chooses the version that counts, and
+-- marks it in_force. Among the versions in active imports, it prefers, in this order:
+--   1. one that has the same settled amount and fee as the newest version;
+--   2. one from the most detailed report;
+--   3. one with the earliest day.
+-- The newest import thus decides the amounts, but a less detailed report does not win just by being newer.
 CREATE OR REPLACE FUNCTION payments.statement_elect(p_import payments.statement_imports)
 RETURNS date[]
 LANGUAGE plpgsql
@@ -39,8 +41,8 @@ BEGIN
     )
     SELECT array_agg(DISTINCT c.day), array_agg(c.movement_id) INTO v_days, v_movements FROM changed AS c;
 
-    -- If line B reverses line A, whether either is a discrepancy depends on the other. When one of them changes, set
-    -- difference to unsettled, so that statement_settle matches both again.
+    -- A line and its reversal are judged together. If another version of one of them has come into force, mark both as
+    -- unsettled, so that statement_settle matches them again.
     UPDATE payments.statement_lines AS l
        SET difference = 'unsettled'
      WHERE l.movement_id = ANY (v_movements) AND l.movement_id IS NOT NULL AND l.account = p_import.account

@@ -1,6 +1,6 @@
--- Estimates the time zone offset of a statement file that does not name its zone. Each payment must have happened
--- between its charge's created_at and updated_at. If the file's times lie two hours outside those spans, for example,
--- the offset is about two hours.
+-- Estimates the time zone offset of a statement file that does not name its zone. A payment happens between its
+-- charge's created_at and updated_at. So if the file dates a typical payment two hours after updated_at, the file's
+-- times are about two hours ahead.
 CREATE OR REPLACE FUNCTION payments.statement_estimate_offset(p_provider text, p_account text, p_trade_no text[], p_at timestamptz[])
 RETURNS bigint
 LANGUAGE plpgsql

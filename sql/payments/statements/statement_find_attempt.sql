@@ -65,9 +65,9 @@ BEGIN
              WHERE m.merchant = v_charge.merchant AND m.order_id = v_charge.order_id AND m.of_id = v_charge.movement_id
                AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual' AND m.amount >= abs(p_line.amount)
                AND (m.amount = -p_line.amount AND (m.idempotency_key = '' OR p_line.refund_no = '')
-                    -- If a provider reports only the total that was refunded, payonce stores a refund row without a
-                    -- trade_no. That row may combine several refunds, so it may be larger than the line. Its origin is
-                    -- external. The exception is a full refund that a client's retry has taken over (adopt_refund).
+                    -- A row without a trade_no was made from the total that the provider reported as refunded. It may
+                    -- combine several refunds, so it may be larger than the line. Such a row has the origin external,
+                    -- unless it is a full refund that adopt_refund gave to a client's retry.
                     OR m.trade_no IS NULL AND (m.origin = 'external' OR m.origin <> 'legacy' AND m.amount = v_charge.amount))
              ORDER BY m.amount, m.created_at
         LOOP
@@ -77,9 +77,8 @@ BEGIN
             IF v_refund.amount + p_line.amount >= (
                 SELECT coalesce(-sum(l.amount), 0) FROM payments.statement_lines AS l
                  WHERE l.movement_id = v_refund.movement_id AND l.account = p_line.account AND l.in_force AND l.line_id <> p_line.line_id
-                   -- This sum is the part of v_refund that other lines have already matched. Lines that reverse a
-                   -- refund (positive amounts) are subtracted only if v_refund may combine several refunds (it has no
-                   -- trade_no).
+                   -- The sum is the part of v_refund that other lines already account for. If v_refund has no
+                   -- trade_no, it may combine several refunds, so a reversal (a positive line) reduces the sum.
                    AND (l.amount < 0 OR v_refund.trade_no IS NULL))
             THEN
                 v_evidence.refund_amount := NULL;

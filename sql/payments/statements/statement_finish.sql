@@ -75,9 +75,9 @@ BEGIN
         IF NOT p_account_checked AND p_account_number IS NULL AND p_replaces IS NULL AND payments.statement_is_stray(p_import => v_import) THEN
             RETURN 'other_account';
         END IF;
-        -- Most lines of a funds report repeat a line of the payments report. They are stored with the flag `mirrored`,
-        -- which keeps them out of the sums. The fee of a transfer or payout appears only in the funds report and must
-        -- be counted, so clear the flag on those fees.
+        -- A funds report lists the changes to the account's balance. Most of its lines repeat a line of the payments
+        -- report, so they have the flag `mirrored`, which keeps them out of the sums. Clear that flag on the fees of
+        -- transfers and payouts, because the payments report does not list them.
         v_sources := ARRAY(
             SELECT l.trade_no FROM payments.statement_lines AS l
              WHERE l.day BETWEEN p_first_day AND p_last_day AND l.provider = p_provider AND l.import_id = p_import_id

@@ -1,8 +1,8 @@
 -- Finds a day's opening and closing balance, whatever the order of the lines in the file. Each line leads from one
--- balance to the next, so the lines form a chain, such as 100 -> 130 -> 120. The opening balance is the one that no
--- line leads to (100), and the closing balance is the one that no line starts from (120). Any further loose end means
--- that the chain has a gap. Timestamps are needed only because the same balance can occur twice, such as 0 after each
--- full payout.
+-- balance to the next, so the lines form a chain, such as 100 -> 130 -> 120. No line leads to 100, so it is the
+-- opening balance. No line starts from 120, so it is the closing balance.
+--
+-- The same balance can occur twice, such as 0 after each full payout. Timestamps tell those occurrences apart.
 CREATE OR REPLACE FUNCTION payments.statement_follow_balance(p_provider text, p_account text, p_day date, p_currency text, p_complete boolean)
 RETURNS void
 LANGUAGE plpgsql
@@ -45,9 +45,9 @@ BEGIN
         INSERT INTO payments.statement_balances (provider, account, day, currency, opening, closing)
         SELECT p_provider, p_account, p_day, p_currency, b.opening, b.closing FROM bounds AS b
     ), sides AS (
-        -- Gaps break the chain into pieces. With the pieces 100 -> 130 and 150 -> 120, the gap lies between the loose
-        -- end 130 and the loose start 150. Number the loose ends and the loose starts in time order, leaving out the
-        -- opening and the closing balance. Gap n then lies between end n and start n.
+        -- Missing lines break the chain into pieces, such as 100 -> 130 and 150 -> 120. A gap runs from the end of one
+        -- piece (130) to the start of the next (150). Leave out the day's opening and closing balance, and number the
+        -- other ends and starts in time order. Gap n then runs from end n to start n.
         SELECT e.balance, e.ids, e.first_at, n.surplus > 0 AS is_start,
                row_number() OVER (PARTITION BY n.surplus > 0 ORDER BY CASE WHEN n.surplus > 0 THEN e.first_at ELSE e.last_at END, e.balance) AS gap
           FROM loose AS e, bounds AS b,
@@ -67,10 +67,12 @@ BEGIN
     IF NOT EXISTS (SELECT 1 FROM payments.statement_balances AS b
                     WHERE b.day = p_day AND b.provider = p_provider AND b.account = p_account AND b.currency = p_currency)
     THEN
-        -- The query above stored no balances, because the chain is a loop, such as 100 -> 130 -> 100, whose lines lie
-        -- within c_disorder of each other. The opening balance then equals the closing balance, but could be any
-        -- balance in the loop. Use the previous closing balance if a line starts from it. Otherwise use the balance
-        -- before the earliest line. Among lines with the same time, a payment counts as the earliest.
+        -- The query above found no opening balance. That happens if the lines form a loop, such as 100 -> 130 -> 100,
+        -- and their times are within c_disorder of each other. The day then opens and closes with the same balance,
+        -- which could be 100 or 130.
+        --
+        -- Choose the previous closing balance if a line starts from it. Otherwise choose the balance before the
+        -- earliest line, preferring a payment if the times are equal.
         INSERT INTO payments.statement_balances (provider, account, day, currency, opening, closing)
         SELECT p_provider, p_account, p_day, p_currency, l.balance - l.settled, l.balance - l.settled
           FROM payments.statement_lines AS l

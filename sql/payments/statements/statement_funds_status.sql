@@ -1,8 +1,8 @@
--- Returns the facts that a report needs to explain a period's balances. Each row is one of these facts:
+-- Returns the facts that explain a period's balances in the reconciliation report. Each row is one of these facts:
 --   matched      The day's payments report and funds report were compared. amount is the effect of rounding the fees.
 --   previous     This is the last closing balance before the period.
---   in_transit   A transaction is in the period, but its money was booked outside the period or is not booked yet.
---   arrived      Money was booked in the period for a transaction outside the period.
+--   in_transit   A transaction is in the period, but the balance changed outside the period or has not changed yet.
+--   arrived      The balance changed in the period because of a transaction outside the period.
 --   opening_gap  The day's opening balance differs from the previous closing balance by this amount.
 --   differs      This is the sum of the day's discrepancies of one kind.
 CREATE OR REPLACE FUNCTION payments.statement_funds_status(p_first date, p_last date, p_account text)

@@ -1,4 +1,4 @@
--- Reports whether payonce knows of no payment or refund on a day. Some providers give the same response for a day
+-- Returns true if payonce knows of no payment or refund on p_day. Some providers give the same response for a day
 -- without transactions as for a statement that is not ready yet. The caller uses this function to tell the two apart.
 CREATE OR REPLACE FUNCTION payments.statement_is_quiet(p_provider text, p_account text, p_zone text, p_day date)
 RETURNS boolean

@@ -1,6 +1,6 @@
--- Reports whether a funds report seems to belong to another account. A WeChat Pay merchant has a basic account, which
--- takes the payments, and may have an operating account and a fee account. A funds report does not name its account.
--- Importing reports of different accounts together would corrupt every balance.
+-- Reports whether a funds report seems to be for the wrong one of a merchant's accounts. A WeChat Pay merchant has a
+-- basic account, which takes the payments, and may also have an operating account and a fee account. A funds report
+-- does not name its account, and mixing the reports of different accounts would make the stored balances wrong.
 CREATE OR REPLACE FUNCTION payments.statement_is_stray(p_import payments.statement_imports)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,11 +1,12 @@
--- statement_match_funds compares a provider's payments report with its funds report (the changes to the balance), one
--- day at a time. It stores the unmatched lines as leftovers. This function matches those leftovers across days. It
--- groups them into items. An item is a payment with its fee, or a payment's refunds with their returned fees. Each
--- item then gets a state:
---   - If its lines add up to zero, the money was only booked on another day (in_transit).
---   - If only a fee is left, that fee is no discrepancy (fee).
---   - If the missing part may be in a statement that has not been imported yet, the item is also in_transit.
---   - Any other item is a discrepancy.
+-- Decides which leftovers are discrepancies. A leftover is a line that statement_match_funds could not match when it
+-- compared one day's payments report with that day's funds report (the changes to the balance).
+--
+-- Leftovers from all days are grouped into items. An item is a payment with its fee, or a payment's refunds with their
+-- returned fees. The first rule that applies decides:
+--   - The item adds up to zero, so the reports merely list it on different days: in_transit.
+--   - It adds up to zero apart from its fee lines. Those lines get the state fee, and the others in_transit.
+--   - Its missing part may be on a day whose reports have not been compared yet: in_transit.
+--   - Otherwise the item is a discrepancy.
 CREATE OR REPLACE FUNCTION payments.statement_judge_leftovers(p_provider text, p_account text, p_zone text, p_days date[])
 RETURNS date[]
 LANGUAGE plpgsql
@@ -16,8 +17,8 @@ SET enable_seqscan = off
 SET jit = off
 AS $function$
 DECLARE
-    -- Within this time of midnight, the funds report may put a transaction a day earlier or later than the payments
-    -- report does.
+    -- If a transaction is this close to midnight, the funds report and the payments report may list it on different
+    -- days.
     c_skew     CONSTANT interval := interval '1 hour';
     -- Some accounts have a leftover fee for every payment, which would be too many to check on every call. A leftover
     -- fee is therefore checked again only if its day is between min(p_days) and max(p_days) + c_fee_days.
@@ -55,8 +56,8 @@ BEGIN
         SELECT s.row_id, s.state, s.item, s.new_item, CASE
                    WHEN s.total = 0 THEN 'in_transit'
                    WHEN s.without_fees = 0 THEN CASE WHEN s.kind = 'fee' THEN 'fee' ELSE 'in_transit' END
-                   -- The funds report may book a transaction or its fee on a neighboring day. If that day's reports
-                   -- have not been compared yet (an open day), wait for them.
+                   -- The funds report may book a transaction or its fee on a neighboring day. Wait while that day is
+                   -- open, which means that its two reports have not been compared yet.
                    WHEN s.near_open_day OR s.next_day_open AND (s.bookings < s.trades OR s.total = s.fees) THEN 'in_transit'
                    WHEN s.trades = 0 THEN 'unknown_funds'
                    WHEN s.bookings = 0 THEN 'missing_funds'

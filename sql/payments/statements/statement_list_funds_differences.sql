@@ -2,7 +2,7 @@
 -- and reports. Four columns have a special meaning:
 --   amount    The amount in the funds report.
 --   known     The amount in the payments report.
---   order_id  Holds the provider's name instead of an order ID. A case that covers a whole day does the same.
+--   order_id  The provider's name, as in a case that covers a whole day.
 --   line_id   Identifies the case. It depends on the size of the discrepancy, so that a resolved case does not hide a
 --             later discrepancy of another size.
 CREATE OR REPLACE FUNCTION payments.statement_list_funds_differences(p_provider text, p_account text, p_first date, p_last date)

@@ -1,6 +1,6 @@
--- Lists the repayments that operators recorded or reversed in a period. They were made outside the providers, so no
--- statement has them. A reversal is a separate row, dated on the day of the reversal, so that it changes no earlier
--- period.
+-- Lists the repayments that operators recorded or reversed in a period. A repayment returns money to a buyer outside
+-- the provider, so no statement has it. A reversal gets its own row, dated on the day of the reversal, so that earlier
+-- periods do not change.
 CREATE OR REPLACE FUNCTION payments.statement_list_repayments(
     p_first     date,
     p_last      date,

@@ -1,4 +1,4 @@
--- Lists all of our money that moved in a period: the statements' lines, and the movements that only payonce knows.
+-- Lists our transactions at the providers in a period: the statement lines, and the movements that no statement has.
 CREATE OR REPLACE FUNCTION payments.statement_log(
     p_first     date,
     p_last      date,

@@ -1,6 +1,5 @@
--- Matches a statement line with its attempt, and decides whether it is a discrepancy. A paid_twice case advises the
--- operator to refund, so a line gets that discrepancy only if both payments are clearly ours. No other discrepancy
--- advises a refund.
+-- Matches a statement line with its attempt, and sets the line's difference if the two disagree. It sets paid_twice
+-- only if both payments are clearly ours, because that case advises the operator to refund one of them.
 CREATE OR REPLACE FUNCTION payments.statement_match(p_line payments.statement_lines, p_zone text, p_now timestamptz)
 RETURNS payments.statement_lines
 LANGUAGE plpgsql
@@ -27,9 +26,10 @@ BEGIN
         v_prefix := coalesce((SELECT i.prefix FROM payments.statement_imports AS i WHERE i.import_id = p_line.import_id), '');
         IF p_line.mark <> '' THEN
             v_owned := payments.owns_charge_id(p_charge_id => p_line.mark, p_prefix => v_prefix, p_order_id => nullif(p_line.order_id, ''));
-            -- v_owned is null for a charge ID in the older format, which does not show which installation created it.
-            -- Such a line counts as ours, unless its reference lacks our prefix or match_attempt has attributed it to
-            -- another system.
+            -- v_owned is null if the charge ID does not show which installation created it, as in the older format.
+            -- The line then counts as ours if both of these hold:
+            --   - match_attempt has not attributed it to another system.
+            --   - Its reference has our prefix (p_line.ours) or equals the charge ID, or no prefix is configured.
             v_foreign := NOT coalesce(v_owned, NOT v_foreign AND (p_line.ours OR v_prefix = '' OR p_line.number = p_line.mark));
             IF p_line.kind = 'payment' AND p_line.amount > 0 AND p_line.trade_no <> '' AND v_order.paid_charge_id IS NOT NULL
                 AND coalesce(v_owned, p_line.ours)
@@ -37,8 +37,9 @@ BEGIN
                 v_line.difference := 'paid_twice';
             END IF;
         ELSIF NOT v_foreign THEN
-            -- The line carries no charge ID (mark), so only its reference can show that it is ours. If no reference
-            -- prefix is configured, a reference that equals one of our order IDs counts as ours.
+            -- The line has no charge ID, so it is ours if its reference has our prefix (p_line.ours). If no prefix is
+            -- configured, and the report does not carry charge IDs at all (mark is null), the line is ours if its
+            -- reference is one of our order IDs.
             v_foreign := (p_line.ours OR p_line.mark IS NULL AND v_prefix = '' AND p_line.number = v_order.order_id) IS NOT TRUE;
         END IF;
     ELSIF v_match.outcome = 'other_payment' THEN
@@ -58,8 +59,9 @@ BEGIN
     ELSIF v_match.outcome = 'unknown_refund' AND p_line.difference IN ('unsettled', 'awaited')
         AND p_now < coalesce(p_line.queried_at, p_now) + c_query_time
     THEN
-        -- The case about an extra payment advises the operator to refund it in the provider's portal, and this line
-        -- may be that refund. Wait for a look-up at the provider, which usually records the refund.
+        -- payonce does not know this refund. If the charge is an extra payment, an operator may have refunded it in
+        -- the provider's portal, as its case advises. Wait for a look-up at the provider, which usually records such a
+        -- refund.
         PERFORM 1 FROM payments.orders AS o
           WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id <> v_charge.movement_id;
         IF FOUND THEN

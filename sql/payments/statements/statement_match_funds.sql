@@ -1,9 +1,10 @@
 -- Matches a day's funds report with its payments report, and stores the lines that are left over.
 --
--- Lines are compared in groups called items, because a funds report may list a fee as a separate line, or may not say
--- which refund a line is about. A payment and its fee form one item. The payment's refunds and the fees that they
--- return form a second item. If a funds line has only a refund's ID, the payment's ID is taken from the payments
--- report.
+-- Lines cannot be compared one by one, because a funds report may list a fee as a separate line, or may not say which
+-- refund a line is about. So the function compares the totals of two groups (items) for each payment:
+--   - the payment and its fee;
+--   - the payment's refunds and the fees that they return.
+-- If a funds line has only a refund's ID, the payment's ID is taken from the payments report.
 --
 -- The query uses window functions, because a join can take quadratic time while the planner has no statistics for
 -- newly imported lines.

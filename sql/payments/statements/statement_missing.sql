@@ -1,6 +1,6 @@
 -- Stores a placeholder line, with an amount of zero, for each movement that is missing from its day's statement. A
--- provider may book a movement on the next day. A day is therefore not checked until complete statements have been
--- imported for that day and for a later one.
+-- provider may book a movement on the next day. So a day is checked only when both that day and some later day have a
+-- complete statement.
 CREATE OR REPLACE FUNCTION payments.statement_missing(p_provider text, p_account text, p_zone text, p_days date[], p_now timestamptz)
 RETURNS date[]
 LANGUAGE plpgsql
@@ -42,7 +42,7 @@ BEGIN
     END IF;
 
     IF v_ids IS NOT NULL THEN
-        -- The statement may have the movement's line after all. If payonce did not know the movement at the time of the
+        -- A movement can look missing although its line was imported. If payonce did not know the movement during the
         -- import, it attributed the line to another system. Match such lines again.
         UPDATE payments.statement_lines AS l
            SET difference = 'unsettled'

@@ -1,5 +1,5 @@
--- Signs off a month with its figures, or reopens it. The caller holds the import lock. Before a sign-off, the caller
--- has also checked, while holding that lock, that the month is reconciled.
+-- Signs off a month and stores its figures, or reopens the month. The caller must hold the import lock. Before a
+-- sign-off, it must also check under that lock that the month is reconciled.
 CREATE OR REPLACE FUNCTION payments.statement_record_signoff(
     p_provider   text,
     p_account    text,

@@ -1,4 +1,4 @@
--- Applies what payonce has learned since the last import, such as the results of status queries.
+-- Reconciles imported statements again, because a status query or a webhook may have settled a difference since.
 CREATE OR REPLACE FUNCTION payments.statement_review(p_account text)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,6 +1,6 @@
--- Matches each new or differing line of an account. A line's result can depend on the other lines of the same attempt,
--- such as a reversal. A second pass therefore follows once those lines are matched, so that their order does not
--- matter.
+-- Matches each statement line of an account that is new or differs from payonce's records. A line's result can depend
+-- on another line of the same attempt, such as its reversal, which may be matched later in the pass. So the lines that
+-- still differ get a second pass.
 CREATE OR REPLACE FUNCTION payments.statement_settle(p_provider text, p_account text, p_zone text, p_now timestamptz)
 RETURNS date[]
 LANGUAGE plpgsql
@@ -27,7 +27,8 @@ BEGIN
             UPDATE payments.statement_lines AS l
                SET difference = v_new.difference, known = v_new.known, movement_id = v_new.movement_id, merchant = v_new.merchant,
                    order_id = v_new.order_id, queried_at = v_new.queried_at,
-                   -- All versions of a line share the case of its first version.
+                   -- Several imports may contain this line. Key its case by the first copy, so that all share one
+                   -- case.
                    case_key = (SELECT v.line_id FROM payments.statement_lines AS v WHERE v.line_key = v_old.line_key ORDER BY v.import_id LIMIT 1)
              WHERE l.day = v_old.day AND l.provider = p_provider AND l.line_id = v_old.line_id;
             IF v_old.day <> ALL (v_days) THEN

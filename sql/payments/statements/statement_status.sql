@@ -1,9 +1,10 @@
--- Returns what a report needs besides sums and differences. Each row is one of these facts:
---   since                     the first imported day of an account that is still in use
---   complete, funds_complete  a day whose payments report or funds report is complete
---   opening, closing          a day's opening or closing balance
---   payment, refund           the count and sum of the movements that are in no statement yet
---   awaited                   the count and sum of the lines whose attempt has no final result yet
+-- Returns what the reconciliation report shows besides sums and differences. Each row is one of these facts:
+--   since             an account's first imported day, unless its imports end more than 31 days before the period
+--   complete          a day for which the provider's list of payments is complete
+--   funds_complete    a day for which the provider's list of balance changes (funds report) is complete
+--   opening, closing  a day's opening or closing balance
+--   payment, refund   the count and sum of the movements that are in no statement yet
+--   awaited           the count and sum of the lines that wait for a provider's response or a later statement
 CREATE OR REPLACE FUNCTION payments.statement_status(
     p_first     date,
     p_last      date,

@@ -1,6 +1,7 @@
--- Stores a batch of lines. Two common kinds of line skip statement_match, because their result is decided here: a
--- payment that agrees with a successful charge, and a line that has none of our IDs. A test checks that
--- statement_match would give the same results.
+-- Stores a batch of lines. For speed, it decides two common kinds of line itself, without statement_match:
+--   - a payment that agrees with a successful charge;
+--   - a line that has none of our IDs.
+-- A test checks that statement_match decides these lines in the same way.
 CREATE OR REPLACE FUNCTION payments.statement_store(
     p_import_id       bigint,
     p_provider        text,

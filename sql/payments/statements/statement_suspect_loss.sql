@@ -1,6 +1,6 @@
--- Requests a look-up at the provider for each unmatched line from a period in which commits may have been lost. Some
--- reports do not carry our charge IDs. In those, the payment of a lost order looks like another system's payment, and
--- would be ignored without the look-up.
+-- If a report does not carry our charge IDs, the payment of an order that the database lost looks like another
+-- system's payment, and would be ignored. So this function requests a look-up at the provider for such unmatched
+-- lines, if they date from a period in which commits may have been lost.
 CREATE OR REPLACE FUNCTION payments.statement_suspect_loss(p_provider text, p_account text, p_now timestamptz)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,4 +1,5 @@
 -- Lists the successful movements that have no statement line, not even a placeholder line from statement_missing.
+-- Repayments that operators made outside the provider (origin manual) are left out.
 CREATE OR REPLACE FUNCTION payments.statement_unlisted(p_provider text, p_account text, p_zone text, p_first date, p_last date)
 RETURNS TABLE (
     day         date,
@@ -24,7 +25,7 @@ SET enable_seqscan = off
 SET jit = off
 AS $function$
 DECLARE
-    -- Buyers have at most 15 days to pay, so older charges need not be read.
+    -- Buyers have at most 15 days to pay. With one day as a margin, older charges need not be read.
     c_longest     CONSTANT interval := make_interval(days => 16);
     v_begins      timestamptz := p_first::timestamp AT TIME ZONE p_zone;
     v_ends        timestamptz := (p_last + 1)::timestamp AT TIME ZONE p_zone;
@@ -44,7 +45,7 @@ BEGIN
            m.order_id, m.movement_id, CASE WHEN m.kind = 'charge' THEN 'payment' ELSE m.kind::text END,
            CASE WHEN m.kind = 'charge' THEN coalesce(m.number, m.order_id) ELSE '' END, coalesce(m.trade_no, ''),
            CASE WHEN m.kind = 'refund' THEN coalesce(m.number, '') ELSE '' END, m.currency, m.amount,
-           -- Some providers list neither a payment that was voided before settlement nor its refund.
+           -- If a payment is voided before settlement, some providers omit both the payment and its refund.
            m.kind <> 'dispute' AND (NOT v_omits_voids OR sum(m.amount) OVER (PARTITION BY m.merchant, m.payment_id) <> 0)
       FROM moved AS m
      WHERE (SELECT true FROM payments.statement_lines AS l

@@ -1,5 +1,5 @@
--- Makes orders searchable by their metadata values. Repeating it changes nothing.
--- An international phone number is also listed without its country code, because that is how a buyer gives it.
+-- Makes orders searchable by their metadata values. Adding the same rows again changes nothing. An international phone
+-- number is also indexed without its country code, because buyers usually leave the code out.
 CREATE OR REPLACE FUNCTION payments.add_search_terms(p_rows jsonb)
 RETURNS void
 LANGUAGE plpgsql

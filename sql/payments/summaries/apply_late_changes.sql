@@ -1,7 +1,7 @@
--- Recomputes the summaries of one period, and the search terms of its changed orders. It takes the changes off the
--- queue before it reads their rows, so a change that commits meanwhile stays queued.
+-- Recomputes the summaries of one period, and the search terms of its changed orders. It deletes the period's rows
+-- from late_changes before it reads the orders, so a change that commits in between stays queued.
 --
--- The caller holds the lock of update_summaries.
+-- The caller must hold the advisory lock that update_summaries takes.
 CREATE OR REPLACE FUNCTION payments.apply_late_changes(p_period timestamptz)
 RETURNS void
 LANGUAGE plpgsql

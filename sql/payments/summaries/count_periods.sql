@@ -1,6 +1,6 @@
 -- Recomputes the summaries of whole periods from scratch, so a repeated call is harmless and no error accumulates.
 --
--- The caller holds the lock of update_summaries.
+-- The caller must hold the advisory lock that update_summaries takes.
 CREATE OR REPLACE FUNCTION payments.count_periods(p_from timestamptz, p_until timestamptz)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Hashes a metadata value for search. Letter case and surrounding spaces do not count, nor do the
--- punctuation and leading zeros of a phone number.
+-- Hashes a metadata value for search. It ignores letter case and surrounding spaces. In a phone number, it also
+-- ignores punctuation and leading zeros.
 CREATE OR REPLACE FUNCTION payments.derive_search_term(p_value text)
 RETURNS bytea
 LANGUAGE plpgsql

@@ -1,9 +1,10 @@
 -- Reads the next batch of orders, charges and refunds in the order of their creation, for background work.
 --
--- No index covers all rows by time. Charges are found by the time in their ID, and refunds through the index
--- movements_apart. The index orders_exceptions finds the orders that have a refunded amount, or whose column fast_path
--- is false. Every other order was created together with its only charge, and has the same metadata as that charge. So
--- it is enough to read the charge.
+-- No index covers all these rows by time, so they are found in three ways:
+--   - Charges are found by the time in their ID.
+--   - Refunds are found through the index movements_apart.
+--   - Orders that have a refunded amount, or whose fast_path is false, are found through the index orders_exceptions.
+-- The remaining orders need not be read. Each was created together with its only charge, which has the same metadata.
 CREATE OR REPLACE FUNCTION payments.list_started(p_from timestamptz, p_until timestamptz, p_batch int)
 RETURNS jsonb
 LANGUAGE plpgsql

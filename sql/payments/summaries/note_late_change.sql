@@ -1,4 +1,5 @@
--- Queues a change to an old order for update_summaries, which would otherwise not read its period again. The caller has locked the order.
+-- Asks update_summaries to recount the period that contains p_started_at, because it does not otherwise revisit old
+-- periods. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.note_late_change(p_merchant text, p_order_id text, p_started_at timestamptz, p_reindex boolean)
 RETURNS void
 LANGUAGE plpgsql

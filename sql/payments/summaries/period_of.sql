@@ -1,4 +1,5 @@
--- Returns the start of a 15-minute period. Every time zone's offset is a multiple of that, so periods add up to whole local days.
+-- Returns the start of the 15-minute period that contains p_at. Time zone offsets are multiples of 15 minutes, so a
+-- local day consists of whole periods.
 CREATE OR REPLACE FUNCTION payments.period_of(p_at timestamptz)
 RETURNS timestamptz
 LANGUAGE plpgsql

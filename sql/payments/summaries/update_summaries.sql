@@ -1,13 +1,14 @@
 -- Does one batch of the background work behind the console's figures and search.
 --
--- A new charge writes nothing for the summaries, so that it stays fast. This function learns of changes in three ways:
---   - Each call recounts the recent periods, until they are five minutes old (c_settling).
---   - write_journal adds a row to late_changes when it changes an attempt that is more than two minutes old. The three
---     minutes of overlap allow for a slow commit, and for a server's clock that is behind.
---   - A period is recounted for as long as it has an attempt that is processing, because the fast path of
---     finish_attempt adds nothing to late_changes.
+-- The figures are counted per 15-minute period. To stay fast, a new charge writes nothing for them. This function
+-- finds the periods to recount in three ways:
+--   - It recounts the periods that cover the last five minutes (c_settling).
+--   - It recounts the periods in late_changes. write_journal adds a row there when an attempt older than two minutes
+--     changes. That limit is well below c_settling, to allow for a slow commit or a clock that is behind.
+--   - It recounts each period that has an attempt in the status processing, because the fast path of finish_attempt
+--     adds nothing to late_changes.
 --
--- Locks: it takes an advisory lock, and returns if that is not free. At the end it locks the installation's row.
+-- Locks: an advisory lock, then the installation's row. If the advisory lock is taken, the call returns at once.
 CREATE OR REPLACE FUNCTION payments.update_summaries(p_unless_within interval DEFAULT '0', p_batch int DEFAULT 1000)
 RETURNS boolean
 LANGUAGE plpgsql

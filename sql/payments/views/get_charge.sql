@@ -1,6 +1,6 @@
--- A server of schema version 3 may still call get_charge after the upgrade, and must get a retryable error.
--- install.sql normally replaces a retired function with a stub that raises this error. It cannot do so here, because
--- migration 005 renames the old get_charge, so this file defines the stub.
+-- This stub gives a retryable error to a server of schema version 3 that calls get_charge after the upgrade.
+-- install.sql creates such stubs for other retired functions. It cannot create this one, because migration 005 has
+-- already renamed the old get_charge.
 CREATE OR REPLACE FUNCTION payments.get_charge(p_merchant text, p_charge_id text)
 RETURNS SETOF payments.charges
 LANGUAGE plpgsql

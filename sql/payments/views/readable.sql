@@ -1,8 +1,8 @@
--- Raises a retryable error when a function of schema version 3 reads the views payments.charges or payments.refunds,
--- which both call this function. That can happen if a call was blocked during the upgrade, because it then continues
--- with the old function body. Such a call is recognized by its search_path and enable_seqscan settings, which only
--- payonce's functions use. The current functions use the same settings, but they read payments.movements and not the
--- views.
+-- The views payments.charges and payments.refunds call this function to stop functions of schema version 3 from
+-- reading them. Such a function may still be running if the upgrade blocked it in mid-call. It gets a retryable error.
+--
+-- It is recognized by the values that payonce's functions set for search_path and enable_seqscan. The current
+-- functions set the same values, but they do not read these views.
 CREATE OR REPLACE FUNCTION payments.readable(p_search_path text, p_seqscan text)
 RETURNS boolean
 LANGUAGE plpgsql

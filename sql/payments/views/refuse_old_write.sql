@@ -1,5 +1,5 @@
--- A server of schema version 3 may have a call that was blocked during the upgrade. That call then writes to
--- payments.charges or payments.refunds, which are now views. This trigger gives it a retryable error instead.
+-- The upgrade from schema version 3 turns the tables payments.charges and payments.refunds into views. An old server's
+-- call that was blocked during the upgrade may still try to write to them. This trigger gives it a retryable error.
 CREATE OR REPLACE FUNCTION payments.refuse_old_write()
 RETURNS trigger
 LANGUAGE plpgsql

@@ -1,6 +1,6 @@
 -- Applies a webhook about a dispute or a warning. A warning, such as a bank inquiry or a fraud warning, moves no money.
 --
--- The caller has locked the order; the charge has succeeded.
+-- p_charge must be a successful charge, and the caller must have locked its order.
 CREATE OR REPLACE FUNCTION payments.apply_dispute_event(
     p_charge   payments.movements,
     p_event    text,
@@ -66,10 +66,10 @@ BEGIN
         -- This must come after open_case, because the merchant webhook takes its reason and deadline from the case.
         PERFORM payments.emit_event(p_merchant => v_row.merchant, p_order_id => v_row.order_id, p_kind => p_event, p_reference => v_row.movement_id);
     END IF;
-    -- Resolve the cases that this event ends:
-    --   - Any dispute event ends the cases of all warnings about the payment.
-    --   - warning_closed ends the case of that warning.
-    --   - dispute_won and dispute_lost end the case of that dispute.
+    -- Resolve the cases that this event makes obsolete:
+    --   - A dispute event resolves every warning case of the payment.
+    --   - warning_closed resolves the case of that warning.
+    --   - dispute_won and dispute_lost resolve the case of that dispute.
     UPDATE payments.cases AS c
        SET resolved_at = v_now, detail = c.detail || jsonb_build_object('ended', p_event)
      WHERE c.merchant = p_charge.merchant AND c.order_id = p_charge.order_id AND c.charge_id = p_charge.movement_id AND c.resolved_at IS NULL

@@ -1,6 +1,6 @@
--- Applies a webhook about a refund: an attempt of ours, or a refund made outside payonce.
+-- Applies a webhook about a refund, whether the refund was made through payonce or outside it.
 --
--- The caller has locked the order; the charge has succeeded.
+-- p_charge must be a successful charge, and the caller must have locked its order.
 CREATE OR REPLACE FUNCTION payments.apply_refund_event(
     p_charge   payments.movements,
     p_event    text,
@@ -29,25 +29,25 @@ BEGIN
     -- in two situations:
     --   - payonce does not know the refund.
     --   - The refund is stored as failed (unsent or refused), and its reference can be used again. The event then
-    --     reveals a retry whose record was lost.
+    --     means that the refund was sent again, and that the database lost the record of that retry.
     IF p_event = 'refund_pending' AND v_match.outcome <> 'unknown_refund'
         AND (v_refund.failure_kind IN ('unsent', 'refused') AND NOT v_refund.spent) IS NOT TRUE
     THEN
         RETURN true;
     END IF;
 
-    -- The unknown refund may be an automatic refund that payonce itself made. Example: a payment for a cancelled order
-    -- was refunded automatically, and then a failover lost both the cancellation and the refund. The order looks paid,
-    -- although the buyer gets the money back. A case opens below to stop the shop from delivering, even if the refund
-    -- is still pending.
+    -- A refund that payonce does not know may be one of its own automatic refunds. Suppose payonce refunded a payment
+    -- for a cancelled order, and a failover then lost both the cancellation and the refund. The order looks paid,
+    -- although the buyer gets the money back. So a case opens below to stop the shop from delivering, even if the
+    -- refund is still pending.
     v_returned := v_match.outcome = 'unknown_refund' AND v_evidence.result IN ('pending', 'succeeded')
                   AND v_name = payments.derive_automatic_refund_id(p_charge => p_charge);
     IF p_event = 'refund_full' AND v_refund.movement_id IS NULL AND p_charge.rechecks > 0
         AND p_charge.provider = ANY (payments.list_providers(p_trait => 'reports_cancel_refunds'))
     THEN
-        -- A late cancel request can still reverse this payment, which is why the charge is being rechecked (see
-        -- needs_rechecks). This provider reports such a reversal as a full refund. So if the charge has no known
-        -- refund that explains the event, assume that a cancel reversed the payment.
+        -- The charge is still being rechecked, because a late cancel request may reverse it (see needs_rechecks). This
+        -- provider reports such a reversal as a full refund. If no known refund of the charge explains the event,
+        -- assume that the cancel request caused it.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
             AND m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual';
@@ -62,16 +62,16 @@ BEGIN
     END IF;
 
     IF v_match.outcome = 'unknown_refund' THEN
-        -- A refund under reference A failed after it was accepted, and was retried under reference B. An earlier
-        -- version of payonce reused the row, and overwrote A with B. An event for A is about the failed try, so ignore
-        -- it.
+        -- Earlier versions of payonce reused a refund's row when they retried a failed refund, and replaced its
+        -- reference. The first reference remains as the row's movement_id. An event with that reference is about the
+        -- failed try, so ignore it.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.movement_id = v_name AND m.of_id = p_charge.movement_id AND m.key_hash IS NULL;
         IF FOUND THEN
             RETURN true;
         END IF;
-        -- This refund may already have been recorded from the provider's refunded total, before its own webhook
-        -- arrived. If so, give that row the refund's provider ID.
+        -- The provider may have reported the payment's total refunded amount before this webhook arrived. payonce then
+        -- stored a row for the refund without knowing its provider ID. Add that ID to the row.
         UPDATE payments.movements AS m
            SET trade_no = coalesce(p_evidence.refund_trade_no, v_name)
          WHERE m.merchant = p_charge.merchant AND m.movement_id = (
@@ -81,15 +81,15 @@ BEGIN
                       AND r.kind = 'refund' AND r.status = 'succeeded' AND r.amount = p_evidence.refund_amount
                       AND (r.origin = 'external' AND r.trade_no IS NULL
                            OR r.origin = 'legacy' AND starts_with(coalesce(r.trade_no, r.number), 'webhook:')
-                           -- Also match a full refund that was first recorded from the provider's refunded total. A
-                           -- client's retry may since have claimed that row as its own (adopt_refund), so that its
-                           -- origin is no longer external.
+                           -- A row for a full refund matches whatever its origin, because adopt_refund changes the
+                           -- origin to client when it gives the row to a client's retry.
                            OR r.trade_no IS NULL AND r.amount = p_charge.amount AND v_evidence.result = 'succeeded'))
         RETURNING m.* INTO v_refund;
         IF NOT FOUND AND v_evidence.result IN ('pending', 'succeeded') THEN
-            -- A row that was made from the provider's refunded total can combine several refunds. Such a row already
-            -- includes this refund in two situations: it has a larger amount and was stored after this refund was made,
-            -- or the whole payment is recorded as refunded. Ignore the event then, so that it does not count twice.
+            -- A row that was made from the total refunded amount can combine several refunds. Ignore the event if such
+            -- a row already includes this refund, so that the refund does not count twice. That is assumed if:
+            --   - the whole payment is recorded as refunded, or
+            --   - the row is larger than this refund, and was stored after the time that the event reports.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
                 AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual'
@@ -101,8 +101,8 @@ BEGIN
         END IF;
     END IF;
     IF v_match.outcome = 'amount_mismatch' AND v_evidence.result = 'succeeded' AND v_refund.status NOT IN ('pending', 'succeeded') THEN
-        -- A request whose record was lost used this reference with another amount. The provider makes only one refund
-        -- per reference, so store the amount that it reports.
+        -- Another request used this reference with a different amount, and the database lost its record. The provider
+        -- makes only one refund per reference, so store the amount that the provider reports.
         UPDATE payments.movements AS m SET amount = p_evidence.refund_amount WHERE m.merchant = v_refund.merchant AND m.movement_id = v_refund.movement_id;
     ELSIF v_match.outcome = 'other_refund' THEN
         -- The provider made two refunds from one request.
@@ -122,8 +122,8 @@ BEGIN
     ELSIF v_evidence.result <> 'succeeded' AND EXISTS (
         SELECT 1 FROM payments.orders AS o WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id AND o.paid_charge_id = p_charge.movement_id)
     THEN
-        -- The event has no amount, so the refund cannot be stored, and only a case is opened. The EXISTS above limits
-        -- this to the charge that paid the order, because an extra payment already has a case.
+        -- The event has no amount, so the refund cannot be stored. Open a case instead, provided that this charge paid
+        -- the order. If the charge is an extra payment, it already has a case.
         PERFORM payments.open_case(
             p_merchant => p_charge.merchant, p_kind => p_event, p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id,
             p_event_key => v_name, p_detail => jsonb_strip_nulls(jsonb_build_object('refund_id', v_name, 'failure_code', p_evidence.code)));

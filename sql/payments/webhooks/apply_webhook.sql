@@ -1,6 +1,6 @@
--- Applies a provider's webhook in one transaction with its de-duplication key. A concurrent second delivery waits for
--- the first, and is then reported as a duplicate. A delivery that fails rolls back, so the provider can deliver it
--- again.
+-- Applies a provider's webhook, and stores its de-duplication key in the same transaction. A concurrent second
+-- delivery waits for the first, and is then reported as a duplicate. If a delivery fails, its key is rolled back too,
+-- so the provider can deliver the webhook again.
 --
 -- Locks: the row of the event's key, then the order, then its movements, then the items' stock.
 CREATE OR REPLACE FUNCTION payments.apply_webhook(
@@ -76,9 +76,9 @@ BEGIN
         v_effect := payments.apply_event(p_event_key => v_key, p_event => p_event, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
     END IF;
 
-    -- Release the key if a redelivery of this webhook must not be dropped as a duplicate. That is so if the webhook
-    -- could not be applied yet (conflict), or if it is about a charge of ours whose lost row has not been restored
-    -- yet.
+    -- In two situations, release the key so that the next delivery is not dropped as a duplicate:
+    --   - The webhook could not be applied yet (conflict).
+    --   - The charge is ours, but the database has lost its row, which may still be restored (v_is_early).
     IF v_effect = 'conflict' OR v_is_early THEN
         PERFORM guard.release(p_scope => p_scope, p_key => v_stored, p_fence => v_claim.fence);
     ELSE

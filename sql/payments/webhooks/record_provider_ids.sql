@@ -1,5 +1,5 @@
--- Applies a webhook that only names further IDs of a payment, such as the number of a receipt that was sent later.
--- It changes no state, so it needs neither a de-duplication key nor the order's lock.
+-- Stores the extra IDs that a webhook reports for a payment, such as the number of a receipt that was sent later. The
+-- payment's status does not change, so this needs neither a de-duplication key nor the order's lock.
 CREATE OR REPLACE FUNCTION payments.record_provider_ids(p_evidence jsonb)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,4 +1,4 @@
--- Handles a webhook that matches no charge. If it reports money that may be ours, a case opens.
+-- Handles a webhook that matches no charge. It opens a case if the payment succeeded and seems to be ours.
 CREATE OR REPLACE FUNCTION payments.record_unknown_payment(
     p_event_key text,
     p_event     text,
@@ -16,8 +16,8 @@ DECLARE
     v_ours     boolean := payments.owns_charge_id(p_charge_id => p_evidence.mark, p_prefix => p_prefix, p_order_id => p_evidence.order_id);
     v_merchant text;
 BEGIN
-    -- If the charge ID is ours and its row exists, the charge belongs to another configured account. That account's
-    -- webhook URL receives the same webhook, so this copy is ignored.
+    -- The webhook matched no charge of this provider account. So if the charge exists, it belongs to another account
+    -- of this installation. That account's webhook URL receives the same webhook, so ignore this copy.
     IF v_ours THEN
         PERFORM 1 FROM payments.movements AS m WHERE m.movement_id = p_evidence.mark;
         IF FOUND THEN
