@@ -1,7 +1,9 @@
--- Reports whether an existing charge's QR code or link stays valid long enough to be returned for a new request. It
--- must normally be valid for one more minute. If the order itself expires within two minutes, a new link would gain
--- little, so half of the order's remaining time is enough. A debit has no link, so any unexpired debit qualifies. This
--- function reads and writes no table.
+-- Reports whether an existing charge stays payable long enough to be reused for a new request. This function reads and
+-- writes no table.
+--   - A QR code or payment link must normally be valid for one more minute.
+--   - If the order has less than two minutes left, half of that time is enough, because a new link would not last much
+--     longer.
+--   - A debit has no link, so any unexpired debit qualifies.
 CREATE OR REPLACE FUNCTION payments.leaves_time_to_pay(
     p_charge  payments.movements,
     p_order   payments.orders,
@@ -16,8 +18,8 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     c_enough CONSTANT interval := interval '1 minute';
-    -- v_expiry is when the order would expire if a new charge started. An expiry that the client set stays as it
-    -- is. Any other order would expire together with the new charge.
+    -- v_expiry is when the order would expire if a new charge started. If the client set the order's expiry, that time
+    -- applies. Otherwise the order would expire together with the new charge.
     v_expiry timestamptz := CASE WHEN p_order.explicit_expiry THEN p_order.expires_at ELSE p_request.payable_until END;
     v_needed interval := CASE WHEN p_charge.direct OR p_charge.debiting THEN interval '0' ELSE least(c_enough, (v_expiry - p_now) / 2) END;
 BEGIN

@@ -1,5 +1,5 @@
--- Reports whether this installation made a charge ID. It does not read the charge's row, so it works even if that row
--- was lost.
+-- Reports whether this installation generated p_charge_id. It decides from the ID's digits, so it works even if the
+-- charge's row was lost.
 CREATE OR REPLACE FUNCTION payments.owns_charge_id(p_charge_id text, p_prefix text, p_order_id text)
 RETURNS boolean
 LANGUAGE plpgsql

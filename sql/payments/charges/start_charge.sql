@@ -1,10 +1,12 @@
 -- Starts a charge in one round trip: claims the key, stores the order and records the attempt. The caller must not ask
--- a provider to charge until this function returns claimed. For a new key and a new order, which is the common
--- situation, it calls no other function, because a call costs more than writing a row.
+-- a provider to charge unless the outcome is 'claimed'. For a new key and a new order, this function normally calls no
+-- other function, because a call costs more than writing a row.
 --
--- Locks: the key, the order, its movements and its stock rows, in that sequence. Every function of this schema follows
--- that sequence, except claim_due_movement, which locks the key last but never waits for a lock. If the outcome is a
--- replay, a conflict or a mismatch, nothing is locked or written.
+-- Locks: the key, the order, its movements and its stock rows, in that sequence. It locks none of them if the outcome
+-- is a replay, a conflict or a mismatch.
+--
+-- To avoid deadlocks, the other functions of this schema take these locks in the same sequence. The exception is
+-- claim_due_movement, which locks the key last but never waits for a lock.
 CREATE OR REPLACE FUNCTION payments.start_charge(
     p_merchant     text,
     p_key          text,
@@ -76,9 +78,8 @@ BEGIN
     -- Check that no commits have been lost. This query normally finds a row, and finds none if a loss is possible.
     PERFORM 1 FROM guard.continuity AS c WHERE c.only_row AND c.xmin = c.stamp AND c.loss_detected_at IS NULL
                                            AND c.started_at = pg_postmaster_start_time();
-    -- The key was just written, so this transaction should have an ID. If it has none, Citus wrote the key on another
-    -- node, which means that this call is running on the wrong node. needs_lookup then raises an error (see
-    -- require_local).
+    -- Also check that this call runs on the right Citus node. Writing the key gave this transaction an ID, unless
+    -- Citus sent that write to another node. On the wrong node, needs_lookup raises an error (see require_local).
     IF NOT FOUND OR pg_current_xact_id_if_assigned() IS NULL THEN
         IF payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => CASE WHEN p_direct THEN p_provider END) THEN
             PERFORM guard.release(p_scope => p_merchant, p_key => p_key, p_fence => v_fence);

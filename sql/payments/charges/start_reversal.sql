@@ -1,18 +1,20 @@
 -- Decides whether a server may reverse a direct debit that it has just queried, and records the reversal before it is
--- sent. A reversal returns whatever has been paid by the time it arrives, so payonce must not both credit a payment and
--- reverse it. The order's lock ensures that only one of the two happens. No reversal starts once the charge has
--- succeeded, and weigh_evidence credits no payment once a reversal has started.
+-- sent.
+--
+-- A reversal returns whatever has been paid by the time it arrives, so payonce must not both credit a payment and
+-- reverse it. Both decisions are made under the order's lock. No reversal starts once the charge has succeeded, and
+-- weigh_evidence credits no payment while a reversal is on record (an operator can override that after 15 minutes).
 --
 -- The first rule that applies decides:
 --   1. The charge has a final state. Nothing is sent.
 --   2. The query shows a payment, and no earlier reversal can still arrive. Nothing is sent, and the payment can be
 --      credited.
---   3. The shop may have been told of a payment, in commits that were lost. Nothing is sent yet. This applies if:
+--   3. Lost commits may have credited a payment and notified the shop. Nothing is sent yet. This applies if:
 --      - the query shows a payment, and an earlier reversal began before the loss; or
 --      - the query shows no payment, but its result may be older than the loss.
---   4. Otherwise the reversal is sent. That includes a query that shows a payment while an earlier reversal can still
---      arrive. Such a payment cannot be credited yet. Without a new reversal, the charge would stay unresolved until
---      the earlier reversal's in-flight window ends.
+--   4. Otherwise the reversal is sent, even if the query shows a payment. That payment cannot be credited, because an
+--      earlier reversal can still arrive. Sending another one resolves the charge without waiting for the earlier
+--      reversal's in-flight window to end.
 --
 -- Locks: the order, then the attempt.
 CREATE OR REPLACE FUNCTION payments.start_reversal(
@@ -47,8 +49,9 @@ BEGIN
 
     -- Set earlier_sent_at if an earlier reversal can still reach the provider. A reversal whose in-flight window ended
     -- before the status query does not count, because the query would have shown its effect.
-    -- Lost commits may hide a resend of that reversal. After a loss, its in-flight window therefore counts from
-    -- the time at which the loss was detected.
+    --
+    -- After a loss of commits, the reversal may have been sent again without any record remaining. Its in-flight
+    -- window therefore counts from the time at which the loss was detected.
     IF v_row.reversal_sent_at IS NOT NULL AND greatest(v_row.reversal_sent_at, v_lost_at) + p_in_flight_window >= v_now - p_query_age THEN
         earlier_sent_at := greatest(v_row.reversal_sent_at, v_lost_at);
     END IF;

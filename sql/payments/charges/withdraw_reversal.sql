@@ -1,6 +1,6 @@
--- Removes the record of a reversal after the provider has refused it. The buyer may have paid in the meantime, and
--- payonce cannot credit that payment while the record exists. The call changes nothing if another reversal has started
--- since.
+-- Undoes start_reversal after the provider has refused the reversal. The buyer may have paid in the meantime, and
+-- payonce does not credit a payment while a reversal is on record. If a newer reversal has started, the call changes
+-- nothing.
 --
 -- Locks: the order, then the attempt.
 CREATE OR REPLACE FUNCTION payments.withdraw_reversal(

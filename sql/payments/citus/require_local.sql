@@ -1,7 +1,7 @@
 -- Raises a retryable error unless this node stores the merchant. Citus may run a call on the wrong node in three
--- cases: inside a transaction block, while a shard moves, and while a worker's metadata is out of date. The wrong node
--- cannot tell whether the merchant's worker has lost commits, or whether that worker's standby has received them. It
--- could therefore approve a second charge.
+-- cases: inside a transaction block, while a shard moves, and while a worker's metadata is out of date. A node knows
+-- only about its own lost commits and its own standby. The wrong node could therefore miss a lost payment and approve
+-- a second charge.
 CREATE OR REPLACE FUNCTION payments.require_local(p_merchant text)
 RETURNS void
 LANGUAGE plpgsql

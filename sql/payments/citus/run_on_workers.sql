@@ -1,6 +1,6 @@
--- Runs a query on each Citus worker. This reaches the tables that Citus does not manage, such as the recovery tables,
--- of which each worker has its own copy. Each worker commits separately, so an error on one does not undo the query on
--- the others.
+-- Runs a query on each Citus worker that has shards, or on all workers if p_all is true. Use it for tables that Citus
+-- does not manage, such as the recovery tables, where each worker has its own copy. The workers commit separately: if
+-- the query fails on one worker, the other workers keep their changes.
 CREATE OR REPLACE FUNCTION payments.run_on_workers(p_query text, p_all boolean DEFAULT false)
 RETURNS SETOF text
 LANGUAGE plpgsql

@@ -1,7 +1,8 @@
--- Erases an order's personal data if its retention period is over. The period starts at the latest of three times: when
--- the order's newest charge or refund was created, when a request last reopened one of them, and when personal data was
--- last written to one of the order's rows. If the period is not over, the order is queued in deferred_erasures with
--- that start time.
+-- Erases an order's personal data if its retention period is over. Otherwise it queues the order in deferred_erasures,
+-- to be erased when the period ends. The period starts at the latest of these events:
+--   - A charge or refund of the order was created.
+--   - A request reopened a failed charge or refund, to send it again.
+--   - Personal data was written to an existing row of the order (see defer_erasure).
 --
 -- Locks: the order, and then the rows that erase_personal_data locks.
 CREATE OR REPLACE FUNCTION payments.apply_retention(p_merchant text, p_order_id text, p_cutoff timestamptz)

@@ -27,12 +27,12 @@ BEGIN
             AFTER UPDATE OF metadata ON payments.orders
             FOR EACH ROW WHEN (new.metadata IS NOT NULL) EXECUTE FUNCTION payments.defer_erasure();
     END IF;
-    -- If a client started the attempt, writes in its first five minutes, such as storing the payment link, do not
-    -- queue the order. That data is still kept for the whole retention period, because erase_old_orders visits an
-    -- attempt five minutes after the period has passed.
+    -- In the first five minutes of an attempt that a client started, writes such as storing the payment link do not
+    -- queue the order. That data is still kept for the whole retention period, because erase_old_orders waits five
+    -- extra minutes before it visits an attempt.
     --
-    -- The trigger also compares the column token, which changes when a request reopens the attempt. Reopening restarts
-    -- the retention period even if the request stored the same data again.
+    -- The column token changes when a new request reopens a failed attempt to send it again. The trigger fires on that
+    -- change too, so that the retention period restarts even if the request stored the same data.
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t
                     WHERE t.tgrelid = 'payments.movements'::pg_catalog.regclass AND t.tgname = 'late_data_is_erased') THEN
         CREATE TRIGGER late_data_is_erased

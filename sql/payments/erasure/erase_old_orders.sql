@@ -1,9 +1,12 @@
--- Applies the retention period to one batch of orders. A cursor visits each order, charge and refund once, in the order
--- of creation. Orders that got personal data later come from the queue deferred_erasures.
+-- Applies the retention period to one batch of orders. A cursor visits each order, charge and refund once, in the
+-- order of creation. If personal data is written to an existing row, the order is found through the queue
+-- deferred_erasures.
 --
--- Locks: it first takes its own advisory lock, and returns if that is not free. It then takes the advisory lock of
--- update_summaries, which could otherwise index metadata that is being erased. After that it locks the orders, and
--- finally the installation's row.
+-- Locks, in this sequence:
+--   1. Its own advisory lock. If that is not free, the function returns.
+--   2. The advisory lock of update_summaries, so that metadata is not indexed for search while it is being erased.
+--   3. The orders.
+--   4. The row of payments.installation.
 CREATE OR REPLACE FUNCTION payments.erase_old_orders(p_age interval, p_batch int DEFAULT 100)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -33,8 +33,8 @@ BEGIN
     IF payments.erase_personal_data(p_merchant => p_merchant, p_order_id => p_order_id,
                                     p_detail => jsonb_strip_nulls(jsonb_build_object('actor', btrim(p_actor), 'reason', btrim(p_reason))))
     THEN
-        -- Reindex the order, because update_summaries may be adding search terms from the metadata that was just
-        -- erased.
+        -- A concurrent update_summaries may have read the metadata before this erasure, and may still store search
+        -- terms from it. Queue the order for reindexing, which removes such terms.
         PERFORM payments.note_late_change(p_merchant => p_merchant, p_order_id => p_order_id, p_started_at => v_created_at, p_reindex => true);
     ELSE
         PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> ''; -- see guard.claim

@@ -1,6 +1,6 @@
--- Removes the text that an order's merchant supplied. The payment link is removed too, because it can contain the
--- subject. The ID of a saved card is removed because it identifies the buyer. That ID becomes empty instead of null, so
--- that a late report from the provider does not restore it.
+-- Erases an order's personal data: the text that the merchant supplied, the payment link (which can contain the
+-- subject), and the ID of a saved card (which identifies the buyer). The card ID is set to '' instead of null, because
+-- decide_attempt would fill in a null again from the provider's next report.
 --
 -- Locks: the order's movements and events. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.erase_personal_data(p_merchant text, p_order_id text, p_detail jsonb)

@@ -1,6 +1,6 @@
--- Turns a copy of a database into an installation of its own. The copied attempts are moved to a provider account name
--- that no server is configured with. The copy therefore never calls a provider about them, and no webhook or statement
--- line matches them.
+-- Turns a copy of a database into an installation of its own. It renames the provider account of each copied attempt
+-- to a name that no server is configured with. As a result, the copy never calls a provider about those attempts, and
+-- never matches a webhook or a statement line to them.
 CREATE OR REPLACE FUNCTION payments.detach_copy()
 RETURNS TABLE (attempts bigint, events bigint)
 LANGUAGE plpgsql

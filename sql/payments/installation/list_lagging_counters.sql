@@ -26,8 +26,8 @@ BEGIN
          WHERE c.relnamespace = 'payments'::regnamespace AND c.relkind = 'r' AND a.attidentity <> '' AND NOT a.attisdropped
          ORDER BY c.relname
     LOOP
-        -- The journal is too large to read whole. A counter that has restarted is below the IDs of most rows, so a
-        -- sample of the rows is enough to detect it.
+        -- Read only a sample of each table, because the journal is too large to read whole. A sample is enough: if a
+        -- counter has started again at 1, most rows have an ID above its current value.
         EXECUTE format('SELECT max(t.%I) > coalesce(pg_sequence_last_value($1), 0) FROM %s AS t TABLESAMPLE SYSTEM ($2)',
                        v_column.attname, v_column.relation::regclass)
            INTO v_lags USING v_column.counter, 100.0 * c_pages / greatest(v_column.pages, c_pages);

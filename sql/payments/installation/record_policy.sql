@@ -1,7 +1,7 @@
 -- Records the payment policy of a server that is starting. If the policy is unchanged, nothing is written, so a
 -- restart does not have to wait for a synchronous standby.
 --
--- Locks: the installation's row.
+-- Locks: the single row of payments.installation.
 CREATE OR REPLACE FUNCTION payments.record_policy(p_policy jsonb)
 RETURNS boolean
 LANGUAGE plpgsql

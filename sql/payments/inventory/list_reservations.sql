@@ -1,7 +1,8 @@
--- Finds the orders that have reserved units of a SKU. A reservation lasts only while one of the order's charges is
--- unresolved, or until the order's reserved_until. In both cases the reconciler has work scheduled, so the charge or
--- the order has a due_at. The query therefore reads only the items of such orders, and order_items needs no index by
--- SKU.
+-- Finds the orders that have reserved units of a SKU.
+--
+-- order_items has no index by SKU, so the query starts from the charges and orders that have a due_at. That finds
+-- every reservation: one lasts only while a charge is unresolved, or until the order's reserved_until, and in both
+-- cases the reconciler has a visit scheduled.
 --
 -- Do not make p_owner the first parameter: Citus would then run the call on only one worker. Several merchants can
 -- share one stock, and their orders are spread over all workers.

@@ -1,7 +1,7 @@
 -- Deducts the items of a paid order from the stock. The payment remains valid even if the stock is gone, so a shortage
 -- opens a case.
 --
--- Locks: the items' stock. The caller has locked the order.
+-- Locks: the inventory row of each item. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.sell_items(p_merchant text, p_order_id text, p_charge_id text)
 RETURNS void
 LANGUAGE plpgsql

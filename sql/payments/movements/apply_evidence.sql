@@ -25,9 +25,9 @@ DECLARE
 BEGIN
     SELECT * INTO STRICT v_old FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id FOR NO KEY UPDATE;
     v_evidence := payments.screen_evidence(p_attempt => v_old, p_evidence => p_evidence);
-    -- If the provider has not applied a refund and no client is waiting to retry it, check whether the reconciler may
-    -- resend it. If so, the refund stays open. A report from an operator never leads to a resend, because the operator
-    -- may repay the buyer in another way.
+    -- The provider has not applied this refund. If no client request is handling it (unattended), or payonce started
+    -- it itself (automatic), check whether the reconciler may resend it. If so, the refund stays unresolved. An
+    -- operator's report never leads to a resend, because the operator may repay the buyer in another way.
     IF v_old.kind = 'refund' AND v_evidence.result = 'not_applied' AND v_evidence.source <> 'operator'
         AND (v_evidence.unattended OR v_old.origin = 'automatic')
     THEN
@@ -51,16 +51,15 @@ BEGIN
     END IF;
 
     IF v_decision.reschedule THEN
-        -- due_at is when the reconciler next visits the attempt. If no further query is needed, schedule_query returns
-        -- null, which normally clears due_at. But if the attempt had already succeeded, the reconciler may still have
-        -- to store the response for its key. So keep due_at, unless the caller holds the attempt (p_fence). If the
-        -- reconciler finds the response already stored, it just clears due_at.
+        -- due_at is when the reconciler next visits the attempt. schedule_query returns null if no further query is
+        -- needed. Even then, keep the old due_at if the attempt had already succeeded and the caller does not hold it
+        -- (p_fence is null). The reconciler may still have to store the response for the attempt's key.
         v_row.due_at := coalesce(payments.schedule_query(p_attempt => v_row, p_in_flight_window => v_evidence.in_flight_window),
                                  CASE WHEN v_old.status = 'succeeded' AND p_fence IS NULL THEN v_old.due_at END);
     END IF;
     IF v_row.due_at IS NOT NULL THEN
-        -- While status queries are failing, retry sooner than the regular schedule, whose wait can grow to a day. Wait
-        -- at most as long as the queries have been failing so far, or one minute if that is longer.
+        -- While status queries are failing, retry sooner than the regular schedule, whose wait can grow to a day.
+        -- Limit the wait to the time for which the queries have been failing. That limit is at least one minute.
         IF v_row.stalled_since IS NOT NULL AND v_evidence.source = 'query' AND v_row.status <> 'in_doubt' THEN
             v_row.due_at := least(v_row.due_at, v_now + greatest(v_now - v_row.stalled_since, interval '1 minute'));
         END IF;

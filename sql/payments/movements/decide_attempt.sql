@@ -1,7 +1,8 @@
 -- Decides how one provider report changes one attempt. apply_evidence stores the result and carries out its effects.
 -- This function reads and writes no table, so its test is a list of inputs and expected results.
 --
--- The holder is the caller that is processing the attempt under its current fencing token.
+-- The caller is the attempt's lease holder (v_is_holder) if it is processing the attempt under the current fencing
+-- token.
 CREATE OR REPLACE FUNCTION payments.decide_attempt(
     p_attempt         payments.movements,
     p_evidence        payments.evidence,
@@ -30,8 +31,8 @@ DECLARE
 BEGIN
     attempt := p_attempt;
     IF v_is_holder AND p_evidence.in_flight IS NOT TRUE THEN
-        -- The caller holds the attempt's lease, and has no provider request in flight. So the attempt stays in flight
-        -- only if a previous lease holder's request may still reach the provider (earlier_sent_at).
+        -- The caller holds the attempt's lease, and none of its own requests is in flight. A previous lease holder's
+        -- request may still be, in which case earlier_sent_at is set. If it is null, nothing is in flight.
         attempt.sent_at := p_attempt.earlier_sent_at;
         attempt.request_state := CASE WHEN attempt.sent_at IS NULL THEN 'settled'::payments.request_state ELSE 'in_flight' END;
     END IF;
@@ -43,9 +44,9 @@ BEGIN
         -- Ignore a "not found" or an unknown result unless the caller holds the attempt's lease. It proves nothing,
         -- because the lease holder may be just about to send the request.
         WHEN v_unresolved AND NOT v_is_holder AND evidence.result IN ('unknown', 'not_applied') THEN true
-        -- Ignore a "closed" webhook for a direct debit that has been taken over. The new lease holder may have
-        -- cancelled the debit because its result was unknown, and that must not count as a decline. The lease holder's
-        -- own report, or a later status query, decides the result.
+        -- Ignore a "closed" webhook for a direct debit that has been taken over. The new lease holder may cancel a
+        -- debit whose result is unknown, and the webhook for that cancel must not be taken for a decline. The lease
+        -- holder's own report, or a later status query, decides the result.
         WHEN evidence.source = 'webhook' AND evidence.result = 'closed' AND p_attempt.status = 'processing' AND p_attempt.direct
             AND p_attempt.earlier_sent_at IS NOT NULL THEN true
         ELSE false END;
@@ -96,8 +97,8 @@ BEGIN
     END IF;
     attempt.spent := attempt.spent OR evidence.spent IS TRUE;
 
-    -- A webhook may report the result before the response to the client's request is stored. The attempt must then
-    -- keep its due_at, so that the reconciler stores the response if the server handling the request dies.
+    -- Do not reschedule if a webhook resolves the attempt before the client's response is stored. Rescheduling could
+    -- clear due_at, and then the reconciler would not store that response if the request's server died.
     reschedule := v_moved AND (v_is_holder OR NOT v_unresolved OR p_attempt.origin IN ('automatic', 'external'))
                   OR attempt.debiting AND NOT p_attempt.debiting;
 

@@ -1,6 +1,9 @@
--- Updates an attempt after payonce has queried its status or tried to close it. The attempt is stalled if the query
--- gave no result, or if an expired charge is still open. A stalled attempt keeps its remaining rechecks, which are the
--- status queries that follow a final state. This function reads and writes no table.
+-- Computes an attempt's stalled_since and rechecks after payonce has queried its status or tried to close it. This
+-- function reads and writes no table.
+--
+-- The attempt is stalled if the query gave no result, or if it is an expired charge that is still open. rechecks
+-- counts the status queries still to be made after a final state. A query that leaves the attempt stalled does not
+-- count as one of them.
 CREATE OR REPLACE FUNCTION payments.decide_check(
     p_attempt   payments.movements,
     p_evidence  payments.evidence,
@@ -26,9 +29,8 @@ BEGIN
     END IF;
     IF v_row.stalled_since < p_now - c_give_up THEN
         v_row.rechecks := 0;
-    -- The column rechecks counts the status queries still to be made after a final state. A scheduled query normally
-    -- subtracts one. If somebody requested another query while this one ran, due_at is already in the past. The count
-    -- then stays the same, so that the requested query is still made.
+    -- A scheduled query uses up one recheck, unless due_at has already passed. That happens when somebody requested
+    -- another query while this one ran. Keeping the recheck ensures that the requested query is made.
     ELSIF v_row.stalled_since IS NULL AND p_scheduled AND v_row.due_at > p_now THEN
         v_row.rechecks := greatest(v_row.rechecks - 1, 0);
     END IF;

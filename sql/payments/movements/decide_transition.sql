@@ -1,6 +1,7 @@
--- Looks up an attempt's next state in list_transitions. This function reads and writes no table. The only other code
--- that decides how a movement's status changes is the fast path of finish_attempt, and a test checks that the two
--- agree.
+-- Looks up an attempt's next state in list_transitions. This function reads and writes no table.
+--
+-- Every change of a stored movement's status is decided here, except in the fast path of finish_attempt. A test checks
+-- that the fast path gives the same results.
 CREATE OR REPLACE FUNCTION payments.decide_transition(p_attempt payments.movements, p_evidence payments.evidence, p_now timestamptz)
 RETURNS payments.movements
 LANGUAGE plpgsql
@@ -16,9 +17,9 @@ BEGIN
     IF v_state = 'returned' AND p_attempt.origin = 'legacy' AND p_attempt.kind = 'refund' AND p_evidence.source = 'query'
         AND p_evidence.result IN ('pending', 'succeeded')
     THEN
-        -- This refund is stored as 'returned', but the provider reports it as pending or succeeded. Before schema
-        -- version 9, an earlier try's failure could be stored on a refund by mistake. No transition leaves 'returned',
-        -- so treat the state as 'refused', which the provider's report can overturn.
+        -- This refund is stored as 'returned', but the provider reports it as pending or succeeded. The stored state
+        -- may be wrong: before schema version 9, a refund could be given the failure of an earlier try.
+        -- list_transitions has no way out of 'returned', so use the transitions from 'refused' instead.
         v_state := 'refused';
     END IF;
     SELECT t.next_state INTO v_next

@@ -124,9 +124,9 @@ BEGIN
         PERFORM guard.abandon(p_scope => p_merchant, p_key => p_key, p_fence => p_fence);
         v_result.outcome := 'left_in_doubt';
     ELSE
-        -- The attempt has a result, but the caller passed no response, or one for a different result. The caller must
-        -- call again with the right response. Make the attempt due, so that the reconciler stores the response if the
-        -- caller dies first.
+        -- The attempt has a result, but the caller passed no response, or its response describes a different result.
+        -- The caller must call again with the right response. Schedule a visit by the reconciler, which stores the
+        -- response if the caller dies first.
         UPDATE payments.movements AS m
            SET due_at = v_now + interval '5 seconds'
          WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND m.fence = p_fence AND m.due_at IS NULL;

@@ -1,4 +1,5 @@
--- Records in the journal that a provider did not report the result of a charge or refund request. The caller queries the provider next.
+-- Records in the journal that a provider did not report the result of a charge or refund request. The caller queries
+-- the provider next.
 CREATE OR REPLACE FUNCTION payments.journal_unanswered(p_merchant text, p_charge_id text, p_refund_id text, p_code text)
 RETURNS boolean
 LANGUAGE plpgsql

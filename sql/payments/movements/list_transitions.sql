@@ -23,7 +23,7 @@ BEGIN
         ('{refund}',        '{refused}',                                      'pending',     'pending'),
         ('{charge,refund}', '{processing,in_doubt,pending}',                  'declined',    'refused'),
         ('{charge}',        '{processing,in_doubt,pending}',                  'closed',      'closed'),
-        -- A success overturns any failure except returned, which means that the money moved and came back.
+        -- A failed attempt can still succeed, unless it failed as 'returned' (the money moved and came back).
         ('{charge,refund}', '{processing,in_doubt,pending,unsent,refused}',   'succeeded',   'succeeded'),
         ('{charge}',        '{closed}',                                       'succeeded',   'succeeded'),
         ('{charge,refund}', '{processing,in_doubt,pending,unsent,refused}',   'returned',    'returned'),

@@ -1,6 +1,9 @@
--- Matches a provider's report to an attempt. The report may be a response, the result of a status query, a webhook or a
--- statement line. The attempt is looked up within the provider account, by our reference or by the provider's
--- transaction ID. An order ID alone matches nothing. The function then checks the owner, the amount and the currency.
+-- Matches a provider's report to an attempt. The report may be a response, the result of a status query, a webhook or
+-- a statement line. The attempt is looked up within the provider account, by our reference or by the provider's
+-- transaction ID. An order ID alone is not enough.
+--
+-- The function then checks that the payment was not made by another system on that account, and that the amount and
+-- the currency agree.
 CREATE OR REPLACE FUNCTION payments.match_attempt(p_evidence payments.evidence, p_attempt payments.movements)
 RETURNS payments.match
 LANGUAGE plpgsql
@@ -25,16 +28,18 @@ BEGIN
 
     v_match.outcome := CASE
         WHEN v_charge.movement_id IS NULL THEN 'unknown'
-        -- The mark is the charge ID that the provider passes back. Its last eight digits identify the charge's owner.
-        -- If they differ from those of our charge, the payment is another system's. An external charge (a second
-        -- payment on one payment page) skips this check, because its ID was never sent to the provider.
+        -- The mark is the charge ID that the provider passes back. Its last eight digits are a hash of the
+        -- installation, merchant and order (see find_charge_owner). If they differ from the last eight digits of our
+        -- charge's ID, another system made the payment. Skip this check for an external charge (a second payment on
+        -- one payment page), because its ID was never sent to the provider.
         WHEN right(p_evidence.mark, 8) <> right(v_charge.movement_id, 8) AND v_charge.origin <> 'external'
             AND (v_charge.number IS NOT NULL OR starts_with(p_evidence.mark, 'ch_')) THEN 'foreign'
         WHEN p_evidence.mark IS NULL AND v_charge.failure_code = 'number_in_use' AND right(v_charge.number, char_length(v_charge.order_id)) = v_charge.order_id THEN 'foreign'
         WHEN (p_evidence.amount, p_evidence.currency) <> (v_charge.amount, v_charge.currency)
             AND (p_evidence.other_amount, p_evidence.other_currency) IS DISTINCT FROM (v_charge.amount, v_charge.currency) THEN 'amount_mismatch'
-        -- If the provider passes no charge ID back, only the payment time can show that another system made a payment
-        -- under our reference.
+        -- The report has no mark, so another system may have made this payment under our reference. Assume so if it
+        -- was paid before our charge was created, or if an earlier report led to the same outcome. Also assume so if
+        -- the response to our first request reports a payment but lacks the mark that we sent (first_request).
         WHEN p_evidence.mark IS NULL AND v_charge.status <> 'succeeded' AND p_evidence.paid_at IS NOT NULL
             AND (p_evidence.paid_at < v_charge.created_at - c_clock_skew OR p_evidence.first_request OR v_charge.failure_code = 'earlier_payment')
             THEN 'earlier_payment'
@@ -47,15 +52,15 @@ BEGIN
         END IF;
         v_match.outcome := CASE
             WHEN v_refund.movement_id IS NULL THEN 'unknown_refund'
-            -- A report with our reference but a different provider ID is about a different refund. A legacy row
-            -- (stored before schema version 9) that has not succeeded skips this check, because it may still hold the
-            -- provider ID of an earlier try.
+            -- A report with our reference but a different provider ID is about a different refund. There is an
+            -- exception for a row stored before schema version 9 (legacy): unless it has succeeded, it may still hold
+            -- the provider ID of an earlier try.
             WHEN v_refund.trade_no <> p_evidence.refund_trade_no AND v_refund.number = p_evidence.refund_number
                 AND v_refund.trade_no IS DISTINCT FROM v_charge.trade_no
                 AND (v_refund.origin <> 'legacy' OR v_refund.status = 'succeeded') THEN 'other_refund'
-            -- If the provider reported only a refunded total, one row may combine several refunds (see
-            -- record_refunded_total). A statement line with a smaller amount may be one of them, so it is not an
-            -- amount mismatch.
+            -- If the provider reported only a refunded total, our row may be the sum of several refunds (see
+            -- record_refunded_total). A statement line with a smaller amount may be one part of that sum, so it is not
+            -- an amount mismatch.
             WHEN p_evidence.source = 'statement' AND v_refund.origin = 'external' AND v_refund.trade_no IS NULL
                 AND v_refund.amount > p_evidence.refund_amount THEN 'unknown_refund'
             WHEN v_refund.amount <> p_evidence.refund_amount THEN 'amount_mismatch'

@@ -18,11 +18,11 @@ BEGIN
         -- The attempt failed only because its in-flight window ended, so the provider may still apply the request
         -- late.
         WHEN p_after.status = 'failed' AND p_after.request_state = 'in_flight' AND p_evidence.in_flight_window > interval '0' THEN true
-        -- The provider says that the reference is in use, perhaps by an attempt that a failover lost. The buyer
-        -- may still pay on that attempt's page.
+        -- The provider says that the reference is already in use. It may belong to an earlier attempt whose row was
+        -- lost in a failover, and the buyer may still pay on that attempt's payment page.
         WHEN p_after.status = 'failed' AND p_evidence.in_use THEN true
-        -- This direct debit succeeded more than a minute after it started. payonce may have sent a cancel by then, and
-        -- that cancel would reverse the payment when it arrives.
+        -- payonce may cancel a direct debit that stays without a result. This one took more than a minute to succeed,
+        -- so a cancel may be on its way to the provider, where it would reverse the payment.
         WHEN p_after.status = 'succeeded' AND p_after.kind = 'charge' AND p_before.direct
             AND (p_before.status = 'failed' OR payments.blocks_order(p_charge => p_before))
             AND p_before.created_at < p_now - interval '1 minute' THEN true

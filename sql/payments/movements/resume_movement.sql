@@ -1,6 +1,8 @@
--- Hands an attempt to a new lease holder: a client's retry, the reconciler or an operator. The holder may send the
--- same reference again and then crash, so sent_at is set to the current time before anything is sent. If the holder
--- finishes without leaving a request in flight, decide_attempt sets sent_at back to earlier_sent_at.
+-- Hands an attempt to a new lease holder: a client's retry, the reconciler or an operator.
+--
+-- The holder may send the same reference again and then crash. An unresolved attempt is therefore marked as in flight
+-- before anything is sent: sent_at becomes the current time. If the holder later reports that none of its requests is
+-- in flight, decide_attempt sets sent_at back to earlier_sent_at.
 --
 -- The caller holds the key, if there is one, and has locked the order.
 CREATE OR REPLACE FUNCTION payments.resume_movement(
@@ -25,8 +27,8 @@ BEGIN
     IF v_row.status = 'processing' THEN
         v_row.earlier_sent_at := CASE
             WHEN p_attempt.request_state = 'in_flight' THEN p_attempt.sent_at
-            -- A legacy row is from before schema version 9. Those versions recorded a failure on any error code,
-            -- without proof, so the request may still be in flight.
+            -- Before schema version 9, payonce recorded a failure on any error code, without proof. The request of
+            -- such a legacy row may therefore still be in flight.
             WHEN p_attempt.origin = 'legacy' AND p_attempt.failure_kind IS DISTINCT FROM 'refused' THEN p_attempt.updated_at END;
         v_row.sent_at := v_now;
         v_row.request_state := 'in_flight';

@@ -1,6 +1,6 @@
--- Decides what a provider's report proves, because only proof may resolve an attempt that is in doubt. While a request
--- may still be in flight, it can still move money, even after a "not found" or the rejection of a later request. This
--- function reads and writes no table.
+-- Decides what a provider's report proves, because only proof may resolve an attempt that is in doubt. For example,
+-- "not found" proves nothing while a request is in flight, because that request can still move money. Neither does the
+-- rejection of a later request. This function reads and writes no table.
 CREATE OR REPLACE FUNCTION payments.weigh_evidence(p_attempt payments.movements, p_evidence payments.evidence, p_now timestamptz)
 RETURNS payments.evidence
 LANGUAGE plpgsql
@@ -13,9 +13,9 @@ DECLARE
     v_evidence payments.evidence := p_evidence;
 BEGIN
     IF p_evidence.result = 'not_applied' AND p_evidence.source = 'query' AND p_attempt.rejection_holds_at <= p_now THEN
-        -- The provider rejected the request with an error code that payonce does not know, so the result was unclear.
-        -- Enough time has passed for a status query to show any payment (rejection_holds_at). "Not found" therefore
-        -- proves that the rejection was a decline.
+        -- Earlier, the provider responded with an error code that payonce does not know, so the result was unclear. By
+        -- rejection_holds_at, a status query would show the payment if there were one. This "not found" comes after
+        -- that time, so the attempt counts as declined.
         v_evidence.result := 'declined';
     ELSIF p_evidence.result IN ('declined', 'not_applied') AND p_evidence.conclusive IS NOT TRUE
         AND p_attempt.request_state = 'in_flight' AND p_attempt.sent_at + p_evidence.in_flight_window > p_now
@@ -27,16 +27,16 @@ BEGIN
         v_evidence.result := CASE WHEN p_evidence.resending THEN 'unknown' ELSE 'declined' END;
         v_evidence.conclusive := true;
     ELSIF p_evidence.result = 'returned' AND p_attempt.kind = 'charge' AND p_attempt.status = 'succeeded' THEN
-        -- A cancel reversed this payment, but the payment's webhook arrived first and confirmed the order. The
-        -- charge therefore stays succeeded, and the reversal is recorded as a full refund.
+        -- The buyer paid, and then a cancel returned the money. The payment's webhook has already confirmed the order,
+        -- so the charge stays succeeded, and the returned money is recorded as a full refund.
         v_evidence.result := 'succeeded';
         v_evidence.refunded_total := p_attempt.amount;
     ELSIF p_evidence.result = 'succeeded' AND p_attempt.status <> 'succeeded' AND p_attempt.reversal_sent_at IS NOT NULL
         AND (p_evidence.source <> 'operator' OR p_attempt.reversal_sent_at > p_now - c_reversal_time)
     THEN
         -- The provider reports a payment, but payonce has sent a reversal, which may have returned the money or may
-        -- still do so. Keep the charge pending, and make it due to be closed. start_reversal then decides whether to
-        -- send another reversal or to accept the payment.
+        -- still do so. Keep the charge pending, and let it expire now so that the reconciler tries to close it.
+        -- start_reversal then decides whether to send another reversal or to accept the payment.
         v_evidence.result := 'pending';
         v_evidence.debiting := true;
         v_evidence.payable_until := p_now;

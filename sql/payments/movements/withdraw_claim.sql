@@ -1,6 +1,6 @@
--- Withdraws a claim that was committed although the payonce server never got the database's reply. This happens, for
--- example, when the database stalls before the commit. The server has sent nothing to the provider, so the key and the
--- order need not stay blocked for the lease or the in-flight window.
+-- Withdraws a claim that the database committed, but whose reply never reached the payonce server. This happens, for
+-- example, when the database stalls before the commit. The server has sent nothing to the provider, so a retry should
+-- not have to wait for the lease or the in-flight window to end.
 --
 -- Locks: the key, the order, the attempt and the order's stock rows, in that order.
 CREATE OR REPLACE FUNCTION payments.withdraw_claim(p_merchant text, p_key text, p_order_id text, p_token text)
