@@ -1,7 +1,8 @@
--- Stores a refund attempt. If the refund's previous attempt failed as unsent or refused, that attempt is reopened
--- under the same reference, because a new reference could refund twice. A new attempt with a new reference supersedes
--- the failed one in two situations: the provider accepts no further try under the old reference (spent), or the refund
--- was accepted and its money came back (returned).
+-- Stores a refund attempt. If the refund already has a failed attempt (p_failed), there are two possibilities:
+--   - Normally, p_failed was unsent or refused. It is reopened under the same reference, because a new reference could
+--     refund twice.
+--   - A new attempt with a new reference supersedes p_failed if the provider accepts no further try under the old
+--     reference (spent), or if it accepted the refund and the money came back (returned).
 --
 -- The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.add_refund(

@@ -1,10 +1,10 @@
--- Decides whether a new refund must wait because another refund of the same payment has no result yet. It usually must
--- wait, because the new request may be the same refund under another key.
+-- Decides whether a new refund must wait for an earlier refund of the same payment that has no result yet. Normally it
+-- must, because the new request may be the same refund under another key.
 --
--- The exception is an earlier refund that is in doubt and whose reference cannot be sent again (spent). For example,
--- Stripe may have stored a 500 for the reference, which it would replay. No retry can resolve such a refund, and it
--- may stay in doubt for a day. To avoid blocking all refunds for that long, only a new refund of the same amount must
--- wait. The earlier refund's amount stays reserved (sum_repayments).
+-- If the earlier refund cannot be sent again under its reference (spent), it blocks only new refunds of the same
+-- amount. No retry can resolve it, so it would otherwise block all refunds for as long as a day. This happens, for
+-- example, when Stripe has stored a 500 for the reference and keeps replaying it. sum_repayments still reserves the
+-- earlier refund's amount.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.awaits_other_refund(p_charge payments.movements, p_amount bigint)

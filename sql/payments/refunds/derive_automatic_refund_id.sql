@@ -1,4 +1,5 @@
--- Derives the ID of an automatic refund from its payment alone, so that the refund is recognized after its row was lost.
+-- Derives the ID of an automatic refund from its payment alone. If the refund's row is lost, the same ID can be
+-- derived again, so payonce still recognizes the refund.
 CREATE OR REPLACE FUNCTION payments.derive_automatic_refund_id(p_charge payments.movements)
 RETURNS text
 LANGUAGE plpgsql

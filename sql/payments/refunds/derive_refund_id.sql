@@ -1,5 +1,5 @@
--- Returns the client's refund ID, or derives one from the request. One input of the derived ID is how many refunds the
--- key has already made on this order. A key that is used again after its TTL therefore gets a new ID.
+-- Returns the client's refund ID, or derives one if the request has none. The derived ID depends on how many refund
+-- attempts the idempotency key already has on this order. So a key that is reused after its TTL gets a new ID.
 CREATE OR REPLACE FUNCTION payments.derive_refund_id(p_order_id text, p_request payments.movements)
 RETURNS text
 LANGUAGE plpgsql

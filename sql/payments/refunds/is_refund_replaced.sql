@@ -1,14 +1,14 @@
 -- Reports whether the buyer has received the money of a failed refund in another way, so that retrying the refund would
 -- repay the buyer twice.
 --
--- A manual repayment is money that an operator has returned outside the provider, for example by bank transfer. The
+-- A manual repayment is money that an operator returned outside the provider, for example by bank transfer. The
 -- function returns true in two situations:
---   - Manual repayments that add up to the refund's amount were recorded after the refund was first requested.
---   - The failed refund is itself a manual repayment that was reversed, and the payment has another refund of the same
---     amount that has not failed.
+--   - Manual repayments were recorded after the refund was first requested, and together they equal its amount.
+--   - The failed refund is itself a manual repayment, which was reversed. The payment also has a refund of the same
+--     amount through the provider, and that refund has not failed.
 --
--- A repayment that is recorded after a refund of the same amount has failed needs no check here. It is stored as a
--- successful attempt of that refund, so the refund no longer counts as failed.
+-- The first situation ignores a repayment that was stored as the next attempt of a refund (retry_of). That repayment
+-- makes its own refund succeed, which already prevents a retry.
 CREATE OR REPLACE FUNCTION payments.is_refund_replaced(p_merchant text, p_order_id text, p_refund_id text)
 RETURNS boolean
 LANGUAGE plpgsql

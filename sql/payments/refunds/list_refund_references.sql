@@ -1,5 +1,5 @@
--- Lists the references that a refund attempt may use, in order of preference. add_refund also uses the last one as
--- the movement_id of a second or later attempt.
+-- Lists the references that a refund attempt may use, in order of preference. For a second or later attempt, the last
+-- reference in the list also serves as the movement_id (see add_refund).
 CREATE OR REPLACE FUNCTION payments.list_refund_references(
     p_charge    payments.movements,
     p_refund_id text,

@@ -1,21 +1,17 @@
--- Reports whether the buyer may have been paid twice for the same thing: once by a refund, and once by a manual
--- repayment. A manual repayment is one that an operator made outside the provider and then recorded. The provider does
--- not know of it and cannot prevent the duplicate, so payonce must open a case. p_refund has just succeeded, and may
--- be either the refund or the repayment. A repayment replaces a failed refund if it was recorded as a retry of that
--- refund (retry_of).
+-- Reports whether the buyer may have got the same money back twice: by a refund through the provider, and by a manual
+-- repayment, which an operator made outside the provider. The provider cannot prevent this, so the caller opens a
+-- case. p_refund may be either the refund or the repayment. Only successful ones are compared.
 --
--- If p_refund is a refund through the provider, it may duplicate:
---   - a repayment of the same amount;
---   - a repayment that was recorded after the refund was first requested, unless that repayment replaced a failed
---     refund.
+-- An operator's repayment either replaces a failed or queued refund (retry_of is set), or stands alone. A refund and a
+-- repayment may be duplicates in these situations:
+--   - p_refund is a refund, and a repayment has the same amount.
+--   - p_refund is a refund, and a stand-alone repayment of any amount was recorded after the refund was first
+--     requested.
+--   - p_refund is a stand-alone repayment, and a refund has the same amount. The refund may have succeeded after the
+--     operator sent the money, but before the repayment was recorded.
+--   - p_refund is a repayment that replaces refund A, and a refund of the same amount is newer than A.
 --
--- If p_refund is a repayment, it may duplicate a refund of the same amount:
---   - If the repayment replaces no failed refund, any such refund counts, because it may have succeeded between the
---     operator's transfer and its recording.
---   - If the repayment replaces a failed refund, only a refund that is newer than the failed one counts.
---
--- An operator can also reverse a repayment, and retry it as a refund through the provider. That retry may duplicate
--- another refund that was in progress when the repayment was recorded.
+-- The CASE below explains one more situation, in which a repayment was reversed.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.may_repeat_repayment(p_refund payments.movements)
@@ -44,9 +40,9 @@ BEGIN
         AND (m.kind = 'refund' AND m.status = 'succeeded' AND CASE
                  WHEN p_refund.origin = 'manual' THEN m.origin <> 'manual' AND m.amount = p_refund.amount
                      AND (p_refund.retry_of IS NULL OR m.created_at >= v_requested_at)
-                 -- An operator recorded a repayment while refund A was in progress. The repayment was then reversed,
-                 -- and retried as refund B. A and B may have paid for the same thing, and p_refund can be either of
-                 -- them.
+                 -- An operator recorded a repayment while refund A was in progress, so the two may be duplicates. The
+                 -- repayment was then reversed and retried as refund B, so B may duplicate A as well. p_refund is A in
+                 -- the first condition, and B in the second.
                  WHEN (v_records ->> m.retry_of)::timestamptz BETWEEN v_requested_at AND p_refund.updated_at AND m.retry_of IS DISTINCT FROM p_refund.retry_of
                      OR (v_records ->> p_refund.retry_of)::timestamptz BETWEEN m.created_at AND m.updated_at AND m.origin <> 'manual' THEN true
                  ELSE m.origin = 'manual' AND (m.amount = p_refund.amount OR m.retry_of IS NULL AND m.created_at >= v_requested_at) END) IS TRUE;

@@ -1,4 +1,4 @@
--- Decides whether the reconciler may send a refund that has no result, without a request from its client.
+-- Decides whether the reconciler may send an unresolved refund on its own, without waiting for the client to retry.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.may_resend_refund(p_refund payments.movements)

@@ -32,8 +32,8 @@ BEGIN
     END IF;
     v_row := payments.add_external_refund(p_charge => p_charge, p_number => p_number, p_trade_no => NULL, p_amount => v_amount);
     IF p_total >= p_charge.amount THEN
-        -- The newly reported amount may be the sum of several refunds, and the webhook names only the last. Clear the
-        -- provider's refund ID, so that the row can match any of those refunds on a statement.
+        -- v_amount may be the sum of several refunds, but the webhook gave the provider's ID of the latest one only.
+        -- Clear that ID, so that the row can match any of those refunds on a statement.
         UPDATE payments.movements AS m SET trade_no = NULL WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id;
     END IF;
     v_evidence.source := 'webhook';

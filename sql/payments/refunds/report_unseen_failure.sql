@@ -1,6 +1,6 @@
--- Opens a refund_failed case for a failure that the client never saw. If a webhook reports a refund as failed while its
--- request is still running, no case opens, because the client is about to get 402. If the request then ends without
--- that response, nobody would learn of the failure without this case.
+-- Opens a refund_failed case for a failure that the client never saw. For example, a webhook reports a refund as
+-- failed while the client's request is still running. settle_refund opens no case, because the client is about to get
+-- 402. But the request then ends without that response.
 --
 -- The caller has locked the order, and is ending the refund's claim while no client is waiting.
 CREATE OR REPLACE FUNCTION payments.report_unseen_failure(p_refund payments.movements)
@@ -11,10 +11,10 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    -- Among failed refunds, these need no new case:
-    --   - fence = 0: the response is stored, so the client can see the failure.
-    --   - in_flight, or inquiries > 0 (the reconciler has queried the refund): settle_refund already treated the
-    --     failure as unseen, and opened the case.
+    -- A failed refund needs no new case in these situations, among others:
+    --   - Its response is stored (fence = 0), so the client can see the failure.
+    --   - Its request_state is in_flight, or the reconciler has queried it (inquiries > 0). settle_refund has then
+    --     already treated the failure as unseen, and opened the case.
     IF (p_refund.kind = 'refund' AND p_refund.status = 'failed' AND p_refund.failure_kind <> 'unsent' AND p_refund.fence <> 0
         AND NOT p_refund.superseded AND p_refund.request_state <> 'in_flight' AND p_refund.inquiries = 0) IS NOT TRUE
     THEN

@@ -1,4 +1,4 @@
--- Brings an order, its cases and its events in line with a refund attempt that has a new result.
+-- Updates an order, its cases and its events after one of its refund attempts has a new result.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.settle_refund(p_refund payments.movements, p_before text, p_unattended boolean DEFAULT false)
@@ -19,9 +19,9 @@ DECLARE
     v_charge   payments.movements;
     v_repeated boolean;
     v_kind     text;
-    -- v_unseen is true if the client may never see a failure of this refund. Only a client whose first request is still
-    -- running is sure to see it. Any other client was told that the refund is accepted or in doubt, and may have
-    -- stopped retrying.
+    -- v_unseen is true if no client is sure to get this result as a response. A client is sure to get it only while
+    -- its first request is still running. After that, it has been told that the refund is accepted or in doubt, and
+    -- may have stopped retrying.
     v_unseen   boolean := p_unattended IS TRUE OR p_before <> 'processing' OR p_refund.request_state = 'in_flight' OR p_refund.inquiries > 0
                           OR p_refund.origin IN ('automatic', 'external');
 BEGIN
@@ -69,9 +69,8 @@ BEGIN
            SET resolved_at = v_now
          WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.resolved_at IS NULL AND c.detail ->> 'refund_id' = v_id
            AND (c.kind = 'refund_failed' OR c.kind = 'refund_undelivered' AND p_refund.status = 'succeeded');
-        -- If an earlier try of this refund failed, its refund_failed event may not have been sent yet. After a loss of
-        -- commits, is_event_in_doubt holds such an event back, because the refund may have been retried in the lost
-        -- commits. This pending attempt shows that there is a retry, so withdraw the event.
+        -- After a loss of commits, is_event_in_doubt holds back the refund_failed event of an earlier try, in case the
+        -- refund was retried. This pending attempt is such a retry, so withdraw the event before it is sent.
         IF p_refund.status = 'pending' AND (payments.weigh_loss(p_charge => NULL, p_refund => NULL)).lost_at IS NOT NULL THEN
             UPDATE payments.outbox AS e
                SET withdrawn_at = v_now
@@ -79,8 +78,8 @@ BEGIN
              WHERE e.merchant = p_refund.merchant AND e.order_id = p_refund.order_id AND e.kind = 'refund_failed' AND e.withdrawn_at IS NULL
                AND m.merchant = e.merchant AND m.movement_id = e.reference AND coalesce(m.retry_of, m.movement_id) = v_id;
         END IF;
-        -- The shop gets no event for the refund of an excess payment. Such a refund does not change the order, and the
-        -- event payment_not_taken has already told the shop about that payment.
+        -- Tell the shop only about refunds of the payment that paid the order. Any other payment is an excess payment:
+        -- the shop has already got payment_not_taken for it, and its refund does not change the order.
         IF p_refund.status = 'succeeded' AND p_refund.of_id = v_order.paid_charge_id THEN
             PERFORM payments.emit_event(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id, p_kind => 'refund_notice',
                                         p_reference => p_refund.movement_id);
@@ -89,8 +88,8 @@ BEGIN
             PERFORM payments.open_refund_case(p_refund => p_refund, p_kind => 'refunded_twice');
         END IF;
     ELSIF p_before <> 'failed' AND p_refund.of_id IS DISTINCT FROM v_order.paid_charge_id THEN
-        -- The refund of an excess payment has failed, so a case opens for that payment. No refund_failed event is sent,
-        -- because the shop would react by refunding the payment that paid the order.
+        -- The refund of an excess payment has failed, so make sure that this payment has an open case. Send no
+        -- refund_failed event: the shop would react by refunding the order, which would return the wrong payment.
         SELECT * INTO STRICT v_charge FROM payments.movements AS m WHERE m.merchant = p_refund.merchant AND m.movement_id = p_refund.of_id;
         PERFORM 1 FROM payments.cases AS c
           WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id AND c.resolved_at IS NULL
@@ -102,12 +101,12 @@ BEGIN
                                                p_event_key => payments.derive_case_key(p_attempt => p_refund, p_kind => v_kind));
         END IF;
     ELSIF p_before <> 'failed' AND (p_refund.failure_kind <> 'unsent' OR v_unseen) THEN
-        -- Tell the shop that the refund has failed. The condition above skips this if the provider never applied the
-        -- refund (unsent) and the client is still waiting, because that client gets 502 or 503 and retries.
+        -- Tell the shop that the refund has failed. No event is needed if the provider never applied the refund
+        -- (unsent) and the client is still waiting, because that client gets 502 or 503 and retries.
         IF v_unseen THEN
-            -- This attempt may have failed before and been reopened by a retry. emit_event would then drop the new
-            -- refund_failed as a duplicate, although the client may learn of this failure in no other way. So withdraw
-            -- the earlier event first.
+            -- The same attempt can fail twice, because a retry sends it again under the same movement_id. emit_event
+            -- would drop the second refund_failed as a duplicate, and the client might never learn of this failure.
+            -- Withdrawing the first event prevents that.
             UPDATE payments.outbox AS e
                SET withdrawn_at = v_now
              WHERE e.merchant = p_refund.merchant AND e.order_id = p_refund.order_id AND e.kind = 'refund_failed'

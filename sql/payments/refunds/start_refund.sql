@@ -2,8 +2,8 @@
 -- caller must not ask a provider to refund until this function returns claimed. The header of may_send lists the
 -- situations in which a refund is sent again.
 --
--- Locks: the key, the order and its movements, in that order. If the outcome is a replay, a conflict or a mismatch,
--- nothing is locked or written.
+-- Locks: the key, then the order, then its movements. A request that cannot claim the key (a replay, a conflict or a
+-- key mismatch) locks and writes nothing.
 CREATE OR REPLACE FUNCTION payments.start_refund(
     p_merchant     text,
     p_key          text,
@@ -35,8 +35,8 @@ SET lock_timeout = '250ms'
 AS $function$
 DECLARE
     c_patience  CONSTANT interval := interval '5 seconds';
-    -- A server of version 0.4.0 passes p_checked instead of p_listed and p_queried. Such a server has already decided
-    -- that it knows all of the provider's refunds, so it is not asked to list them again.
+    -- A server of version 0.4.0 passes p_checked instead of p_listed and p_queried. If it sets p_checked, it considers
+    -- its check of the provider's refunds complete, so do not ask it to list them.
     c_listed    CONSTANT text := coalesce(p_listed, CASE WHEN p_checked IS NOT NULL THEN 'no_list' END);
     c_queried   CONSTANT text := coalesce(p_queried, p_checked);
     v_claim     guard.result;
@@ -68,8 +68,8 @@ BEGIN
     v_prefix := coalesce(p_accounts #>> ARRAY[v_charge.account, 'prefix'], '');
     IF v_charge.account = '' AND p_accounts ? p_merchant AND payments.get_node_role() <> 'single' THEN
         -- Several merchants use the shared provider account, and two of them may choose the same refund ID. On Citus,
-        -- no unique index spans merchants to catch that. With a null prefix, the refund gets a derived reference,
-        -- which is unique, instead of one made from the refund ID.
+        -- no unique index spans merchants to catch that. So do not use the refund ID as the reference. A null prefix
+        -- makes list_refund_references offer only a hash, which includes the merchant.
         v_prefix := NULL;
     END IF;
     IF payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => coalesce(v_charge.provider, '*')) THEN
@@ -118,8 +118,8 @@ BEGIN
         v_outcome := 'refund_in_progress';
     ELSIF v_loss.ask_first AND (c_listed IS NULL OR c_listed = 'applied' AND v_in_flight > interval '0') THEN
         -- The payment may have refunds whose records were lost, so have the caller read the provider's list of
-        -- refunds. Querying only the next reference would not be enough. For example, lost attempt 2 may have been
-        -- declined without a trace at the provider, and lost attempt 3 may have succeeded.
+        -- refunds. Querying only the next reference would not be enough. Suppose that the records of attempts 2 and 3
+        -- were lost. If attempt 2 was declined, the provider may have no trace of it, although attempt 3 succeeded.
         v_result := payments.reject_request(p_request => v_request, p_outcome => 'list_first', p_attempt => v_charge);
         v_result.retry_after_ms := ceil(extract(epoch FROM v_in_flight) * 1000)::int;
         RETURN v_result;
@@ -151,8 +151,8 @@ BEGIN
     v_result := payments.add_refund(p_order => v_order, p_charge => v_charge, p_request => v_request, p_failed => v_row, p_lease => p_lease,
                                     p_prefix => v_prefix, p_lost_at => CASE WHEN v_in_flight > interval '0' THEN v_loss.lost_at END);
     v_result.recovered := v_result.outcome = 'claimed' AND v_loss.ask_first;
-    -- Do not queue a refund if an earlier request under its reference may be in flight. Queueing would record the
-    -- refund as unsent, although it needs a status query now.
+    -- Do not queue the refund if an earlier request under its reference may be in flight (earlier_sent_at). A queued
+    -- refund counts as never sent, but this one may have reached the provider, which must be queried now.
     IF v_wait > interval '0' AND v_result.outcome = 'claimed' AND (v_result.movement).earlier_sent_at IS NULL THEN
         v_result.movement := payments.queue_refund(p_refund => v_result.movement, p_turn => v_turn);
         v_result.recovered := false;

@@ -1,6 +1,6 @@
 -- Adds up how much of a payment has been repaid, and how much is left to refund. It counts payonce's own refunds,
--- refunds from the provider's dashboard, repayments that an operator recorded, and disputes, even if they are not
--- final yet.
+-- refunds from the provider's dashboard, repayments that an operator recorded, and disputes. Those that are still in
+-- progress count too.
 CREATE OR REPLACE FUNCTION payments.sum_repayments(
     p_charge       payments.movements,
     OUT refunded   bigint,
@@ -29,9 +29,9 @@ BEGIN
       FROM payments.movements AS m
      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id;
 
-    -- Some refunds and chargebacks appear only on a statement, so payonce has a case for them but no movement. They
-    -- count even after an operator has resolved the case. The case has the statement line's amount, which is negative
-    -- for money that went to the buyer, and positive for a line that reverses it.
+    -- Some refunds and chargebacks appear only on a statement, so payonce has a case for them but no movement. Add up
+    -- the amounts of these cases, including cases that an operator has resolved. Each amount is copied from a
+    -- statement line: it is negative if money went to the buyer, and positive if the money came back.
     SELECT greatest(-sum(l.amount) FILTER (WHERE c.kind = 'unknown_refund'), 0)::bigint,
            greatest(-sum(l.amount) FILTER (WHERE c.kind = 'disputed' AND NOT v_has_dispute), 0)::bigint
       INTO unrecorded, v_charged
@@ -40,8 +40,8 @@ BEGIN
        AND (c.resolved_at IS NULL OR c.resolved_by IS NOT NULL)
        AND (c.detail ->> 'provider', c.detail ->> 'currency') = (p_charge.provider, p_charge.currency)
        AND (c.detail ->> 'trade_no' = p_charge.trade_no OR c.detail ->> 'number' = p_charge.number)
-       -- Skip a case if its refund has been stored as a movement since. The case stays open until statement_review
-       -- next runs, and until then the refund would be counted twice.
+       -- Skip a case whose refund has meanwhile got a row in movements, or the refund would be counted twice. Such a
+       -- case stays open until statement_review next runs.
        AND NOT EXISTS (SELECT 1 FROM payments.movements AS m
                         WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
                           AND (c.kind = 'unknown_refund' AND m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual'

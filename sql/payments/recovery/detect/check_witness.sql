@@ -1,11 +1,9 @@
--- Reports whether the loss of an operator's commit would be noticed. After a crash, each payonce server checks only
--- its own commits, so nobody checks the operator's. But PostgreSQL can lose only its most recent commits. Once a
--- server has checked in after the operator's commit, a crash that loses the commit also loses that check-in, and the
--- server notices.
+-- Reports whether a crash that lost an operator's commit would be noticed (is_witnessed). After a crash, each payonce
+-- server checks only its own commits. But PostgreSQL loses the newest commits first. So once a server has checked in
+-- after the operator's commit, a crash that loses the commit also loses that check-in, and the server notices.
 --
--- A server whose commits are not durable, as with synchronous_commit = off, cannot prove that a crash lost nothing
--- (can_prove is false). If no server can prove that, every crash opens a recovery window. A loss is then always
--- noticed, so is_witnessed is true without a check-in.
+-- No check-in is needed if no server's commits are durable (can_prove), as with synchronous_commit = off. Every crash
+-- then opens a recovery window anyway.
 CREATE OR REPLACE FUNCTION payments.check_witness(p_since timestamptz, OUT since timestamptz, OUT is_witnessed boolean)
 LANGUAGE plpgsql
 VOLATILE

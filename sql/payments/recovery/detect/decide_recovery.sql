@@ -1,10 +1,10 @@
--- Decides whether a possible loss of commits opens a recovery window. A crash loses no confirmed commit, but a restored
--- disk snapshot does, and the two look alike from inside the database. Only the payonce servers can tell them apart, by
--- checking that their own commits still exist.
+-- Decides whether a possible loss of commits opens a recovery window. From inside the database, a harmless crash looks
+-- the same as the restore of a disk snapshot, which loses commits. To tell them apart, the payonce servers check that
+-- their own commits still exist.
 --
--- While the servers are checking, the window is provisional. It prevents duplicate payments like any other window, but
--- merchants are not told about it. check_in removes it once every server has found all of its commits. The window
--- becomes final if a server finds a commit missing, cannot check, or does not report its result in time.
+-- While they check, a provisional window is open. It prevents duplicate payments like any other window, but merchants
+-- are not told about it. If each active server finds all of its commits, check_in deletes the window. If a server
+-- misses a commit, cannot check, or does not answer in time, the window becomes an ordinary one.
 --
 -- Locks: the row of guard.continuity, then the recovery windows.
 CREATE OR REPLACE FUNCTION payments.decide_recovery(p_overdue timestamptz)
@@ -16,11 +16,12 @@ SET search_path = pg_catalog, pg_temp
 SET jit = off
 AS $function$
 DECLARE
-    -- Do not wait for a server whose last heartbeat is this much older than the newest heartbeat of any server. A
-    -- server sends a heartbeat (check_in) before it moves money, so the silent server was moving none at the crash.
+    -- A server counts as inactive, and is not waited for, if its last heartbeat is this much older than the newest
+    -- one. Servers send a heartbeat (check_in) before they move money, so this one was not moving money at the crash.
     c_silence    CONSTANT interval := interval '30 seconds';
-    -- If the newest heartbeat is this old, the database may have been restored from an old copy. Servers that started
-    -- after the copy was taken are missing from it, so the listed servers cannot prove that nothing was lost.
+    -- If even the newest heartbeat is this old, the database may have been restored from an old copy. In that copy,
+    -- payments.servers lacks the servers that started later, so nobody would wait for their checks. A loss is
+    -- therefore assumed.
     c_max_outage CONSTANT interval := interval '15 minutes';
     v_now        timestamptz := clock_timestamp();
     v_signal     guard.continuity;
@@ -48,8 +49,8 @@ BEGIN
       FROM payments.servers AS s
      WHERE s.server_id > '' AND s.beat_at > v_last_beat - c_silence
     HAVING bool_and((s.can_prove AND s.lineage = v_signal.lineage) IS TRUE);
-    -- If the database crashed again while the servers were still checking after an earlier crash, they can no longer
-    -- prove that the earlier crash lost nothing. The new window is then final from the start.
+    -- If a provisional window is still open, the database has crashed again before the servers finished checking. They
+    -- can no longer prove that the first crash lost nothing, so open an ordinary window at once.
     PERFORM 1 FROM payments.recoveries AS r WHERE r.ended_at IS NULL AND r.awaited IS NOT NULL;
     IF (NOT FOUND AND v_signal.restart_only AND v_awaited IS NOT NULL AND v_last_beat > v_now - c_max_outage) IS NOT TRUE THEN
         RETURN payments.add_recovery(p_detected_at => v_signal.loss_detected_at, p_since => v_settings.heartbeat_at);

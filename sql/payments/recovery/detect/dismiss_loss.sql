@@ -1,5 +1,5 @@
--- Clears the guard's signal that commits may have been lost. It also deletes the recovery window that was opened as a
--- precaution while the servers checked their commits (decide_recovery). A window from an earlier loss stays open.
+-- Dismisses a suspected loss of commits: clears the guard's signal, and deletes the provisional window that was open
+-- while the servers checked their commits (see decide_recovery). A window from an earlier loss stays open.
 --
 -- The caller has locked the row of guard.continuity.
 CREATE OR REPLACE FUNCTION payments.dismiss_loss()

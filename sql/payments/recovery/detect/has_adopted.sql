@@ -1,6 +1,6 @@
--- Reports whether a payment or refund has been adopted since p_since, that is, stored from a provider's report because
--- the database had no row for it. A refund from a provider's dashboard counts too, because it looks the same as a
--- refund whose row was lost.
+-- Reports whether a payment or refund has been adopted since p_since. To adopt one is to store it from a provider's
+-- report because the database has no row for it. A refund made in the provider's dashboard counts too, because payonce
+-- cannot tell it from a refund of its own whose row was lost.
 CREATE OR REPLACE FUNCTION payments.has_adopted(p_since timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -10,8 +10,8 @@ SET search_path = pg_catalog, pg_temp
 SET jit = off
 AS $function$
 DECLARE
-    -- The search starts an hour before p_since. An adopted charge's created_at comes from the time in its ID, which is
-    -- too early if the clock of the server that made the ID was behind.
+    -- When a charge is adopted, its created_at is set to the time in its ID. The server that made the ID may have had
+    -- a slow clock, so the search starts an hour before p_since.
     c_earliest CONSTANT timestamptz := p_since - interval '1 hour';
 BEGIN
     PERFORM 1 FROM payments.movements AS m
@@ -21,8 +21,8 @@ BEGIN
     IF FOUND THEN
         RETURN true;
     END IF;
-    -- Recognize an adopted refund by its journal, which has no refund_started entry. The origin column is not enough,
-    -- because it changes from external to client when a client's retry takes the refund over.
+    -- A refund was adopted if the journal has no refund_started entry for it. Testing for origin = 'external' would
+    -- miss some, because the origin changes to 'client' when a client's retry takes the refund over.
     PERFORM 1 FROM payments.movements AS m
       WHERE m.created_at >= p_since AND m.kind = 'refund' AND m.origin IN ('external', 'client')
         AND NOT EXISTS (SELECT 1 FROM payments.journal AS j

@@ -1,6 +1,6 @@
--- Reports whether the database still has every write in p_receipts, which lists the writes that it confirmed to one
--- payonce server (see check_in). payonce deletes none of those rows before an idempotency key's TTL has passed, so a
--- missing row proves a loss of commits.
+-- Reports whether the database still has the writes that it confirmed to one payonce server. The server lists them in
+-- p_receipts (see check_in). A missing row proves a loss of commits, because payonce keeps these rows for at least the
+-- TTL of an idempotency key.
 CREATE OR REPLACE FUNCTION payments.has_commits(p_receipts jsonb)
 RETURNS boolean
 LANGUAGE plpgsql

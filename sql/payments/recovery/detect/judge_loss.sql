@@ -1,6 +1,8 @@
--- Records an operator's declaration that no commits were lost, and ends the recovery window. The window's verdict
--- column becomes harmless, unless the database has evidence of a loss. If proof of a loss arrives later, check_in,
--- adopt_charge or link_lost_retries changes the verdict.
+-- Records an operator's declaration that no commits were lost, and ends the recovery window. The window gets the
+-- verdict 'harmless', unless the database has evidence of a loss or the window continued an earlier one.
+--
+-- That verdict can be overturned: check_in, adopt_charge and link_lost_retries overwrite it if they later find proof
+-- of a loss.
 --
 -- Locks: the row of guard.continuity, then the recovery windows.
 CREATE OR REPLACE FUNCTION payments.judge_loss(p_adopted boolean DEFAULT NULL)
@@ -36,8 +38,8 @@ BEGIN
                ELSE 'harmless' END
      WHERE r.ended_at IS NULL
     RETURNING r.verdict INTO v_verdict;
-    -- On Citus, each node has its own recovery window and decides its own verdict. Return 'harmless' only if no node
-    -- has a different verdict.
+    -- On Citus, run this function on the workers too, because each has its own recovery window. Return 'harmless' only
+    -- if all verdicts are 'harmless'.
     SELECT v.verdict INTO v_verdict
       FROM (SELECT v_verdict
             UNION ALL

@@ -1,5 +1,5 @@
--- Lists the recovery windows. On Citus each worker has its own. The coordinator keeps the windows from before the
--- database was distributed.
+-- Lists the recovery windows, except provisional ones. On Citus, the result combines each worker's windows with the
+-- coordinator's, which date from before the database was distributed.
 CREATE OR REPLACE FUNCTION payments.list_recoveries()
 RETURNS SETOF payments.recovery
 LANGUAGE plpgsql

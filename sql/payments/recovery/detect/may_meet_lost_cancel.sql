@@ -1,5 +1,5 @@
--- Reports whether a cancel request may still reverse this payment at the provider, although the database has no record
--- of one. The request may have been sent just before a loss of commits that erased its record.
+-- Reports whether a forgotten cancel request may still reverse this payment at the provider. payonce may have sent
+-- such a request just before a loss of commits, which then erased the record of it.
 CREATE OR REPLACE FUNCTION payments.may_meet_lost_cancel(p_charge payments.movements, p_lost_before timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,4 +1,5 @@
--- Describes the latest recovery window, and writes nothing. Call get_recovery first to notice a loss that no server has seen yet.
+-- Describes the latest recovery window. This function writes nothing, so it cannot open a window for a new loss of
+-- commits. Call get_recovery first for that.
 CREATE OR REPLACE FUNCTION payments.recovery_status()
 RETURNS TABLE (detected_at timestamptz, since timestamptz, ends_after timestamptz, ended_at timestamptz, swept boolean, listed text[], checked bigint, waiting bigint,
                verdict text)
@@ -11,7 +12,7 @@ AS $function$
 DECLARE
     v_windows timestamptz[];
 BEGIN
-    -- The open windows of several Citus workers count as one.
+    -- On Citus, each worker has its own window. Combine those that are still open into one row.
     SELECT max(r.detected_at), min(r.since), max(r.ends_after), r.ended_at, bool_and(r.swept_to IS NULL), min(r.listed), array_agg(r.detected_at),
            max(r.verdict)
       INTO detected_at, since, ends_after, ended_at, swept, listed, v_windows, verdict

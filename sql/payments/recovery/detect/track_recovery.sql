@@ -1,10 +1,11 @@
 -- Does one step of a server's recovery work. Outside a recovery window, it writes the installation's heartbeat. Inside
--- a window, it does one step of the sweep: it reads a batch of orders, and queues those that may have a lost payment
--- for a look-up at the providers.
+-- a window, it continues the sweep through all orders: it reads the next batch, and queues a look-up at the providers
+-- for each order that may have a lost payment.
 --
--- The window ends once its minimum length has passed and everything is checked. If some accounts or orders are still
--- unchecked at that time, the window is narrowed instead: it stays open, but delays only the requests for those
--- accounts and orders.
+-- Once the sweep is done and the window's minimum length has passed, one of two things happens:
+--   - If all required event lists are read and no look-up is queued, the window ends.
+--   - Otherwise the window stays open, but from then on it delays only the requests for the unchecked accounts and
+--     orders. Such a window is called narrowed.
 CREATE OR REPLACE FUNCTION payments.track_recovery(
     p_length   interval,
     p_lists    text[],
@@ -51,12 +52,13 @@ BEGIN
         v_orders := payments.build_node_source(p_table => 'payments.orders', p_node => p_node);
         EXECUTE format('SELECT max(b.order_id) FROM (SELECT o.order_id FROM %s AS o WHERE o.order_id > $1 ORDER BY o.order_id LIMIT $2) AS b', v_orders)
            INTO v_last USING v_window.swept_to, p_batch;
-        -- Queue the orders that were unpaid when the loss began, including those that have expired or been paid since.
+        -- Commits after v_window.since may be lost. Queue each order that is unpaid, and each order that has changed
+        -- after that time, because it may have been unpaid then.
         FOR v_row IN EXECUTE format($query$
             SELECT o.order_id, o.merchant, CASE WHEN o.status = 'processing' THEN $4 ELSE o.updated_at END FROM %s AS o
              WHERE o.order_id > $1 AND o.order_id <= $2 AND (o.status IN ('pending', 'processing') OR o.updated_at >= $3)
         $query$, v_orders) USING v_window.swept_to, v_last, v_window.since, v_window.detected_at LOOP
-            -- The query's third column is when the order was last in use. The loop stores it in v_row.detected_at.
+            -- v_row.detected_at is not a detection time here. It holds the query's third column: the order's last use.
             v_row.due_at := payments.rank_lookup(p_reason => 'swept', p_idle => v_window.detected_at - v_row.detected_at);
             INSERT INTO payments.order_lookups AS l (order_id, merchant, detected_at, due_at)
             VALUES (v_row.order_id, v_row.merchant, v_window.detected_at, v_row.due_at)

@@ -1,5 +1,5 @@
--- Reports which precautions a payment and its refund need because commits may have been lost. The functions that
--- decide whether to send a refund or a reversal share these rules. The COMMENT below explains each result.
+-- Reports which precautions to take before sending a refund or a reversal, given that commits may have been lost. The
+-- COMMENT ON FUNCTION at the end of this file explains each result.
 CREATE OR REPLACE FUNCTION payments.weigh_loss(
     p_charge            payments.movements,
     p_refund            payments.movements,
@@ -15,29 +15,28 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    -- How long a refund request whose record was lost may still take to reach the provider. The server passes this
-    -- wait for each provider. If it passes none, as servers of version 0.4.0 do, the wait is 10 minutes. The setting
-    -- payonce.test_lost_refund_wait is only for tests that run in real time. With a real provider, a shorter wait can
-    -- cause a double refund.
+    -- A refund request may have been sent just before its record was lost. c_wait is how long it may still take to
+    -- reach the provider. The server passes a value for each provider in p_waits, except in version 0.4.0.
+    -- The setting payonce.test_lost_refund_wait is only for tests that run in real time. With a real provider, a
+    -- shorter wait can cause a double refund.
     c_wait CONSTANT interval := coalesce(nullif(current_setting('payonce.test_lost_refund_wait', true), ''),
                                          p_waits ->> p_charge.provider, '10 minutes')::interval;
 BEGIN
     PERFORM payments.get_recovery();
-    -- If a charge was created before a recovery window ended, the record of one of its refunds may have been lost. The
-    -- provider must then be queried before each refund (ask_first). A charge created during the window counts too,
-    -- because it may be a lost charge that was stored again. The query is made even if an operator declared that
-    -- nothing was lost, because the operator may be wrong and it costs only one call.
+    -- ask_first: query the provider before each refund, because the charge may have a refund whose record was lost.
+    -- This applies to any charge created before a recovery window ended. The limit is the window's end because a lost
+    -- charge can be stored again during the window.
+    -- Windows that an operator declared harmless count too: the operator may be wrong, and the query is only one call.
     SELECT bool_or(p_charge.created_at < coalesce(r.ended_at, 'infinity')) IS TRUE,
            max(r.detected_at) FILTER (WHERE r.verdict IS DISTINCT FROM 'harmless')
       INTO ask_first, lost_at
       FROM payments.recoveries AS r
      WHERE r.detected_at > '-infinity';
-    -- A refund request whose record was lost may still be in flight. It can only be for a payment that was made before
-    -- the loss, so in_flight_until is set for two kinds of charge:
+    -- in_flight_until: a refund request whose record was lost may still be on its way to the provider. Such a request
+    -- must be for a payment from before the loss. Two kinds of charge can have such a payment:
     --   - A charge created before the loss.
-    --   - A charge created soon after the loss, if the provider never reported our charge ID with its payment
-    --     (unmarked). This charge may have reused a lost charge's reference, so its payment may really be the lost
-    --     charge's payment.
+    --   - A charge created within c_wait after the loss, if the provider never reported our charge ID with the payment
+    --     (unmarked). The charge may have reused a lost charge's reference, and so taken over that charge's payment.
     in_flight_until := CASE WHEN p_charge.created_at < lost_at OR p_charge.unmarked AND p_charge.created_at < lost_at + c_wait
                             THEN lost_at + c_wait END;
     needs_client := (p_refund.origin = 'client' AND p_refund.created_at < lost_at) IS TRUE;

@@ -1,5 +1,5 @@
--- Queues the reading of a provider account's event list for a recovery window. If an earlier window left the list
--- unread, the reading starts where that window started, so that no period is skipped.
+-- Queues the job of reading a provider account's event list for a recovery window. If an earlier window never finished
+-- reading this list, the job also covers that window's period, so that no event is skipped.
 CREATE OR REPLACE FUNCTION payments.add_list(p_window payments.recovery, p_list text, p_required boolean)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Claims one order from the look-up queue by postponing its next try, so that other servers skip
--- it.
+-- Claims one order from the look-up queue. The claim moves the order's due_at into the future, so that other servers
+-- skip the order.
 CREATE OR REPLACE FUNCTION payments.claim_order_lookup(p_node text DEFAULT '')
 RETURNS TABLE (merchant text, order_id text)
 LANGUAGE plpgsql

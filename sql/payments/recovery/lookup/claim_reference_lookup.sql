@@ -1,5 +1,5 @@
--- Claims one reference from the look-up queue by postponing its next try. After twelve tries the
--- look-ups stop, and an operator handles the reference's case.
+-- Claims one reference from the look-up queue, by moving its due_at into the future. After twelve tries, the reference
+-- is no longer looked up, and its case is left to an operator.
 CREATE OR REPLACE FUNCTION payments.claim_reference_lookup(p_done jsonb DEFAULT NULL)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -1,7 +1,8 @@
--- Takes a charge ID that a provider reported, and reports whether it is ours and its row was lost. A charge's row is
--- committed before the provider is called. So if the charge began before the loss and has no row, the row was lost.
--- The start time is read from the charge ID. It comes from a payonce server's clock, which may be ahead of the
--- database's by up to c_skew.
+-- Reports whether a charge ID from a provider belongs to a charge of ours whose row was lost. payonce commits a
+-- charge's row before it calls the provider. So if the charge began before the loss and has no row, the row was lost.
+--
+-- The charge ID contains the time at which the charge began, by a payonce server's clock. c_skew allows for that clock
+-- being fast.
 CREATE OR REPLACE FUNCTION payments.is_charge_lost(p_charge_id text, p_order_id text, p_account text, p_prefix text, p_detected_at timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql

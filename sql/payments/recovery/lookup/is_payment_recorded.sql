@@ -1,5 +1,5 @@
--- Reports whether a payment from a provider's event list is already stored as paid. Most are, and those need no further
--- call to the provider.
+-- Reports whether a payment from a provider's event list is already stored as paid. Most listed payments are, so this
+-- check saves most queries to the provider.
 CREATE OR REPLACE FUNCTION payments.is_payment_recorded(p_provider text, p_account text, p_number text)
 RETURNS boolean
 LANGUAGE plpgsql

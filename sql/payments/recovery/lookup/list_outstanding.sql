@@ -1,5 +1,5 @@
 -- Lists what a recovery could not check yet: the providers' unread event lists, and the orders whose look-up failed.
--- It writes nothing. On Citus, each worker tracks its own event lists, so it collects them from all workers.
+-- This function writes nothing. On Citus, it collects the unread lists from all workers, because each tracks its own.
 CREATE OR REPLACE FUNCTION payments.list_outstanding()
 RETURNS TABLE (merchant text, provider text, orders bigint, error text)
 LANGUAGE plpgsql

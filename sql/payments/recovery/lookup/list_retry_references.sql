@@ -1,4 +1,5 @@
--- Lists the references under which a provider may know the lost retries of a refund.
+-- Lists the references that the next attempts of a refund would use. If the refund was retried and the records of the
+-- retries were lost, the provider knows them under these references.
 CREATE OR REPLACE FUNCTION payments.list_retry_references(p_refund payments.movements, p_prefix text)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -1,7 +1,8 @@
--- Reports whether a failed refund may have a retry whose record was lost. If so, the shop must not see the failure, or
--- it would refund again under a new ID. The result stays true until two things have happened: the in-flight window of
--- a lost retry has passed, and the order has been looked up at the provider. This function also queues the order for
--- that look-up.
+-- Reports whether a failed refund may have been retried in commits that were lost. If so, the shop must not see the
+-- failure, or it would refund again under a new ID.
+--
+-- The result is true as long as such a retry could still be on its way to the provider, or the order still needs its
+-- look-up there. As a side effect, needs_lookup queues that look-up.
 CREATE OR REPLACE FUNCTION payments.may_have_lost_retry(p_refund payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql

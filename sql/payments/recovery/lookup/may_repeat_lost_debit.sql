@@ -1,9 +1,10 @@
--- Reports whether a direct debit could charge the buyer twice because the record of its first try was lost. A lost try
--- is suspected only during a recovery window, when the order has an open case about a payment that is not provably
--- ours.
---
--- Even then, the order's first stored attempt at this provider is safe. It gets the same reference as the lost try, so
--- the provider refuses it. Any later attempt gets a new reference, and could charge the buyer again.
+-- Reports whether a new direct debit could charge the buyer twice, because the record of an earlier debit was lost.
+-- The result is true if all of these hold:
+--   - A recovery window is open.
+--   - The order has an open case about a payment at this provider that is not provably ours. That payment may be the
+--     lost debit.
+--   - The order already has a stored attempt at this provider, so the new debit would get a new reference. Without a
+--     stored attempt, it would get the lost debit's reference, and the provider would refuse the duplicate.
 CREATE OR REPLACE FUNCTION payments.may_repeat_lost_debit(p_request payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql

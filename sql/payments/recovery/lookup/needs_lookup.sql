@@ -1,5 +1,6 @@
--- Reports whether an order must be looked up at the providers before payonce acts on it. During a recovery window,
--- each order is looked up once. The database may have lost the order's payment, and would then allow a second one.
+-- Reports whether an order must be looked up at the providers before payonce acts on it. This is needed during a
+-- recovery window, because the database may have lost the order's payment and would then allow a second one. One
+-- successful look-up per order and window is enough.
 CREATE OR REPLACE FUNCTION payments.needs_lookup(p_merchant text, p_order_id text, p_provider text DEFAULT NULL)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -23,10 +24,9 @@ BEGIN
     END IF;
     SELECT * INTO v_row FROM payments.order_lookups AS l WHERE l.merchant = p_merchant AND l.order_id = p_order_id;
 
-    -- narrowed_at is set when a recovery window has passed its minimum length but still has work left. From then on,
-    -- an order needs a look-up only if it is still queued for one (due_at), or if recovery has not yet read a required
-    -- event list of the provider account.
-    -- max() picks the merchant's own account if there is one, because the shared account's name is empty.
+    -- A narrowed window has passed its minimum length but still has work left. In such a window, an order needs a
+    -- look-up only if it is still queued (due_at), or if a required event list of its provider account is unread.
+    -- max() prefers the merchant's own account to the shared account, whose name is empty.
     IF v_window.narrowed_at IS NOT NULL AND v_row.due_at IS NULL THEN
         SELECT max(l.account) INTO v_account FROM payments.recovery_lists AS l WHERE l.detected_at = v_window.detected_at AND l.account IN ('', p_merchant);
         PERFORM 1 FROM payments.recovery_lists AS l
@@ -45,8 +45,8 @@ BEGIN
         END IF;
         RETURN true;
     ELSIF v_row.unchecked IS NULL OR p_provider = ANY (v_row.unchecked) OR p_provider = '*' AND v_row.unchecked <> '{}' THEN
-        -- The order is still unchecked. The calling request will try the look-up itself, but may time out on every
-        -- try. So also move the order ahead in the background queue, unless it is backing off after a failed look-up.
+        -- The order is still unchecked. The caller will now look it up, but a request's deadline may be too short for
+        -- that. So also raise the order's priority in the background queue, unless its next try is set for later.
         v_due_at := payments.rank_lookup(p_reason => CASE WHEN p_provider IS NULL THEN 'named' ELSE 'waiting' END);
         UPDATE payments.order_lookups AS l SET due_at = v_due_at
          WHERE l.merchant = p_merchant AND l.order_id = p_order_id AND l.due_at > v_due_at AND l.due_at <= v_now;

@@ -1,5 +1,5 @@
--- Returns the references that a refund's lost retries would have used. A provider that cannot list a payment's refunds
--- is queried for each of them.
+-- Returns the references that retries of a refund would have used, in case their records were lost. If the provider
+-- cannot list a payment's refunds, the caller queries it for these references instead.
 CREATE OR REPLACE FUNCTION payments.plan_retry_lookup(p_merchant text, p_order_id text, p_refund_id text, p_prefix text)
 RETURNS jsonb
 LANGUAGE plpgsql

@@ -18,13 +18,13 @@ AS $function$
 DECLARE
     v_due_at timestamptz := CASE WHEN p_unchecked <> '{}' THEN payments.rank_lookup(p_reason => 'named') END;
 BEGIN
-    -- The database may have lost commits again since this look-up began. Ignore the look-up in that case, because it
-    -- proves nothing about the newer loss.
+    -- Ignore the look-up if the open window has changed since it began. For example, the database may have lost
+    -- commits again, and the look-up proves nothing about that newer loss.
     IF (payments.get_recovery()).detected_at IS DISTINCT FROM p_detected_at THEN
         RETURN false;
     END IF;
-    -- If a provider did not respond, the order normally moves ahead in the background queue. But if a background
-    -- look-up has already been tried (tries > 0), the order keeps its backoff.
+    -- If a provider did not respond, queue the order for a background look-up with the priority 'named' (v_due_at).
+    -- But if a background look-up has already been tried (tries > 0), keep the later due_at that it set.
     INSERT INTO payments.order_lookups AS l (order_id, merchant, detected_at, unchecked, error, due_at)
     VALUES (p_order_id, p_merchant, coalesce(p_detected_at, '-infinity'), p_unchecked, left(p_error, 300), v_due_at)
     ON CONFLICT (order_id, merchant) DO UPDATE

@@ -1,6 +1,8 @@
--- Extends or ends the lease of the server that is reading an account's event list. A payment takes some time to appear
--- in that list, so a reading that began too soon after the loss was detected must be repeated (see claim_list). Until
--- the final reading is done, the debits and refunds that need the list wait, and so does `payonce recover --wait`.
+-- Records the progress of the server that is reading an account's event list, and extends or ends its lease.
+--
+-- A payment takes some time to appear in the list. So if the reading began too soon after the loss was detected, a
+-- second one is scheduled (see claim_list). The list counts as unread until that one is done: the debits and refunds
+-- that need it keep waiting, and so does `payonce recover --wait`.
 --
 -- Locks: the recovery window, then the list's row. track_recovery locks them in the same order.
 CREATE OR REPLACE FUNCTION payments.report_list(
@@ -47,9 +49,9 @@ BEGIN
     IF p_outcome = 'reading' THEN
         v_due_at := v_now + p_wait;
     ELSIF p_outcome = 'failed' THEN
-        -- Try again after a growing pause. A list is "required" if it is the only way to find the account's lost
-        -- payments. The account's debits and refunds wait until such a list is read, so its pause is at most 15
-        -- seconds, unless the provider's Retry-After is longer.
+        -- Try again after a growing pause. For a required list, the pause stops growing at 15 seconds, because the
+        -- account's debits and refunds are waiting. (A list is required if it is the only way to find the account's
+        -- lost payments.) If the provider's Retry-After is longer than the pause, it is used instead.
         v_due_at := v_now + greatest(least(p_wait, interval '1 hour'), least(interval '1 second' * (pow(2, least(v_failures, 12)) - 1),
                                          CASE WHEN v_required THEN interval '15 seconds' ELSE interval '1 hour' END));
         v_failures := v_failures + 1;

@@ -1,4 +1,5 @@
--- Queues a provider query for a statement line that matches no attempt. The line itself restores nothing; only the provider's response can.
+-- Queues a provider query for a statement line that matches no attempt. A lost payment or refund is restored from the
+-- provider's response to that query, and not from the line alone.
 CREATE OR REPLACE FUNCTION payments.request_reference_lookup(
     p_account       text,
     p_provider      text,
