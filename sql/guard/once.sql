@@ -1,5 +1,5 @@
 -- De-duplicates a webhook, queue message or job inside the caller's transaction.
--- Locks: the key's row, if the result is true. A concurrent duplicate waits for it.
+-- Locks: the key's row, if the result is true. A concurrent duplicate then waits until the caller's transaction ends.
 CREATE OR REPLACE FUNCTION guard.once(p_scope text, p_key text, p_ttl interval DEFAULT '30 days')
 RETURNS boolean
 LANGUAGE plpgsql

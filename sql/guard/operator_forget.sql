@@ -1,4 +1,5 @@
--- Locks: the rows that it deletes. Waits for a transaction that has changed one of them.
+-- Deletes a completed key, or all completed keys of a scope, for an operator.
+-- Locks: the rows that it deletes. If another transaction has changed one of them, this call waits for it to end.
 CREATE OR REPLACE FUNCTION guard.operator_forget(
     p_scope        text,
     p_key          text,
@@ -24,8 +25,8 @@ BEGIN
     PERFORM guard.check_holder(p_scope => p_scope, p_key => CASE WHEN p_whole_scope THEN '*' ELSE p_key END, p_fence => 0);
     PERFORM guard.check_operator(p_actor, p_reason);
 
-    -- The entry is logged under the next fencing token. If an operator resolved this key
-    -- earlier, the log already has an entry under the current token.
+    -- Log each deletion under the key's fencing token plus one. The token itself is already in operator_log if an
+    -- operator resolved the key earlier.
     WITH deleted AS (
         DELETE FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key) AND k.completed_at IS NOT NULL

@@ -1,5 +1,5 @@
--- This function needs the indexes that guard.missing_indexes defines. The header of guard.stats explains why
--- enable_bitmapscan is off.
+-- Lists keys for an operator. To be fast, it needs the indexes whose definitions are in guard.missing_indexes. The
+-- header of guard.stats explains why enable_bitmapscan is off.
 CREATE OR REPLACE FUNCTION guard.operator_list(
     p_scope      text DEFAULT NULL,
     p_prefix     text DEFAULT NULL,
@@ -57,7 +57,8 @@ BEGIN
         WHEN 'expired' THEN format(' AND k.response_status IS NOT NULL AND k.expires_at <= %L', v_now)
         ELSE '' END;
     IF p_prefix <> '' THEN
-        -- Appending '' to the key stops the planner from scanning the whole primary key index for the prefix.
+        -- k.key || '' cannot use an index. With plain k.key, the planner might scan the whole primary key index to
+        -- find the prefix.
         v_where := v_where || format($$ AND starts_with(k.key || '', %L)$$, p_prefix);
     END IF;
     IF guard.is_distributed() THEN

@@ -1,4 +1,6 @@
--- Locks: the key's row, whatever the outcome. Waits for a transaction that has changed it.
+-- Takes an unfinished key over, so that an operator can release or resolve it.
+-- Locks: the key's row, whatever the outcome. If another transaction has changed the row, this call waits for it to
+-- end.
 CREATE OR REPLACE FUNCTION guard.operator_take(
     p_scope     text,
     p_key       text,

@@ -1,5 +1,5 @@
--- This function is IMMUTABLE, so the planner evaluates it, and a prepared statement does not call it on every
--- execution.
+-- Raises an error if the installed guard is older than p_version. It is IMMUTABLE so that PostgreSQL calls it when it
+-- plans a prepared statement, and not on every execution.
 CREATE OR REPLACE FUNCTION guard.require_version(p_version int)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,7 +1,7 @@
--- Undoes a claim whose caller never received the fencing token, so the claim must be recognized by something else.
--- cancel_request passes the claim's random token (p_token). The older function unclaim passes the claim's exact TTL.
+-- Undoes a claim whose caller never received the fencing token. cancel_request identifies the claim by its random
+-- claim token (p_token) instead, and the older function unclaim identifies it by its exact TTL (p_ttl).
 --
--- Locks: the key's row. Waits for a claim that is still being committed.
+-- Locks: the key's row. If another transaction is still committing a claim of the key, this call waits for it.
 CREATE OR REPLACE FUNCTION guard.undo_claim(p_scope text, p_key text, p_token bytea, p_ttl interval)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -14,8 +14,8 @@ DECLARE
     v_row guard.idempotency_keys;
 BEGIN
     PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
-    -- Wait for any transaction that is still inserting this key, so that the SELECT below sees its row. holder_row is
-    -- called only for that wait: no row has the fencing token -1.
+    -- Wait for any transaction that is still inserting this key, so that the SELECT below sees its row. The INSERT in
+    -- holder_row does the waiting. Its result is not needed, so pass a fencing token that no row has.
     PERFORM guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => -1);
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k

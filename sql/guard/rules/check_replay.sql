@@ -29,7 +29,8 @@ BEGIN
     ELSIF (v_row.response_status, v_row.response_headers, v_row.response_body)
           IS DISTINCT FROM (p_result.response_status, p_result.response_headers, p_result.response_body)
     THEN
-        -- The row was deleted or replaced since the response was read, so that response's schema is unknown.
+        -- The row was deleted or replaced after the caller read p_result from it, so it is no longer possible to check
+        -- which application schema stored that response.
         v_refusal.outcome := 'conflict';
     ELSE
         RETURN p_result;

@@ -1,6 +1,6 @@
--- Decides whether a request may run. open_request and enter_request have their own fast paths for a new key and for a
--- replay, and rely on this function for the other cases.
--- Locks: the same as claim.
+-- Decides whether a request may run. open_request and enter_request handle a new key and a replay in their own fast
+-- paths, and use this function for everything else.
+-- Locks: the same as guard.claim.
 CREATE OR REPLACE FUNCTION guard.claim_request(
     p_scope         text,
     p_key           text,
@@ -39,8 +39,8 @@ BEGIN
     END IF;
 
     IF v_claim.recovered THEN
-        -- The takeover has locked the row, so this read sees has_effects if the earlier attempt has committed any work
-        -- (see record_commit).
+        -- An attempt that commits work sets has_effects on the key's row (see record_commit). The takeover has locked
+        -- that row, so the value read here is up to date.
         SELECT * INTO v_row
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key;
@@ -49,8 +49,8 @@ BEGIN
             -- takeover: end the new lease and restore the previous fencing token. An earlier attempt that was only
             -- paused can then still finish.
             --
-            -- If the key's TTL had expired, the token is not restored. The takeover may then have rewritten the row
-            -- for a different request, which the earlier attempt must not complete.
+            -- The exception is a key whose TTL had expired, which keeps its new fencing token. Its row may now
+            -- describe a different request, so the earlier attempt must not be able to complete it.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
@@ -60,9 +60,9 @@ BEGIN
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
-        -- Taking over a key whose TTL has expired resets created_at. cancel_request would mistake that row for a first
-        -- claim and delete it, although the earlier attempt is still in doubt. To prevent that, return without storing
-        -- the claim token, which cancel_request needs to recognize the row.
+        -- Do not store p_token after taking over a key whose TTL had expired. Such a takeover resets created_at, so
+        -- the row looks like a first claim. If cancel_request found the row by p_token, it would delete it, although
+        -- the earlier attempt is still in doubt.
         IF v_row.created_at = v_row.locked_at THEN
             RETURN v_claim;
         END IF;

@@ -1,6 +1,6 @@
--- Writes the key's row for an attempt that began with enter_request, which itself writes no row. The ticket is the
--- string that enter_request returned (see read_ticket). The row stores the claim token from that ticket, so that later
--- calls of the same attempt recognize the row as theirs.
+-- Writes the key's row for an attempt that began with enter_request, which itself writes no row. p_ticket is the
+-- string that enter_request returned (see read_ticket). The ticket's claim token is stored in the row, so that a later
+-- call with the same ticket can tell that this attempt owns the row.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.claim_ticket(
     p_scope         text,
@@ -31,9 +31,10 @@ DECLARE
 BEGIN
     PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
                               p_request_hash => p_request_hash, p_lease => v_lease, p_ttl => v_ttl);
-    -- Try the insert before any lookup, for two reasons. An insert waits for another attempt that is still committing
-    -- this key, whereas a lookup would miss it. And under SERIALIZABLE, a lookup could make transactions on unrelated
-    -- keys fail each other; see holder_row.
+    -- Try the insert before any lookup, for two reasons:
+    --   - If another attempt is still committing this key, an insert waits for it, whereas a lookup would miss its
+    --     row.
+    --   - Under SERIALIZABLE, a lookup can cause serialization failures between unrelated keys (see holder_row).
     INSERT INTO guard.idempotency_keys AS k (
         scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
     VALUES (
@@ -54,8 +55,8 @@ BEGIN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- The row holds another attempt's claim token. claim_request would erase that token even if it refused this
-    -- request as in_doubt. So call claim_request only if the dry run (preview_claim) succeeded.
+    -- Call claim_request only if the dry run above succeeded. The row may hold another attempt's claim token, and
+    -- claim_request erases that token even when its outcome is in_doubt.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,

@@ -1,5 +1,5 @@
 -- Derives the idempotency key that a handler sends to its provider. The formula must never change, or the provider
--- would take a retry for a new request. open_request has a copy of the formula.
+-- would mistake a retry for a new request. open_request has a copy of the formula.
 CREATE OR REPLACE FUNCTION guard.downstream_key(p_scope text, p_key text, p_request_path text, p_request_hash bytea)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,6 +1,6 @@
 -- Decides what happens to a key after its handler has run: the response is stored, the key is released, or the key is
--- left in doubt. close_request and store_request have their own fast paths for a success, and rely on this function
--- for the other cases.
+-- left in doubt. close_request and store_request store a success in their own fast paths, and use this function for
+-- everything else.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.end_request(
     p_scope        text,

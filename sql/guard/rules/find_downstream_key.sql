@@ -1,7 +1,7 @@
 -- Returns the downstream key, which is the idempotency key that the handler sends to its provider. It is derived from
--- the request's hash, and a retry must get the same one as the earlier attempt. The application may have changed how
--- it hashes requests in between, and then passes the old hash as p_previous_hash. If the key's row has that old hash,
--- the downstream key is derived from it.
+-- the request's hash, and must be the same for every attempt. An application that has changed how it hashes requests
+-- also passes the old hash, as p_previous_hash. If the earlier attempt stored that old hash in the key's row, the
+-- retry uses the old hash too.
 -- Locks: none.
 CREATE OR REPLACE FUNCTION guard.find_downstream_key(
     p_scope         text,

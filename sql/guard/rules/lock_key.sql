@@ -1,16 +1,18 @@
--- Manages the advisory locks that keep duplicates out while a request runs through enter_request, which writes no row
--- for the key. If two attempts run despite these locks, the primary key lets only one of them commit. The session that
--- holds a key (the holder) has four kinds of lock:
+-- enter_request writes no row for its key, so it keeps duplicates out with the advisory locks that this function
+-- manages. If two attempts run despite these locks, the primary key lets only one of them commit.
 --
---   periods   Time is divided into periods as long as the lease. The holder locks the period that contains p_at and the
---             next one. Among concurrent duplicates with the same lease length, exactly one gets both locks.
---             Later requests lock later periods, so a frozen holder stops blocking them after one to two leases.
---   presence  A shared lock that depends only on the key, so attempts see each other even if their leases or clocks differ.
---             open_request takes this lock exclusively while it commits a new row.
---   deadline  A shared lock whose number has the end of the lease, in hundredths of a second, as its lower 32 bits.
---             It shows whether the lease of a session that holds the presence lock has expired.
---   marker    A lock whose two numbers are hashes of the key and of the request. It distinguishes a duplicate from a
---             different request with the same key.
+-- The session that holds a key (the holder) has four kinds of lock:
+--
+--   period    Keeps duplicates out. Time is divided into periods, each one lease long, and the key has a lock for each
+--             period. The holder locks the period that contains p_at and the next one. Concurrent duplicates with the
+--             same lease length compete for at least one of these locks, so only one of them gets both. Later requests
+--             lock later periods, so a frozen holder stops blocking them after one to two leases.
+--   presence  Shows that a session is using the key. It is a shared lock that depends only on the key, so attempts see
+--             each other even if their leases or clocks differ. open_request may take it exclusively to insert a row.
+--   deadline  Shows when the holder's lease ends. It is a shared lock, and the lower 32 bits of its number are that
+--             time in hundredths of a second. Other sessions read the number from pg_locks.
+--   marker    Shows which request the holder is running, to tell a duplicate from a different request with the same
+--             key. Its two numbers are hashes of the key and of the request.
 CREATE OR REPLACE FUNCTION guard.lock_key(
     p_scope         text,
     p_key           text,
@@ -43,8 +45,8 @@ DECLARE
 BEGIN
     CASE p_action
     WHEN 'take', 'unpin' THEN
-        -- The deadline lock is taken before the presence lock, so a session that sees a holder can also see when that
-        -- holder's lease ends.
+        -- Take the deadline lock before the presence lock. Another session that finds our presence lock in pg_locks
+        -- can then also read when our lease ends.
         v_locked := CASE WHEN NOT pg_try_advisory_xact_lock(v_this) THEN false
                          WHEN NOT pg_try_advisory_xact_lock(v_next) THEN false
                          WHEN NOT pg_try_advisory_xact_lock_shared(v_deadline) THEN false
@@ -55,16 +57,17 @@ BEGIN
     WHEN 'share' THEN
         v_locked := pg_try_advisory_xact_lock_shared(v_this);
         IF v_locked THEN
-            -- This waits only while another session commits a new row for the key, just as an INSERT of the key would.
+            -- If open_request is inserting the key's row in another session, this waits for that transaction to end,
+            -- just as an INSERT of the key would.
             PERFORM pg_advisory_xact_lock_shared(v_presence);
         END IF;
     ELSE -- compare
         IF NOT pg_try_advisory_xact_lock_shared(v_key, v_request) THEN
             RETURN true;
         END IF;
-        -- Report a mismatch only if another request's marker lock is visible. The absence of this request's marker
-        -- proves nothing, because a holder takes and releases its locks one by one. A false mismatch would tell the
-        -- client to pay under a new key.
+        -- No session holds the marker lock for this request. That does not prove a mismatch, because the holder takes
+        -- and releases its locks one by one. So return false (a mismatch) only if pg_locks shows a marker lock for
+        -- this key and a different request. A false mismatch would tell the client to pay under a new key.
         RETURN NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
              WHERE l.locktype = 'advisory' AND l.mode = 'ExclusiveLock' AND l.objsubid = 2
@@ -73,13 +76,13 @@ BEGIN
 
     IF p_action = 'unpin' THEN
         PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next), pg_advisory_unlock_shared(v_deadline), pg_advisory_unlock_shared(v_presence);
-    -- Usually no other session holds the presence lock. Getting the lock exclusively proves that, and saves reading
-    -- pg_locks. A single expression takes and releases the lock, so a cancelled query cannot leave it held.
+    -- Usually no other session holds the presence lock. To check that without reading pg_locks, try to take the lock
+    -- exclusively. The same expression releases it again, so that a cancelled query cannot leave it held.
     ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
         -- Look at the other sessions that have the presence lock. There are two kinds:
         --   - A session that also has a deadline lock holds the key. Return false unless its lease has expired.
-        --   - A session without a deadline lock is writing the key's row. Return false only if p_action is 'take',
-        --     because enter_request, which uses that action, would not see the uncommitted row.
+        --   - A session without a deadline lock is writing the key's row. It blocks only the action 'take', whose
+        --     caller (enter_request) would not see the uncommitted row.
         v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
         v_locked := NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
@@ -88,8 +91,8 @@ BEGIN
             HAVING bool_or(((l.classid::bigint << 32) | l.objid::bigint) = v_presence)
                AND coalesce(bool_or(((l.objid::bigint - v_now) & c_half) < c_half / 2) FILTER (WHERE l.classid = v_key::oid), p_action = 'take'));
     END IF;
-    -- The holder continues even if it cannot get its marker lock. A request with the same key and another body then
-    -- gets conflict instead of mismatch.
+    -- Take the marker lock last, and succeed even if it is unavailable. Without it, a different request with the same
+    -- key merely gets conflict instead of mismatch.
     RETURN CASE WHEN v_locked AND p_action <> 'share' THEN pg_try_advisory_xact_lock(v_key, v_request) IS NOT NULL ELSE v_locked END;
 END;
 $function$;

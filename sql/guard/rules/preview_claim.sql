@@ -1,6 +1,6 @@
--- Makes a dry run of a claim: it calls claim_request and rolls back the writes, which also releases the row lock. If
--- the row stayed locked while the handler runs, a frozen handler would block the key forever.
--- Locks: the same as claim, but only during the call.
+-- Makes a dry run of a claim: it calls claim_request and rolls back the writes. The rollback also releases the lock on
+-- the key's row. Otherwise a frozen handler would keep that lock, and block the key forever.
+-- Locks: the same as guard.claim, but they are released before this function returns.
 CREATE OR REPLACE FUNCTION guard.preview_claim(
     p_scope         text,
     p_key           text,

@@ -1,6 +1,7 @@
--- A ticket is a hexadecimal string. Its first 16 bytes are the claim token: 8 bytes for the time of enter_request, in
--- microseconds since 1970, and 8 random bytes. A zero byte and the name of the application's schema may follow. The
--- ticket carries that name, because the connection or the search_path may change before the request ends.
+-- Checks a ticket from enter_request, and returns the time at which it was issued. A ticket is these bytes, in hex:
+--   - The claim token: 8 bytes for that time, in microseconds since 1970, and 8 random bytes.
+--   - Optionally, a zero byte and the name of the application's schema. Later calls cannot look the schema up
+--     themselves, because the connection or its search_path may have changed.
 CREATE OR REPLACE FUNCTION guard.read_ticket(
     p_ticket text
 )

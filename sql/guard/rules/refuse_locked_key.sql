@@ -1,6 +1,6 @@
--- Decides the outcome for a key whose advisory locks another session holds (see lock_key). That session may only be
--- replaying a stored response. So if the key has an unexpired row, the row decides the outcome, which can be a replay
--- too.
+-- Decides the outcome for a key whose advisory locks another session holds (see lock_key). The outcome is not always a
+-- refusal, because that session might just be replaying a stored response. If the key has an unexpired row, the row
+-- decides between replay, conflict and mismatch.
 -- Locks: the same as lock_key.
 CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
     p_scope         text,
@@ -22,8 +22,8 @@ DECLARE
     v_same   boolean;
     v_result guard.result;
 BEGIN
-    -- Ask lock_key whether the other session is running the same request, and only then read the row. If that session
-    -- commits and releases its locks in between, the read sees its row.
+    -- First ask whether the session that holds the locks is running the same request, and then read the key's row. In
+    -- this order, the read finds the row even if that session commits and releases its locks between the two steps.
     v_same := guard.lock_key(p_scope, p_key, p_target, p_request_hash, 1, v_now, 'compare');
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k

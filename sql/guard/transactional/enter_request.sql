@@ -1,3 +1,4 @@
+-- Claims a key inside the caller's transaction, with advisory locks instead of a row.
 -- Locks: the advisory locks of lock_key, until the transaction ends. It leaves no row changed or locked.
 CREATE OR REPLACE FUNCTION guard.enter_request(
     p_scope            text,
@@ -47,9 +48,9 @@ BEGIN
     IF v_locked AND octet_length(p_target) <= 2048 AND current_setting('transaction_isolation') = 'read committed'
         AND current_setting('transaction_read_only') = 'off'
     THEN
-        -- The lookup runs after the lock is taken, so under READ COMMITTED it sees the previous holder's commit. At a
-        -- higher isolation level it could miss that commit. Those levels therefore use preview_claim, whose insert
-        -- detects the commit.
+        -- This lookup needs READ COMMITTED, where it sees whatever the previous lock holder committed. A higher
+        -- isolation level may use a snapshot from before that commit. Those levels use preview_claim instead, because
+        -- its INSERT conflicts even with a row that the snapshot hides.
         SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
         IF NOT FOUND THEN
             outcome := 'claimed';

@@ -1,4 +1,5 @@
--- Locks: the key's row. It waits for another attempt that has stored its response and not yet committed.
+-- Ends a request that began with enter_request.
+-- Locks: the key's row. If another attempt has stored its response but not yet committed, this call waits for it.
 CREATE OR REPLACE FUNCTION guard.store_request(
     p_scope         text,
     p_key           text,
@@ -60,9 +61,9 @@ BEGIN
     IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN
-        -- This attempt has failed, but a retry holds the key's lock and may still succeed. So do not claim the key to
-        -- store the failure. The failure can be stored only in a row that this attempt wrote earlier. Look for such a
-        -- row by this attempt's claim token.
+        -- This attempt has failed, but a retry holds the key's advisory locks and may still succeed. Claiming the key
+        -- to store the failure would shut that retry out. So store the failure only if this attempt has already
+        -- written the key's row, in which case the row has this attempt's claim token.
         v_token := decode(left(p_ticket, 32), 'hex');
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k
@@ -71,8 +72,8 @@ BEGIN
     ELSE
         v_claim := guard.claim_ticket(p_scope, p_key, p_ticket, p_target, p_request_hash, p_previous_hash, p_lease_seconds, p_ttl_seconds);
     END IF;
-    -- If this attempt has no row, pass the fencing token 0, which no row has. close_request then treats the attempt as
-    -- if its key had been taken over.
+    -- v_claim.fence is null if this attempt does not own the key's row. Pass 0 then, which is never a valid fencing
+    -- token, so that close_request treats the key as taken over by another attempt.
     SELECT c.outcome, c.status, c.headers, c.body INTO outcome, status, headers, body
       FROM guard.close_request(
                p_scope => p_scope, p_key => p_key, p_fence => coalesce(v_claim.fence, 0)::text, p_recovered => v_claim.recovered IS TRUE,

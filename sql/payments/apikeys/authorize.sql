@@ -1,5 +1,5 @@
--- Looks up an API key's merchant and permission, and records its use once an hour.
--- Locks: the key's row, once an hour.
+-- Looks up an API key's merchant and permission. On the key's first use in each hour, it also updates last_used_at.
+-- Locks: the API key's row, only for that update.
 CREATE OR REPLACE FUNCTION payments.authorize(p_key_hash bytea)
 RETURNS TABLE (
     merchant text,

@@ -1,5 +1,5 @@
--- Finds the merchants that had provider accounts of their own, but are no longer in the merchants file. Their new
--- charges would go to the shared accounts.
+-- Finds the merchants that were removed from the merchants file, but still have a valid API key. They used to have
+-- provider accounts of their own, and their new charges would go to the shared accounts.
 CREATE OR REPLACE FUNCTION payments.find_dropped_merchants(p_listed text[], p_listed_before text[])
 RETURNS text[]
 LANGUAGE plpgsql

@@ -1,4 +1,5 @@
--- Reports whether the default API key of payonce dev is valid here. The README prints it, so anybody can use it.
+-- Reports whether this database accepts the default API key of `payonce dev`. That key is in the README, so anybody
+-- can use it.
 CREATE OR REPLACE FUNCTION payments.has_public_key()
 RETURNS boolean
 LANGUAGE plpgsql

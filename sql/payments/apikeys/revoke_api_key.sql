@@ -1,4 +1,4 @@
--- Revokes an API key. Only operators may call it; the server has no grant.
+-- Revokes an API key. This function is for operators: the server's database role may not execute it.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION payments.revoke_api_key(p_key_id text)
 RETURNS TABLE (

@@ -1,6 +1,6 @@
 -- Builds the value that identifies a case's merchant webhook in the outbox, from the case's kind, order and event key.
--- It does not use the case ID, because a different case may get the same ID after a database restore. The merchant
--- would then drop that case's webhook as a duplicate.
+-- The case ID would not be safe: after a database restore, a new case can get the ID of a lost one, and the merchant
+-- would drop the new case's webhook as a duplicate.
 CREATE OR REPLACE FUNCTION payments.case_message(p_kind text, p_order_id text, p_event_key text)
 RETURNS text
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Decides what an operator should do about an open case, from the facts that describe_case_state has just read. The advice
--- that a person reads is derived from the result (internal/casetext). This function reads and writes no table.
+-- Decides what an operator should do about an open case, from the facts in p_state (see describe_case_state). It
+-- returns the name of an action, which internal/casetext turns into advice. It uses no table.
 CREATE OR REPLACE FUNCTION payments.decide_case_action(p_kind text, p_state jsonb)
 RETURNS text
 LANGUAGE plpgsql
@@ -25,8 +25,8 @@ BEGIN
             WHEN v_is_returned THEN CASE WHEN v_is_underway THEN 'await_refund' ELSE 'close' END
             WHEN v_disputed > 0 THEN 'repay_outside'
             WHEN (p_state ->> 'later')::bigint > 0 THEN 'compare_refunds'
-            -- An operator recorded a repayment made outside the provider, and later reversed that record. If the
-            -- record was simply a mistake, the buyer is owed nothing.
+            -- The failed refund is a repayment that an operator recorded by hand and later reversed. It may have been
+            -- recorded by mistake, in which case the buyer is owed nothing.
             WHEN (p_state ->> 'manual')::boolean THEN 'check_repayment'
             ELSE 'refund_again' END;
     ELSIF v_extra IS NOT NULL OR p_kind = ANY (payments.list_case_kinds(p_trait => 'second')) THEN

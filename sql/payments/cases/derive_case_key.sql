@@ -1,6 +1,7 @@
--- Returns the event key for a case about an attempt's failure. open_case drops a case whose event key it has seen
--- before. An attempt can fail, succeed after all, and fail again. The second failure needs a new key, or it would be
--- dropped as a duplicate of the first, resolved case.
+-- Returns the event key for a case about an attempt's failure. open_case opens only one case per event key, even if
+-- that case has been resolved. But an attempt can fail, succeed after all, and fail again, and the second failure
+-- needs its own case. So the key is the attempt's ID at first, and gets the suffix #2, #3 and so on as cases are
+-- resolved.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.derive_case_key(p_attempt payments.movements, p_kind text)

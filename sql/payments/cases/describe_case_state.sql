@@ -43,9 +43,9 @@ BEGIN
          WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND coalesce(m.retry_of, m.movement_id) = v_refund_id
          ORDER BY m.attempt
          LIMIT 1;
-        -- Another refund may have replaced the failed one. Only refunds sent since the failed refund was created
-        -- (v_since) count as replacements. A refund from the provider's dashboard (external) may have been stored long
-        -- after it was made. If such a refund failed, its start time is unknown, so every other refund counts.
+        -- Another refund may have replaced the failed one. To count as a replacement, it must have been sent at or
+        -- after v_since, which is normally when the failed refund was created. But if the failed refund came from the
+        -- provider's dashboard (external), its row may have been created much later, so no time limit applies.
         v_since := CASE WHEN v_failed.origin <> 'external' THEN v_failed.created_at ELSE '-infinity' END;
         -- A retry reuses the row of an older refund and keeps its created_at, so also search the journal for refunds
         -- that were started after v_since.
@@ -59,8 +59,8 @@ BEGIN
     END IF;
     v_own := payments.sum_repayments(p_charge => v_paid);
     v_sums := payments.sum_repayments(p_charge => v_charge);
-    -- If too little of the payment is left to repeat the failed refund, count every other refund as a possible
-    -- replacement, however old it is. This happens, for example, when an older refund succeeds late.
+    -- If repeating the failed refund would return more than was paid, another refund has probably replaced it. So drop
+    -- the time limit for replacements. This happens, for example, when an older refund succeeds late.
     IF v_failed.status = 'failed' AND v_sums.refunded + v_failed.amount > v_charge.amount THEN
         v_since := '-infinity';
     END IF;
@@ -68,7 +68,8 @@ BEGIN
     SELECT bool_or(m.kind = 'refund' AND m.status IN ('processing', 'pending', 'in_doubt')),
            -- v_barred is true if payonce must not refund the payment. That is so in two situations:
            --   - Some of the money has gone back, or is on its way back.
-           --   - The automatic refund has failed, and its only reference cannot be used again.
+           --   - The automatic refund has failed, and its reference (v_id) cannot be used again. An automatic refund
+           --     has no other reference to try.
            bool_or(m.status <> 'failed' OR m.movement_id = v_id AND (m.spent OR m.failure_kind = 'returned' OR m.origin <> 'automatic')),
            bool_or(r.id = v_refund_id AND m.status IN ('processing', 'in_doubt')), bool_and(m.origin = 'manual') FILTER (WHERE r.id = v_refund_id),
            coalesce(sum(m.amount) FILTER (WHERE r.is_later), 0)::bigint, array_agg(r.id ORDER BY m.created_at) FILTER (WHERE r.is_later),
@@ -77,9 +78,9 @@ BEGIN
       FROM payments.movements AS m,
            LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.kind = 'refund' AND m.status <> 'failed'
                            AND (m.created_at >= v_since OR coalesce(m.retry_of, m.movement_id) = ANY (v_resent)
-                                -- An operator recorded repayment A (manual), and later reversed it. Refund B then
-                                -- counts as A's replacement even if B is older, unless B had already succeeded when A
-                                -- was recorded.
+                                -- If the failed refund is an operator's record of a repayment (manual), an older
+                                -- refund can replace it too, unless it had already succeeded when that record was
+                                -- made.
                                 OR v_failed.origin = 'manual' AND (m.status <> 'succeeded' OR m.updated_at >= v_since))
                            AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_refund_id) AS r (id, is_later)
      WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND m.of_id = v_charge.movement_id;
@@ -89,10 +90,10 @@ BEGIN
     THEN
         v_extra := CASE
             WHEN v_underway THEN 'underway'
-            -- Under these conditions payonce cannot refund safely, so the operator must refund at the provider.
-            -- handle_excess_payment also refuses a charge that has no reference or is not provably ours. A legacy
-            -- charge, which an early version stored, may already have an automatic refund under another reference, and
-            -- a new refund would repeat it.
+            -- The operator must refund at the provider if payonce cannot do so safely. As in handle_excess_payment,
+            -- that includes a charge that has no reference, or lacks the mark that proves it is ours. A charge from an
+            -- early version (legacy) is unsafe because it may already have an automatic refund under another
+            -- reference.
             WHEN v_barred OR v_sums.refundable < v_charge.amount OR v_charge.number IS NULL OR v_charge.unmarked OR v_charge.origin = 'legacy'
                 OR starts_with(v_charge.account, '(copy of ') THEN 'at_provider'
             ELSE 'refundable' END;
@@ -100,8 +101,8 @@ BEGIN
     v_state := jsonb_build_object(
         'order_amount', v_order.amount, 'returned', least(v_own.refunded + v_own.disputed, v_order.amount), 'extra', v_extra,
         'retrying', v_retrying IS TRUE, 'underway', v_underway IS TRUE, 'submitted', v_charge.submitted IS TRUE, 'manual', v_manual IS TRUE,
-        -- If only a statement shows that the refund failed, its row still has the status succeeded. Subtract its
-        -- amount, because the buyer did not get that money.
+        -- A refund's row can still say succeeded although the provider's statement shows that it failed. Subtract such
+        -- a refund, because the buyer did not get the money.
         'refunded', v_sums.refunded - CASE WHEN v_failed.status = 'succeeded' THEN v_failed.amount::bigint ELSE 0 END,
         'disputed', v_sums.disputed, 'lost', v_sums.lost, 'later', v_later + v_sums.unrecorded, 'later_refunds', v_later_ids, 'failure_code', v_code);
     RETURN v_state || jsonb_build_object('action', payments.decide_case_action(p_kind => v_case.kind, p_state => v_state));

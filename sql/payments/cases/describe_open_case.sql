@@ -1,7 +1,9 @@
--- Returns the facts of describe_case_state, and adds after_loss: whether lost commits may hide what an operator has
--- already done about the case. For example, the operator may have repaid the buyer by bank transfer. Recovery cannot
--- learn that from a provider, so without after_loss the advice would ask for the same money to be paid again. A case
--- that was opened after the loss can be affected too, because recovery may have recreated a lost case.
+-- Returns the result of describe_case_state with one more field, after_loss. It is true if lost commits may hide what
+-- an operator has already done about the case, such as repaying the buyer by bank transfer. No provider knows of such
+-- a repayment, so recovery cannot restore it, and the usual advice could get the buyer repaid twice.
+--
+-- after_loss can be true even for a case that was opened after the loss, because recovery may have recreated a lost
+-- case.
 CREATE OR REPLACE FUNCTION payments.describe_open_case(p_merchant text, p_case_id bigint)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -17,9 +19,10 @@ DECLARE
     v_charge   payments.movements;
     v_window   payments.recovery;
 BEGIN
-    -- list_recoveries alone could miss a loss, so also call get_recovery. It detects a loss that no server has noticed
-    -- yet. It also returns a provisional recovery window, which list_recoveries omits. A window is provisional while
-    -- the servers are still checking whether their commits survived a crash.
+    -- get_recovery finds two things that list_recoveries, below, would miss:
+    --   - A loss of commits that no server has noticed yet.
+    --   - A provisional recovery window, in which the servers are still checking whether their commits survived a
+    --     crash.
     IF current_setting('transaction_read_only') = 'off' THEN -- The console may read from a replica.
         v_window := payments.get_recovery();
     END IF;

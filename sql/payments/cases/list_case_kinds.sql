@@ -5,12 +5,12 @@
 --   second            The case is always about a second payment.
 --   offers_refund     The advice is to deliver the order or to refund it.
 --   warning           The bank has warned of a dispute. The case is resolved when the dispute opens or the warning ends.
---   ends_with_refund  review_cases resolves the case once the whole payment has gone back to the buyer.
+--   ends_with_refund  review_cases can resolve the case once the whole payment has gone back to the buyer.
 --   ends_for_good     review_cases does not reopen the case if that repayment is reversed.
 --   holds_charge      The charge is waiting for an operator, and not for its provider.
---   unproven          The payment is not provably ours, but may be the buyer's. In a recovery window, the open case can
---                     block a direct debit for the order (may_repeat_lost_debit).
---   awaits_charge     The case is resolved once a charge exists for its payment.
+--   unproven          The buyer may have made the payment for this order, but nothing proves it. During a recovery
+--                     window, the open case can block a direct debit for the order (may_repeat_lost_debit).
+--   awaits_charge     The case is resolved once its payment is stored as a succeeded charge.
 --   stuck             The case is resolved once its attempt is no longer stalled.
 CREATE OR REPLACE FUNCTION payments.list_case_kinds(p_trait text)
 RETURNS text[]

@@ -1,4 +1,4 @@
--- Returns the next deadline of an open case, such as that for responding to a dispute.
+-- Returns the earliest future deadline among all open cases, such as the deadline for responding to a dispute.
 CREATE OR REPLACE FUNCTION payments.next_deadline()
 RETURNS timestamptz
 LANGUAGE plpgsql

@@ -1,6 +1,6 @@
 -- Reviews a payment's cases after one of its refunds or disputes has changed, and resolves those that no longer apply.
--- A refund can still fail and a lost dispute can still be won, so a case that applies again is reopened, with a new
--- webhook.
+-- A repayment can be undone later: a refund can still fail, and a lost dispute can still be won. If a resolved case
+-- then applies again, it is reopened as a new case, with its own merchant webhook.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.review_cases(p_merchant text, p_charge_id text)
@@ -38,8 +38,8 @@ BEGIN
                 AND coalesce(m.retry_of, m.movement_id) = v_case.detail ->> 'refund_id';
             CONTINUE WHEN NOT FOUND;
         ELSIF v_case.kind = 'bank_inquiry' THEN
-            -- Do not count repayments that an operator made outside the provider. The bank cannot see them, so it
-            -- still expects a response to its inquiry.
+            -- The bank expects a response to its inquiry until it sees that the buyer was repaid. It cannot see
+            -- repayments that an operator made outside the provider, so do not count those.
             SELECT sum(m.amount) >= v_charge.amount INTO v_is_gone
               FROM payments.movements AS m
              WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
@@ -48,15 +48,16 @@ BEGIN
             PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id = p_charge_id;
             CONTINUE WHEN FOUND;
         ELSIF v_case.kind = 'refunded_at_provider' AND v_sums.refunded = 0 THEN
-            -- The case reports a refund at the provider, yet the refunded sum is zero. So either that refund is not
-            -- stored yet, or it has failed. If it has failed, resolve this case: the failure has its own case.
+            -- The case says that the provider refunded the payment, but v_sums includes no refund. If the refund's row
+            -- exists, the refund must have failed. Resolve this case then, because the failure has its own case. If
+            -- the row does not exist yet, keep the case open.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
                 AND (m.kind = 'refund' AND m.origin = 'external') IS TRUE;
             v_is_gone := FOUND;
         ELSIF v_case.kind = 'refunded_at_provider' THEN
-            -- Keep the case open if the shop was told to deliver the order. Also keep it open if commits may have been
-            -- lost, because the shop may then have been told without any record of it.
+            -- Keep the case open if the shop was told to deliver the order (order_confirmation). Also keep it open if
+            -- commits may have been lost, because that webhook may have been sent and its outbox row lost.
             PERFORM 1 FROM payments.outbox AS e WHERE e.merchant = p_merchant AND e.order_id = v_charge.order_id AND e.kind = 'order_confirmation';
             CONTINUE WHEN FOUND;
             PERFORM 1 FROM payments.recoveries AS r
@@ -65,8 +66,8 @@ BEGIN
         END IF;
 
         IF v_case.resolved_at IS NULL AND v_is_gone THEN
-            -- The buyer has been repaid, so resolve the case. If the repayment is undone later, this function reopens
-            -- only the cases that have repaid_by in their detail. The first rule that applies decides:
+            -- The case no longer applies, so resolve it. This function can reopen it later only if its detail has
+            -- repaid_by. The first rule that applies sets repaid_by:
             --   - A case with the trait ends_for_good never reopens, so it gets no repaid_by.
             --   - If a lost dispute repaid any of the money, repaid_by is 'dispute'.
             --   - For a refund_failed case, repaid_by is 'refunds'.

@@ -1,6 +1,6 @@
--- Keeps a refunded_twice case open while a lost dispute and the successful refunds add up to more than the payment. It
--- does not matter whether the dispute or the refunds came first. If the excess changes, a new case replaces the old
--- one. Once an operator has resolved such a case, only a larger excess opens another.
+-- Keeps a refunded_twice case open while a lost dispute and the successful refunds together return more than was paid,
+-- whichever came first. The case states the excess amount. If that amount changes, the case is resolved, and a new one
+-- opens for any excess that remains. After an operator has resolved a case, a new one opens only for a larger excess.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.review_excess_repayment(p_charge payments.movements)

@@ -1,5 +1,5 @@
--- Resolves the cases about payments whose order or charge was unknown, once that charge exists. This happens, for
--- example, when recovery restores a charge that a failover had lost.
+-- Resolves each unknown_order or unknown_charge case whose payment has since been stored as a succeeded charge. This
+-- happens, for example, when recovery restores a charge that was lost in a failover.
 --
 -- Locks: the cases that it resolves.
 CREATE OR REPLACE FUNCTION payments.settle_cases(p_node text DEFAULT '')

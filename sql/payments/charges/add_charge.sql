@@ -1,7 +1,7 @@
 -- Opens the charge that the buyer is asked to pay. If the order has a recent attempt with the same parameters that the
 -- provider never applied, that attempt is reopened. Otherwise a new attempt is stored under the first free reference.
 --
--- Locks: the order's stock rows. The caller holds the key and has locked the order.
+-- Locks: the order's stock rows. The caller has claimed the idempotency key and locked the order.
 CREATE OR REPLACE FUNCTION payments.add_charge(
     p_order   payments.orders,
     p_request payments.movements,

@@ -1,7 +1,7 @@
 -- Stores further IDs that the provider has given to a charge, so that a search for any of them finds the charge.
 -- Repeating the call changes nothing.
 --
--- Locks: the new rows, in the order of their IDs.
+-- Locks: the rows that it inserts, in ascending order of provider_id.
 CREATE OR REPLACE FUNCTION payments.add_provider_ids(p_merchant text, p_charge_id text, p_ids text[])
 RETURNS void
 LANGUAGE plpgsql

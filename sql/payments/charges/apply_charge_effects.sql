@@ -38,16 +38,16 @@ BEGIN
             p_evidence.paid_at, CASE WHEN p_before.direct AND payments.blocks_order(p_charge => p_before) THEN p_before.created_at END);
         PERFORM payments.credit_payment(p_charge => p_after, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
     END IF;
-    -- The report may include the total that has been refunded. Use that total only if it covers the whole payment. A
-    -- partial total may include refunds that are pending or whose rows were lost, and those are recorded when the
-    -- provider reports them individually.
+    -- Evidence other than a webhook may give the total refunded so far. Record that total only if the whole payment
+    -- was refunded. A smaller total is ignored, because it may include refunds that are pending or whose rows were
+    -- lost. Those refunds are recorded when the provider reports them one by one.
     IF p_evidence.source <> 'webhook' AND p_evidence.refunded_total >= p_after.amount THEN
         PERFORM 1 FROM payments.orders AS o
           WHERE o.merchant = p_after.merchant AND o.order_id = p_after.order_id AND o.paid_charge_id = p_after.movement_id AND o.refunded = 0;
         -- A cancel request that reached the provider late may have caused this full refund. Open a case if the shop
         -- may already have been told to deliver the order. That is possible in two situations:
         --   - The charge is a direct debit that was already stored as succeeded.
-        --   - Commits were lost, and may have included both a cancel and the webhook that told the shop to deliver.
+        --   - Commits were lost. They may have recorded that a cancel was sent, and that the shop was told to deliver.
         v_reversed := FOUND AND (p_after.direct AND NOT v_moved
                                  OR payments.may_meet_lost_cancel(p_charge => p_after, p_lost_before => p_after.updated_at));
         IF payments.record_refunded_total(p_charge => p_after, p_total => p_evidence.refunded_total) THEN

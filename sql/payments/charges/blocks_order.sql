@@ -1,6 +1,8 @@
 -- Reports whether a charge may be moving money without further action by its buyer. That is true while the provider is
--- debiting the buyer, and while the result of a direct debit is unknown. A legacy charge, which an early version
--- stored, is treated as a direct debit. A QR code or payment link that is only waiting for its buyer does not count.
+-- debiting the buyer, and while the result of a direct debit is unknown. A QR code or payment link that is only
+-- waiting for its buyer does not count. Charges from early versions of payonce (origin 'legacy') count as direct
+-- debits.
+--
 -- The headers of charge_known_order and decide_charge list all rules that prevent a second charge.
 CREATE OR REPLACE FUNCTION payments.blocks_order(p_charge payments.movements)
 RETURNS boolean

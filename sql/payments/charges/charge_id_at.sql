@@ -1,5 +1,5 @@
--- Returns the lower bound of the charge IDs made at p_at. A charge ID begins with the milliseconds since 1970,
--- as a UUID of version 7 does (RFC 9562), so the primary key also lists charges by time.
+-- Returns the prefix of the charge IDs made at p_at, for use as a lower bound. After ch_, an ID begins with the
+-- milliseconds since 1970, like a version 7 UUID (RFC 9562). Sorting charges by ID therefore sorts them by time.
 CREATE OR REPLACE FUNCTION payments.charge_id_at(p_at timestamptz)
 RETURNS text
 LANGUAGE plpgsql

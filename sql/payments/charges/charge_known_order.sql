@@ -1,16 +1,16 @@
--- Decides what a charge request may do with an existing order. These rules prevent a second charge. The request has
--- already claimed its key in start_charge. If commits may be lost, start_charge has also made sure that the order was
--- looked up at the providers. The first rule that applies decides:
+-- Decides what a charge request may do with an existing order, so that the buyer is not charged twice. The caller,
+-- start_charge, has already claimed the idempotency key. If commits may have been lost, it has also made sure that the
+-- order was looked up at the providers. The first rule that applies decides:
 --   1. The order belongs to another merchant. The outcome is order_taken.
---   2. The key already has an attempt for this amount, and resume_request continues it. If the attempt is unresolved,
---      the server queries the provider first. It resends the same reference only after "not found", and only if
---      may_send allows it. For a direct debit, an earlier request may still be in flight and move money. The server
---      then resends only if the provider has ruled that out, or de-duplicates charges by their reference (the policy
---      ResendCharge). See mayResend in internal/payments/attempt.go.
+--   2. The key already has an attempt for this amount. resume_request continues that attempt. If it is unresolved, the
+--      server queries the provider, and resends the same reference only after "not found" and if may_send allows it.
+--      Resending a direct debit also needs one of two guarantees (see mayResend in internal/payments/attempt.go):
+--      - No earlier request can still arrive and move money.
+--      - The provider de-duplicates charges by their reference (the policy ResendCharge).
 --   3. Otherwise the rules in the header of decide_charge apply. If they allow a charge, add_charge starts it.
 -- If two charges are paid despite these rules, credit_payment handles the second payment.
 --
--- Locks: the order, its movements and its stock rows, in that order. The caller holds the key.
+-- Locks: the order, then its movements, then its stock rows.
 CREATE OR REPLACE FUNCTION payments.charge_known_order(
     p_request     payments.movements,
     p_recovered   boolean,
@@ -44,9 +44,8 @@ BEGIN
     v_now := clock_timestamp();
     v_is_over := v_order.cancelled_at IS NOT NULL OR (v_order.expires_at <= v_now) IS TRUE;
 
-    -- If this key has already started an attempt, continue that attempt instead of starting another. Normally such a
-    -- retry gets a replay. It reaches this point only if the attempt has no stored response yet, or if the attempt
-    -- paid the order and its stored response has expired.
+    -- A retry gets here instead of being replayed if its key has no stored response, or if that response has expired.
+    -- Look for an attempt that this key started earlier and that the retry must continue, instead of starting another.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id AND m.kind = 'charge'
@@ -63,9 +62,9 @@ BEGIN
         RETURN payments.resume_request(p_order => v_order, p_attempt => v_row, p_fence => p_request.fence, p_lease => p_lease);
     END IF;
 
-    -- Choose the existing charge that decide_charge must consider. In order of preference, that is the charge that
-    -- paid the order, a charge that may be moving money (blocks_order), or the charge that the buyer is asked to pay.
-    -- For a cancelled or expired order, any unfinished charge qualifies, even one that the buyer has abandoned.
+    -- Choose the existing charge that decide_charge must consider. Prefer the charge that paid the order, then one
+    -- that may be moving money (blocks_order), then the order's open charge (open_charge_id). If the order is
+    -- cancelled or expired, any unfinished charge qualifies too, even one that the buyer has abandoned.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id
@@ -87,13 +86,14 @@ BEGIN
                                          p_off_session => p_off_session);
     v_row := v_decision.charge;
     IF v_decision.outcome = 'order_closed' THEN
-        -- order_closed tells the client that nothing was paid. After a loss of commits, the order may have been paid
-        -- at any provider, so all of them must be checked first, not only the one that this request names.
+        -- order_closed tells the client that nothing was paid. But if commits were lost, they may have included a
+        -- payment at any provider. So the order must first be looked up at every provider, not only this request's.
         IF payments.needs_lookup(p_merchant => v_order.merchant, p_order_id => v_order.order_id, p_provider => '*') THEN
             v_decision.outcome := 'look_first';
         END IF;
     ELSIF v_decision.outcome = 'claimed' THEN
-        -- The new charge replaces the pending one. Make the pending charge due, so that the reconciler closes it.
+        -- The new charge replaces the pending one. Schedule the pending charge for the reconciler, which will close
+        -- it.
         IF v_row.status = 'pending' THEN
             PERFORM payments.request_status_query(p_attempt => v_row);
         END IF;

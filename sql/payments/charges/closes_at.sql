@@ -1,9 +1,8 @@
--- Returns when a charge should be closed at its provider. That is immediately if the order is cancelled, or if the
--- buyer is no longer asked to pay this charge. Otherwise it is the earlier of the order's expiry and the charge's own
--- expiry.
---
--- Unless a debit is in progress, a grace period (psp.CloseGrace) is added to the charge's own expiry. It allows for a
--- buyer who is in the middle of paying, and for clock skew. The order's expiry gets no grace period.
+-- Returns when a charge should be closed at its provider. That is immediately if the order is cancelled, or if this
+-- charge is no longer the order's open charge. Otherwise it is the earlier of these times:
+--   - The order's expiry.
+--   - The charge's own expiry plus 10 minutes (psp.CloseGrace), which allow for clock skew and for a buyer who is in
+--     the middle of paying. The 10 minutes are not added while the provider is debiting the buyer.
 CREATE OR REPLACE FUNCTION payments.closes_at(p_order payments.orders, p_charge payments.movements)
 RETURNS timestamptz
 LANGUAGE plpgsql

@@ -8,8 +8,8 @@
 --      opens. Stock that the cancel has released is taken again, and a shortage opens an oversold case.
 --
 -- A payment's time counts as unknown if it is missing, falls in the same second as the cancel, or is more than ten
--- minutes before the charge was created. A direct debit that had no result until this report always has a time: if the
--- provider gives none, the caller (apply_charge_effects) fills in the time at which the charge was created.
+-- minutes before the charge was created. For a direct debit whose result was unknown until now, the caller
+-- (apply_charge_effects) has replaced a missing time with the charge's creation time.
 --
 -- handle_excess_payment decides whether an excess is refunded automatically or opens a case. It refunds only if
 -- p_auto_refund is true, which comes from `--second-payment refund` and is not the default.
@@ -42,9 +42,9 @@ BEGIN
     v_paid_at := nullif(v_paid_at, date_trunc('second', v_order.cancelled_at));
     IF v_order.paid_charge_id IS NOT NULL THEN
         SELECT * INTO STRICT v_paid FROM payments.movements AS m WHERE m.merchant = p_charge.merchant AND m.movement_id = v_order.paid_charge_id;
-        -- The order is already paid, so this payment is normally an excess. But in schema version 3, two charge rows
-        -- could describe the same payment at the provider. The condition below excludes such a second row, which must
-        -- not be refunded.
+        -- The order is already paid, so this payment is an excess, with one exception. In schema version 3, two charge
+        -- rows could describe the same payment at the provider. If p_charge and v_paid are such a pair, the buyer paid
+        -- only once, and nothing must be refunded.
         IF v_paid.provider <> p_charge.provider OR v_paid.number IS NOT NULL OR p_charge.number IS NOT NULL
             OR NOT coalesce(nullif(p_charge.trade_no, '') = nullif(v_paid.trade_no, ''), p_charge.attempt = v_paid.attempt)
         THEN
@@ -63,8 +63,8 @@ BEGIN
     UPDATE payments.orders AS o
        SET status = 'paid', paid_charge_id = p_charge.movement_id, open_charge_id = NULL, fast_path = false, due_at = NULL, updated_at = v_now
      WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
-    -- Tell the shop to deliver, unless the provider reports that the payment was refunded in full. If the provider
-    -- reports a refund but not how much, open a case instead of telling the shop.
+    -- Tell the shop to deliver if the provider reports no refund, or only a partial one. If it reports a refund
+    -- without an amount, open a case instead.
     IF p_evidence.refunded IS NOT TRUE OR p_evidence.refunded_total < p_charge.amount THEN
         PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'order_confirmation');
     ELSIF p_evidence.refunded_total IS NULL THEN

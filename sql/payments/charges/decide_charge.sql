@@ -1,8 +1,10 @@
 -- Decides whether an existing order takes a new charge. charge_known_order reads the inputs and carries out the result.
 -- This function reads and writes no table, so its test is a list of inputs and expected results.
 --
--- The open charge is the one that the buyer is asked to pay. A charge is checked if the caller has just queried it or
--- tried to close it at the provider; p_checked lists those charges. The first rule that applies decides:
+-- The order's open charge is the one that the buyer is currently asked to pay. p_checked lists the charges that the
+-- caller has just queried or tried to close at the provider. The rules call these charges "checked".
+--
+-- The first rule that applies decides:
 --   1. The order cannot take this request. If money has moved or may still move, the outcome must say so. Otherwise
 --      the client might create a new order and charge the buyer again.
 --      - A paid order gives order_paid.
@@ -10,20 +12,20 @@
 --        order_closed.
 --      - An order with another amount or currency gives charge_in_progress while money is on its way, and otherwise
 --        order_mismatch.
---   2. The request repeats the pending open charge, or a debit is in progress.
---      - If the caller has checked no charge, and this charge was not queried in the last three seconds, the outcome
---        is query_first.
+--   2. The request is a repeat of the pending open charge, or an existing charge is debiting the buyer.
+--      A repeat has the charge's provider, method and parameters. It does not count as one if it asks to replace the
+--      charge, or if the charge's link is about to expire (leaves_time_to_pay).
+--      - The outcome is query_first, unless the caller has already checked a charge, or the existing charge was queried
+--        in the last three seconds.
 --      - Otherwise a repeat gets charge_open, and any other request goes on to rule 3.
---      A repeat is a request with the charge's provider, method and parameters. A request is not a repeat if it asks
---      to replace that charge, or if the charge's link is about to expire (leaves_time_to_pay).
 --   3. The outcome is charge_in_progress in each of these situations:
---      - Another charge may be moving money (blocks_order).
---      - The open charge's first request is still running. This delays a request for another provider by at most five
---        seconds.
+--      - An existing charge may be moving money (blocks_order).
+--      - The first call to the provider for the open charge is still running. If this request is for another provider,
+--        it is refused only during the first five seconds of that call.
 --      - The open charge is a direct debit, and is still pending after a check.
 --      - The caller has checked other charges, but not the pending open charge.
---      - The request is off-session, and a buyer may be paying the pending charge: it is submitted, or it is less than
---        an hour old and still payable. A background job must not end the buyer's own payment.
+--      - The request is off-session, and the buyer may be paying the pending charge: the payment is submitted, or
+--        the charge is less than an hour old and still payable. A background job must not end the buyer's own payment.
 --   4. The open charge is pending, and the caller has not checked any charge. The outcome is close_first.
 --   5. The request is a direct debit, and the order has a pending charge at a provider whose payment pages can start a
 --      bank debit. The outcome is close_first, or charge_in_progress if the caller has already failed to close that
@@ -79,14 +81,13 @@ BEGIN
     ELSIF v_same THEN
         outcome := 'charge_open';
     ELSIF payments.blocks_order(p_charge => p_current)
-        -- Refuse this request while the open charge's first request is still running. A request for another provider is
-        -- refused only until that first request has run for c_patience.
+        -- The first call to the provider for the open charge is still running. If this request is for another
+        -- provider, refuse it only until that call has run for c_patience.
         OR p_current.status = 'processing' AND p_current.earlier_sent_at IS NULL
            AND (p_current.provider = p_request.provider OR p_current.sent_at > p_now - c_patience)
-        -- The caller has queried or tried to close the charges in p_checked, and the open charge is still pending.
-        -- Refuse this request if the open charge is not among them, or if it is a direct debit. Until the provider
-        -- confirms that a direct debit is closed, a card that was awaiting authentication may have been debited, or
-        -- may be debited later.
+        -- The open charge is still pending after the caller's checks. Refuse this request if the caller did not check
+        -- that charge. Also refuse it if the charge is a direct debit, such as a card payment that awaits
+        -- authentication: it can take the money until the provider confirms that it is closed.
         OR p_current.status = 'pending' AND p_checked IS NOT NULL AND (p_current.direct OR p_current.movement_id <> ALL (p_checked))
         OR p_off_session AND p_current.status = 'pending'
            AND (p_current.submitted OR least(p_current.created_at + c_visit, p_current.payable_until) > p_now)
@@ -95,8 +96,8 @@ BEGIN
     ELSIF p_current.status = 'pending' AND p_checked IS NULL THEN
         outcome := 'close_first';
     ELSIF p_page.movement_id IS NOT NULL THEN
-        -- The buyer may have started a bank debit on the page p_page, and the debit's webhook may be lost. Only the
-        -- provider's confirmation that the page is closed rules out such a debit.
+        -- p_page is a pending charge whose payment page can start a bank debit. The buyer may have started one, and
+        -- its webhook may be lost. So allow no new charge until the provider confirms that the page is closed.
         outcome := CASE WHEN p_page.movement_id = ANY (p_checked) THEN 'charge_in_progress' ELSE 'close_first' END;
         charge := p_page;
     ELSE

@@ -1,5 +1,5 @@
--- Derives the merchant reference for a second or later charge of an order. It uses nothing random, so recovery can
--- compute these references again from the order ID after their rows were lost.
+-- Derives a reference for a charge that cannot use the order's first reference, such as a second charge at the same
+-- provider account. It uses nothing random, so recovery can compute the reference again if the charge's row is lost.
 CREATE OR REPLACE FUNCTION payments.derive_reference(p_stem text, p_charge_id text, p_ordinal int)
 RETURNS text
 LANGUAGE plpgsql

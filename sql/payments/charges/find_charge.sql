@@ -1,4 +1,5 @@
--- Finds the charge that a provider's report is about. match_attempt then checks its owner and amount.
+-- Finds the charge that a provider's report is about. It does not check the charge's owner or amount, which
+-- match_attempt does afterwards.
 CREATE OR REPLACE FUNCTION payments.find_charge(p_evidence payments.evidence)
 RETURNS payments.movements
 LANGUAGE plpgsql
@@ -30,9 +31,10 @@ BEGIN
         RETURN v_charge;
     END IF;
 
-    -- The charge may be one that stores no reference, so search by its order. There are two such kinds. One is a
-    -- second payment on the same payment page. The other is a charge from schema version 3, whose reference was the
-    -- order ID, or ORDER/ATTEMPT at Stripe.
+    -- Search by order, because two kinds of charge have no reference in their row:
+    --   - A second payment on the same payment page.
+    --   - A charge from schema version 3. The reference that it sent to the provider was the order ID. For Stripe, a
+    --     slash and the attempt number were appended, as in order-1/2.
     v_order_id := coalesce(v_charge.order_id, CASE WHEN p_evidence.provider = 'stripe'
                                                    THEN substring(p_evidence.number FROM '^(.*)/[0-9]+$') ELSE p_evidence.number END);
     SELECT m.* INTO v_charge

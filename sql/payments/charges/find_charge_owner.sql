@@ -1,6 +1,10 @@
--- Finds the merchant that owns a charge ID, without reading the charge's row. After ch_, an ID has 12 hexadecimal
--- digits of time, the digit 8, 5 random digits, 6 digits derived from the idempotency key, and 8 digits that identify
--- the owner. An ID in the older format has 7 as its 13th digit and no owner digits, so its owner is unknown.
+-- Finds the merchant that owns a charge ID, without reading the charge's row. After ch_, an ID has these hex digits:
+--   12  the creation time
+--    1  the format, which is 8
+--    5  random
+--    6  derived from the idempotency key
+--    8  the owner digits, derived from p_prefix, the merchant and the order ID
+-- The older format, 7, has no owner digits, so the result for such an ID is null.
 CREATE OR REPLACE FUNCTION payments.find_charge_owner(p_charge_id text, p_prefix text, p_order_id text)
 RETURNS text
 LANGUAGE plpgsql

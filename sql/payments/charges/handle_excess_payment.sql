@@ -1,7 +1,7 @@
 -- Handles a payment that its order cannot take. It emits payment_not_taken, and then applies the first rule that fits:
 --   1. This payment or the one that paid the order is not provably ours, or lost commits may hide a refund of either.
 --      An unverified_payment case opens.
---   2. p_auto_refund is true, and the charge has its own reference. An automatic refund is stored.
+--   2. p_auto_refund is true, and the charge has a reference (number is not null). An automatic refund is stored.
 --   3. Otherwise a case opens: second_payment if the order is paid, and paid_after_close if it is not.
 --
 -- The caller has locked the order.
@@ -24,8 +24,8 @@ DECLARE
 BEGIN
     PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'payment_not_taken',
                                 p_reference => p_charge.movement_id);
-    -- If both payments may predate a loss of commits, a refund of either may be among the lost commits. An
-    -- automatic refund could then return the only payment that is left, so a person decides.
+    -- If both payments may have been made before a loss of commits, one of them may already have been refunded without
+    -- a record. An automatic refund could then leave the shop with neither payment, so a person decides.
     IF p_charge.unmarked OR p_paid_by.unmarked OR payments.may_both_predate_loss(p_charge => p_charge, p_paid_by => p_paid_by, p_paid_at => p_paid_at) THEN
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'unverified_payment', p_paid_by => p_paid_by.movement_id);
     ELSIF NOT p_auto_refund OR p_charge.number IS NULL THEN
