@@ -1,6 +1,6 @@
 'use strict'
-// The check that the OpenTelemetry and Datadog tests share. A tracer patches modules as they load, so each of those tests runs in its
-// own process, and must start its tracer before it requires this file.
+// Sends requests on every data layer while a tracer (OpenTelemetry, Datadog or Sentry) is active. A tracer patches modules as they load,
+// so each tracer's test runs in its own process, and must start the tracer before it requires this file.
 
 const assert = require('node:assert/strict')
 const { layers } = require('./layers')

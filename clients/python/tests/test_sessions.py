@@ -109,7 +109,7 @@ class SessionTest(AppTest):
         await self.check(lambda session: int("x"), "200", "200", writes=0)
 
     async def test_failing_response_model_rolls_back(self) -> None:
-        """An invalid response must roll back the write even with status 200, which this app sends for older FastAPI's ValueError."""
+        """An invalid response must roll back the write. Older FastAPI raises a ValueError for it, which this app turns into status 200."""
         status = "500" if hasattr(exceptions, "ResponseValidationError") else "200"
         await self.check(lambda session: {}, status, status, writes=0, response_model=Receipt)
 

@@ -104,8 +104,8 @@ func (w *world) metFault(i *intent) bool {
 }
 
 // wouldDebitAgain reports whether direct debit i is rightly blocked because it could debit the buyer twice. That is so
-// if commits may have been lost, and the order already has a payment at the same provider that payonce cannot verify
-// as its own. An open case must ask an operator to check that payment.
+// if commits may have been lost, and the order already has a payment at the same provider. That payment must also have
+// an open earlier_payment or unverified_payment case, which asks an operator to check it.
 func (w *world) wouldDebitAgain(i *intent) bool {
 	return i.method.direct && w.suspectsLoss() && slices.ContainsFunc(i.order.payments(), func(t *trade) bool {
 		return t.Provider == i.provider() && slices.ContainsFunc(listCases(i.order.shop.installation), func(c ledger.Case) bool {
@@ -171,7 +171,8 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 		final.SucceededRefunds = queryAll[int64](o.shop.installation.db, succeededRefundsSQL, recorded.PaidChargeID)[0]
 		// Subtract bank transfers from payonce's refund total, because the provider's total does not include them.
 		// payonce caps its total at the price, so a total that equals the price may have been cut off. The subtraction
-		// could then leave too little, so never go below the sum of the successful refunds.
+		// could then leave too little, so never go below the sum of the successful refunds. For example, with a
+		// price of 50, refunds of 40 and a transfer of 20, it would leave 50 - 20 = 30 instead of 40.
 		if final.Refunded -= t.transferred; t.transferred > 0 && recorded.Refunded == price {
 			final.Refunded = max(final.Refunded, final.SucceededRefunds)
 		}

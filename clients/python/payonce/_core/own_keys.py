@@ -1,6 +1,6 @@
 """Tracks the keys that this process has claimed since payonce.testing was imported.
 
-If a database may not be a test database, payonce.testing.reset deletes only the tracked keys from it, so that real keys survive.
+Unless a database is known to be a test database, payonce.testing.reset deletes only the tracked keys, so that real keys survive.
 """
 
 import asyncio
