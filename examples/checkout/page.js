@@ -1,5 +1,6 @@
 // The browser's side of the checkout. A payment attempt is a payment method and an idempotency key. Repeated clicks,
 // page reloads and retries after a network failure all reuse the attempt's key, so they lead to one payment.
+// Choosing another method starts a new attempt, with a new key.
 
 const main = document.querySelector("main");
 const [form, card] = main.querySelectorAll("form");

@@ -51,7 +51,7 @@ func FingerprintJSON() Option {
 
 // Fingerprint changes how the guard decides whether a retry is the same request as the first. The guard calls describe
 // for each request, and compares the returned strings instead of the bodies. If describe returns "", the guard uses
-// the body. The method, path and query must match in any case. describe must not modify body.
+// the body. The method, path and query must always match. describe must not modify body.
 func Fingerprint(describe func(r *http.Request, body []byte) string) Option {
 	return func(r *Route) { r.describeBody = describe }
 }

@@ -104,7 +104,7 @@ func (m *machine) compare(t *rapid.T, c call) answer {
 	return a
 }
 
-// purge checks that a purge deletes every expired key. It may skip none, because no other session holds a lock.
+// purge checks that a purge deletes every expired key. It must not skip any, because no other session holds a lock.
 func (m *machine) purge(t *rapid.T) {
 	m.calls++
 	a, err := perform(m.ctx, m.app, call{do: purge})

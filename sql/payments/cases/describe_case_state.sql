@@ -79,8 +79,8 @@ BEGIN
            LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.kind = 'refund' AND m.status <> 'failed'
                            AND (m.created_at >= v_since OR coalesce(m.retry_of, m.movement_id) = ANY (v_resent)
                                 -- If the failed refund is an operator's record of a repayment (manual), an older
-                                -- refund can replace it too, unless it had already succeeded when that record was
-                                -- made.
+                                -- refund also counts as a replacement, unless the older one had already succeeded when
+                                -- the record was made.
                                 OR v_failed.origin = 'manual' AND (m.status <> 'succeeded' OR m.updated_at >= v_since))
                            AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_refund_id) AS r (id, is_later)
      WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND m.of_id = v_charge.movement_id;

@@ -4,7 +4,7 @@
 --
 -- While they check, a provisional window is open. It prevents duplicate payments like any other window, but merchants
 -- are not told about it. If each active server finds all of its commits, check_in deletes the window. If a server
--- misses a commit, cannot check, or does not answer in time, the window becomes an ordinary one.
+-- finds a commit missing, cannot check, or does not answer in time, the window becomes final (add_recovery).
 --
 -- Locks: the row of guard.continuity, then the recovery windows.
 CREATE OR REPLACE FUNCTION payments.decide_recovery(p_overdue timestamptz)
@@ -17,7 +17,8 @@ SET jit = off
 AS $function$
 DECLARE
     -- A server counts as inactive, and is not waited for, if its last heartbeat is this much older than the newest
-    -- one. Servers send a heartbeat (check_in) before they move money, so this one was not moving money at the crash.
+    -- heartbeat of any server. Servers send a heartbeat (check_in) before they move money, so an inactive server was
+    -- not moving money at the crash.
     c_silence    CONSTANT interval := interval '30 seconds';
     -- If even the newest heartbeat is this old, the database may have been restored from an old copy. In that copy,
     -- payments.servers lacks the servers that started later, so nobody would wait for their checks. A loss is
@@ -50,7 +51,7 @@ BEGIN
      WHERE s.server_id > '' AND s.beat_at > v_last_beat - c_silence
     HAVING bool_and((s.can_prove AND s.lineage = v_signal.lineage) IS TRUE);
     -- If a provisional window is still open, the database has crashed again before the servers finished checking. They
-    -- can no longer prove that the first crash lost nothing, so open an ordinary window at once.
+    -- can no longer prove that the first crash lost nothing, so open a final window at once.
     PERFORM 1 FROM payments.recoveries AS r WHERE r.ended_at IS NULL AND r.awaited IS NOT NULL;
     IF (NOT FOUND AND v_signal.restart_only AND v_awaited IS NOT NULL AND v_last_beat > v_now - c_max_outage) IS NOT TRUE THEN
         RETURN payments.add_recovery(p_detected_at => v_signal.loss_detected_at, p_since => v_settings.heartbeat_at);
