@@ -23,7 +23,7 @@ const defaultMaxLookUps = 1_000_000
 var errUnmatchable = i18n.Errorf(i18n.Text{"matching needs the columns", "对账需要以下列"})
 
 // identity holds the kind and IDs of one transaction, taken from the report that payonce downloads from the provider.
-// They replace those of the same line in an imported file, which may be missing or misleading. Amounts are left out,
+// An imported file's own kind and IDs may be missing or misleading, so these replace them. Amounts are left out,
 // because the amounts to reconcile must come from the imported file.
 type identity struct {
 	kind                                                                 statements.Kind

@@ -23,6 +23,7 @@ type SetStatement struct {
 
 // QueryRowInSet is like QueryRow, but takes two statements that do the same work. Outside a batch, the call runs the
 // sql argument. In a batch, it shares one execution of the set argument with the other calls that passed the same set.
+// Even a lone call may run as a batch of one, if too many connections are waiting for locks.
 func (q Queue) QueryRowInSet(ctx context.Context, set *SetStatement, sql string, args ...any) pgx.Row {
 	c := q.newCall(ctx, sql, args)
 	c.set = set

@@ -24,7 +24,7 @@ func listCases(in *installation) []ledger.Case {
 	return cases
 }
 
-// orderOfCase returns the order whose money a case is about. Shops share provider accounts, so one shop's case can
+// orderOfCase returns the order whose money a case is about. If shops share a provider account, one shop's case can
 // name a payment for another shop's order.
 func (w *world) orderOfCase(in *installation, c ledger.Case) *order {
 	if t := w.findTrade(c.Detail.TradeNo); t != nil {

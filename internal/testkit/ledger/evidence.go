@@ -24,8 +24,8 @@ type Evidence struct {
 	// Wavered has the orders whose buyer changed the payment method or left. For these orders, a 201 response to a
 	// charge does not imply that the buyer paid.
 	Wavered map[string]bool
-	// Outages are the crashes and failovers that the run caused. Exposed has the orders that were active while the
-	// database lost commits (see FindExposed).
+	// Outages are the crashes and failovers that the run caused. Exposed has the orders that may have lost commits,
+	// because they were active in a period whose commits the database later lost (see FindExposed).
 	Outages []Period
 	Exposed map[string]bool
 	Panics  []string

@@ -246,7 +246,7 @@ def upload(file: UploadFile, db: Session = Depends(get_db)) -> Any:
 
 
 async def app(scope: Any, receive: Any, send: Any) -> None:
-    """twin_test.go sends only JSON. If the path contains "upload", this wraps it as a file in a multipart form."""
+    """twin_test.go sends only JSON. If the path contains "upload", this wraps the JSON as a file in a multipart form."""
 
     async def receive_form() -> Any:
         message = await receive()
