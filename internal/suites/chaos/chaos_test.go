@@ -79,7 +79,7 @@ func TestABrokenGuardIsCaught(t *testing.T) {
 	require.NoError(t, err)
 	report := run(t, chaos.Tampered(chaos.Options{Seed: 1, Duration: 6 * time.Second}, string(broken)))
 	require.NotEmpty(t, report.Broken())
-	require.Contains(t, strings.Join(report.Broken(), "\n"), "nobody paid an order twice")
+	require.Contains(t, strings.Join(report.Broken(), "\n"), "every extra payment")
 }
 
 // The figures in docs/reliability/README.md must match the JSON reports next to it. Each report must come from a run
