@@ -170,8 +170,8 @@ func (d *Desk) OpenRecovery(ctx context.Context, since time.Time) error {
 }
 
 // EndRecovery records an operator's declaration that nothing was lost, and ends the open window. It does so even if
-// the database has evidence of a loss. It returns the kind of that evidence, or Harmless if there is none. The verdict
-// is empty if no window was open.
+// the database has evidence of a loss. The verdict then names that evidence. Without evidence, it is Harmless, or
+// TookOver if the window continued an earlier one. The verdict is empty if no window was open.
 func (d *Desk) EndRecovery(ctx context.Context) (verdict LossVerdict, err error) {
 	err = d.db.QueryRow(ctx, `SELECT coalesce(payments.judge_loss(), '')`).Scan(&verdict)
 	return verdict, wrapError("end the recovery window", err)

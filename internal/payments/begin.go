@@ -52,7 +52,7 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 	// lease ends, so undo it in the background if the retries failed too.
 	//
 	// Also undo it if a retry found the key held, because the holder may be our first call. SQL recognizes our own
-	// claim by a token in the attempt, but a call that resumes an existing attempt stores no token.
+	// claim by a token in the attempt, but a call that resumes an existing attempt does not store its token there.
 	if postgres.IsRetryable(err) || err == nil && row.guard.Result().Outcome == guard.Conflict {
 		s.withdrawLater(claim)
 	}

@@ -83,7 +83,7 @@ type Task func(context.Context, Respond) (Inquiry, error)
 // ClaimDue claims an attempt that ListDue returned. Without an error, there are three results:
 //   - A task and true: the attempt is claimed, and the caller must run the task.
 //   - nil and true: the attempt needs no provider call now, so SQL has postponed or dropped its next check.
-//   - nil and false: the attempt is no longer due, or another transaction has locked it or its order.
+//   - nil and false: the attempt is no longer due, or another transaction has locked it, its order or its key.
 func (s *Service) ClaimDue(ctx context.Context, due Due) (task Task, taken bool, err error) {
 	if err := s.checkInIfOverdue(ctx); err != nil {
 		return nil, false, err

@@ -14,8 +14,8 @@ import (
 // another system that used the same reference.
 //
 // Alipay has two calls that end a trade. Close prefers alipay.trade.close, which never moves money. The other call,
-// alipay.trade.cancel, refunds the trade if the buyer has just paid. Close uses it only for a payment-code trade that
-// Alipay does not know or refuses to close.
+// alipay.trade.cancel, refunds the trade if the buyer has paid by the time it arrives. Close uses it only for a
+// payment-code trade that Alipay does not know or refuses to close.
 func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	status := p.Query(ctx, trade)
 	if (status.Verdict != psp.Pending && status.Verdict != psp.NotFound) || isForeign(status.Mark, trade.Mark) {

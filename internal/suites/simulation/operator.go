@@ -145,8 +145,8 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 // had no way to link the transfer to i, for example because the shop has resent i as a new refund. payonce would then
 // be right to pay out a retry of i, so the shop must stop retrying. replacedID is the refund that payonce did link.
 //
-// A missing link is not excused if payonce has stored i as failed. The shop then keeps retrying, so that the bug shows
-// up as a second payout.
+// If the shop has not resent i as a new refund and payonce has stored i as failed, payonce should have made the link.
+// The shop then keeps retrying, so that a missing link shows up as a second payout.
 func (w *world) isSeparateRefund(i *intent, replacedID string) bool {
 	id, hasID := i.body["refund_id"].(string)
 	return i.startedOver || hasID && id != replacedID && w.get(i.order.shop, "refunds", id).Status != "failed"

@@ -26,7 +26,8 @@ class Deadline:
     def set_remaining(self, seconds: float) -> None:
         """Moves the deadline to `seconds` from now.
 
-        After waiting for a free connection, callers use this to restore the time that they had before. The pool has its own timeout.
+        After waiting for a free connection, callers use this to restore the time that they had before. That wait must not count,
+        because the pool has its own timeout.
         """
         self._end = monotonic() + seconds
 

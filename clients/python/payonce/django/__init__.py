@@ -175,7 +175,7 @@ class Guard(Runner):
     `pool_size` limits the connections that the guard opens itself, for calls that cannot use Django's connection.
     `url` is where those connections go. The default is the database of `using`.
     `claim_timeout` limits the time for connecting and claiming a key.
-    `max_waiters` limits how many duplicates may wait at the same time. A waiting view holds its thread, so the default is at most 2.
+    `max_waiters` limits how many duplicates may wait at the same time. A waiting view holds its thread, so by default at most 2 views wait.
     """
 
     def __init__(

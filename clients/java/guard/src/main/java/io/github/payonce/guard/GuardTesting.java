@@ -31,7 +31,8 @@ public final class GuardTesting {
 
     /**
      * Lets a test notice a broken scope function. Framework adapters call this method while the guard is faked by {@link #startStandIn}. If the
-     * function throws, it logs a warning, because the real guard would fail the request. The fake needs no scope, so the result is always "".
+     * function throws, this method logs a warning, because the real guard would fail the request. The fake needs no scope, so the result is
+     * always "".
      */
     public static String checkScope(Supplier<String> scope) {
         try {
