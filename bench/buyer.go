@@ -28,9 +28,9 @@ type buyer struct {
 	retryAfter time.Duration
 }
 
-// chooseBuyer decides how the buyer with this number behaves. 15 % of the buyers leave after creating the order, and 15
-// % after creating the charge. Independently, 10 % repeat their charge request during the provider call, and another 10
-// % repeat it after that call.
+// chooseBuyer decides how the buyer with this number behaves. 15 % of the buyers leave after creating the order, and
+// 15 % after creating the charge. Independently, 10 % repeat their charge request during the provider call, and another
+// 10 % repeat it after that call.
 func chooseBuyer(number int) buyer {
 	kind := number * 7 % 20
 	b := buyer{leavesOrder: kind >= 17, leavesCharge: kind >= 14 && kind < 17}

@@ -23,7 +23,7 @@ func (h *harness) buyerOf2C2P(orderID, action string) {
 }
 
 // Fault pattern FF-51: if the buyer pays too much or too little, a case opens. The right amount pays the order, even
-// if it follows the page's expiry, a decline or an unclear result.
+// if the buyer pays after the page has expired, after a decline or after an unclear result.
 //
 // The scenarios run with and without webhooks. The late payment runs only with webhooks, because payonce does not
 // query a charge that has ended.

@@ -70,8 +70,8 @@ func (a *attempt) readDeclared() Result {
 	return ByStatus
 }
 
-// isSuccess reports whether the response counts as a success, so that the guard should try to commit. The guard's SQL
-// can still prevent the commit, for example if another attempt has taken over the key.
+// isSuccess reports whether the response counts as a success, so that the guard should try to commit. For a request
+// with a key, the guard's SQL can still prevent the commit, for example if another attempt has taken over the key.
 func isSuccess(result Result, status int) bool {
 	return result == Success ||
 		result == ByStatus && status < http.StatusBadRequest && status != http.StatusTemporaryRedirect && status != http.StatusPermanentRedirect

@@ -17,9 +17,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// FF-33: if a commit's wait for the standby is cancelled, PostgreSQL reports success with only a warning. However the
-// transaction was committed, the caller must get a retryable error. That error must leave open whether the commit took
-// effect.
+// FF-33: if a commit's wait for the standby is cancelled, PostgreSQL reports success with only a warning. Every way of
+// committing must turn that warning into a retryable error. That error must leave open whether the commit took effect.
 func TestCommitThatTheStandbyMayLackIsAnError(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable(), pgtest.WithSetting("shared_preload_libraries", ""))

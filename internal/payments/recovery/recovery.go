@@ -224,8 +224,8 @@ func (r *Recovery) recoverNode(ctx context.Context, node string) error {
 }
 
 // track checks whether a database node has an open recovery window. If so, it queues a look-up for each order that may
-// have a lost payment, and returns the window and the provider accounts whose events recovery must read. Otherwise it
-// writes the heartbeat.
+// have a lost payment, and returns the window and the provider accounts whose events recovery must read. If no window
+// is open, or the window has been narrowed (see windowSeenAt), it writes the heartbeat.
 func (r *Recovery) track(ctx context.Context, node string) (lossWindow, []eventList, error) {
 	lists, names := r.listEventLists(), map[bool][]string{true: {}, false: {}}
 	for _, list := range lists {
