@@ -39,8 +39,8 @@ type stripeDispute struct {
 const stripeRespondTime = 7 * 24 * time.Hour
 
 // stripeDisputeSteps are the actions that move a dispute from one status to another. An empty status means that there
-// is no dispute yet. withdrawn is true if the merchant is without the disputed money after the step. For example,
-// dispute_prevented repays the buyer and dispute_blocked does not, although both end in the same status.
+// is no dispute yet. withdrawn is true if, after the step, the disputed money is out of the merchant's balance.
+// Two actions end in the status "prevented": dispute_prevented repays the buyer, and dispute_blocked does not.
 var stripeDisputeSteps = map[string]struct {
 	from      []string
 	to        string

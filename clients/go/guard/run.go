@@ -111,7 +111,7 @@ func isStorable(text string) bool {
 }
 
 // performJob calls work and records how it ended. Normally it returns work's value and error. If Run must report
-// something else, such as a replay or a lost lease, performJob returns that as the result named instead.
+// something else, such as a replay or a lost lease, performJob returns that in its result `instead`.
 func performJob[T any](ctx context.Context, a *attempt, work func(context.Context, *Claim) (T, error)) (value T, instead *outcome, err error) {
 	closing, hasSucceeded := context.WithoutCancel(ctx), false
 	defer func() { // This also runs after a panic.

@@ -110,7 +110,7 @@ func (b *Batcher) Queue(priority Priority, wait time.Duration) Queue {
 }
 
 // For returns a Queue for calls that will lock the given subject, such as a key or an order. The subject is only a
-// scheduling hint: the Batcher uses it to avoid lock waits, and takes no database lock for it.
+// scheduling hint: the Batcher uses it to avoid lock waits, so a wrong subject cannot change a result.
 func (q Queue) For(subject string) Queue {
 	q.subject = subject
 	return q

@@ -184,9 +184,9 @@ func (p *Provider) tokenRequest(request psp.ChargeRequest, amount string) jwt.Ma
 	return claims
 }
 
-// resolveUsedInvoice queries an invoice after 2C2P has rejected its invoiceNo as already used. An identical retry
-// would not have been rejected, so an earlier, different request has used the invoiceNo. If the query finds no payment
-// or a failed one, the result asks the caller for a new invoiceNo. Otherwise it is the query's result.
+// resolveUsedInvoice queries an invoice after 2C2P has rejected its invoiceNo as already used. If the query finds no
+// payment or a failed one, an earlier request must have used the invoiceNo with other parameters. The result then asks
+// the caller for a new invoiceNo. Otherwise it is the query's result.
 func (p *Provider) resolveUsedInvoice(ctx context.Context, request psp.ChargeRequest, rejection message) psp.Result {
 	result := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
 	if result.Verdict == psp.NotFound || result.Verdict == psp.Terminal {

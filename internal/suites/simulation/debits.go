@@ -11,8 +11,8 @@ import (
 )
 
 // directDebits are the methods with which the shop's request itself debits the buyer: Stripe renewals and WeChat Pay's
-// payment code. A renewal needs a saved card, so chargeBy first saves the test card in payment_method for a new Stripe
-// customer.
+// payment code. A renewal's payment_method names a test card. A renewal needs a saved card, so chargeBy first saves
+// that card for a new Stripe customer.
 var directDebits = []method{
 	{stripe, "renewal", true, map[string]any{"payment_method": "pm_card_visa", "off_session": true}},
 	{stripe, "renewal that needs its buyer", true, map[string]any{"payment_method": "pm_card_authenticationRequired", "off_session": true}},

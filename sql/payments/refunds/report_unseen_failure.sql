@@ -1,6 +1,6 @@
 -- Opens a refund_failed case for a failure that the client never saw. For example, a webhook reports a refund as
 -- failed while the client's request is still running. settle_refund opens no case, because the client is about to get
--- 402. But the request then ends without that response.
+-- 402. If the request then ends without that response, nobody would learn of the failure without this function.
 --
 -- The caller has locked the order, and is ending the refund's claim while no client is waiting.
 CREATE OR REPLACE FUNCTION payments.report_unseen_failure(p_refund payments.movements)

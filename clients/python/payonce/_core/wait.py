@@ -50,7 +50,8 @@ class Waiters:
         """Calls begin() repeatedly, until no other request holds the key or the time is up.
 
         If too many duplicates are already waiting, it returns the first result without waiting.
-        count_places returns how many requests may wait at once if each ties up a thread or a connection, or None if this one does not.
+        A waiting request may tie up a thread or a connection. count_places returns how many such requests may wait at once.
+        It returns None if this request ties up neither.
         pause sleeps, and returns whether the client is still connected.
         """
         answer = await begin()

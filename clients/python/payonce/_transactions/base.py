@@ -33,7 +33,8 @@ class Transaction(ABC):
     tenant_evidence = ""
     """The name of a multi-tenant feature that the application uses, such as "schema_translate_map", or "" if none was seen.
 
-    The guard then warns about a scope with only one part, such as `user` instead of `(tenant, user)`.
+    If it is set, the guard warns about a scope with only one part, such as `user` instead of `(tenant, user)`.
+    Such a scope may not identify the tenant.
     """
     closing_state = "open"
     """The p_transaction argument of the SQL call that stores the response: "open" or "committing".
