@@ -13,8 +13,8 @@ import (
 // foul is text that PostgreSQL refuses: U+0000, and a byte that is not UTF-8.
 const foul = "a\x00b\xff"
 
-// fouls is a provider that puts the invalid text above into its responses: in the transaction ID, code, message and
-// next action.
+// fouls is a provider that puts the constant foul into the transaction ID, code, message and next action of its
+// responses.
 type fouls struct {
 	psp.Provider
 	verdict psp.Verdict

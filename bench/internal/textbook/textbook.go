@@ -1,6 +1,6 @@
 // Package textbook implements the idempotency pattern that articles usually describe: the application looks the key
-// up, inserts it, does the work and stores the response. Its table is a copy of payonce's. Unlike payonce, it cannot
-// take over the key of a request that crashed.
+// up, inserts it, does the work and stores the response. Its table is a copy of payonce's. Unlike payonce, it does not
+// use fencing tokens, so it cannot take over the key of a request that crashed.
 package textbook
 
 import (

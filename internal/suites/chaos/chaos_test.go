@@ -46,8 +46,8 @@ func TestShortRun(t *testing.T) {
 	require.Positive(t, report.FaultCount())
 	require.Positive(t, report.Charges)
 	exercised := report.Verdicts[:4]
-	// A run this short may have no declined charge. The fourth invariant, "no key gets both a 402 and a 201", then has nothing to
-	// check.
+	// A run this short may have no declined charge. The fourth invariant, "no key gets both a 402 and a 201",
+	// then has nothing to check.
 	if report.Statuses["402"] == 0 {
 		exercised = exercised[:3]
 	}

@@ -67,7 +67,7 @@ BEGIN
 
         IF v_case.resolved_at IS NULL AND v_is_gone THEN
             -- The case no longer applies, so resolve it. This function can reopen it later only if its detail has
-            -- repaid_by. The first rule that applies sets repaid_by:
+            -- repaid_by. The first rule that applies decides:
             --   - A case with the trait ends_for_good never reopens, so it gets no repaid_by.
             --   - If a lost dispute repaid any of the money, repaid_by is 'dispute'.
             --   - For a refund_failed case, repaid_by is 'refunds'.

@@ -13,7 +13,7 @@
 --      - An order with another amount or currency gives charge_in_progress while money is on its way, and otherwise
 --        order_mismatch.
 --   2. The request is a repeat of the pending open charge, or an existing charge is debiting the buyer.
---      A repeat has the charge's provider, method and parameters. It does not count as one if it asks to replace the
+--      A repeat has the charge's provider, method and parameters. A request is not a repeat if it asks to replace the
 --      charge, or if the charge's link is about to expire (leaves_time_to_pay).
 --      - The outcome is query_first, unless the caller has already checked a charge, or the existing charge was queried
 --        in the last three seconds.
@@ -97,7 +97,7 @@ BEGIN
         outcome := 'close_first';
     ELSIF p_page.movement_id IS NOT NULL THEN
         -- p_page is a pending charge whose payment page can start a bank debit. The buyer may have started one, and
-        -- its webhook may be lost. So allow no new charge until the provider confirms that the page is closed.
+        -- its webhook may be lost. So allow no direct debit until the provider confirms that the page is closed.
         outcome := CASE WHEN p_page.movement_id = ANY (p_checked) THEN 'charge_in_progress' ELSE 'close_first' END;
         charge := p_page;
     ELSE

@@ -66,10 +66,10 @@ class ConnectionsTest {
     }
 
     /**
-     * Here the guard must claim the key with a lock instead of a row. The DataSource runs a query at REPEATABLE READ
-     * when it hands out a connection. That query takes the snapshot, so the transaction would not see a row committed
-     * afterwards. The guard cannot restart the transaction either: with Spring's open-in-view, the rollback would
-     * detach the request's entities.
+     * Tests the only situation in which the guard claims the key with a lock instead of a row. The DataSource runs a
+     * query at REPEATABLE READ when it hands out a connection. That query takes the snapshot, so the transaction would
+     * not see a row committed afterwards. The guard cannot restart the transaction either: with Spring's open-in-view,
+     * the rollback would detach the request's entities.
      */
     @Test
     void withAnOpenSnapshotInView() {

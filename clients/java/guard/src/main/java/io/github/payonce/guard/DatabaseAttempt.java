@@ -41,8 +41,8 @@ final class DatabaseAttempt extends Attempt {
     private static final List<String> LEVELS = List.of("read committed", "repeatable read", "serializable");
     private static final long CANCEL_TIMEOUT_MS = 60_000;
     /**
-     * Limits lease extensions, so that a hung handler cannot keep its key forever. With the default lease of 60 seconds, the guard extends every 20
-     * seconds, so it stops after 10 minutes.
+     * Limits lease extensions, so that a hung handler cannot keep its key forever. The guard extends three times per lease length, so it stops after
+     * ten lease lengths (10 minutes by default).
      */
     private static final int MAX_EXTENSIONS = 30;
     private static final SecureRandom RANDOM = new SecureRandom();
