@@ -29,8 +29,8 @@ func TestStockShowNamesTheOrdersThatReserve(t *testing.T) {
 			s.expect(201, "/v1/charges", "pay-"+order.id, qrCharge(order.id))
 		}
 	}
-	// The buyer of one order abandons the QR code and tries Alipay, which declines the charge. That order must keep its
-	// reserved units, so that the buyer can try another method.
+	// The buyer of the order "switching" changes from the QR code to Alipay, which declines the charge. The order must
+	// keep its reserved units, so that the buyer can try another method.
 	require.NoError(t, s.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "charge", Fault: "decline"}))
 	s.expect(402, "/v1/charges", "switch", `{"order_id":"switching","provider":"alipay","amount":1000,"currency":"CNY","subject":"Tea"}`)
 

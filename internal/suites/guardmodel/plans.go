@@ -80,8 +80,8 @@ func pairs(level pgx.TxIsoLevel, programs []program) []plan {
 	return plans
 }
 
-// triples returns the plans for three sessions, without rollbacks. It starts from only four of the initial states,
-// chosen because concurrent calls can end in the most different ways there.
+// triples returns the plans for three sessions, without rollbacks. It starts from only four of the initial states:
+// those in which concurrent calls have the most possible outcomes.
 func triples() []plan {
 	var plans []plan
 	programs := basicPrograms()

@@ -2,8 +2,8 @@
 -- a provider to charge unless the outcome is 'claimed'. For a new key and a new order, this function normally calls no
 -- other function, because a call costs more than writing a row.
 --
--- Locks: the key, the order, its movements and its stock rows, in that sequence. It locks none of them if the outcome
--- is a replay, a conflict or a mismatch.
+-- Locks: the key, the order, its movements and its stock rows, in that sequence. If the outcome is a replay, a
+-- conflict or a mismatch, it locks and writes none of them.
 --
 -- To avoid deadlocks, the other functions of this schema take these locks in the same sequence. The exception is
 -- claim_due_movement, which locks the key last but never waits for a lock.

@@ -8,7 +8,8 @@
 --   - It recounts each period that has an attempt in the status processing, because the fast path of finish_attempt
 --     adds nothing to late_changes.
 --
--- Locks: an advisory lock, then the installation's row. If the advisory lock is taken, the call returns at once.
+-- Locks: an advisory lock, then the installation's row. If another session holds the advisory lock, the call returns
+-- at once.
 CREATE OR REPLACE FUNCTION payments.update_summaries(p_unless_within interval DEFAULT '0', p_batch int DEFAULT 1000)
 RETURNS boolean
 LANGUAGE plpgsql

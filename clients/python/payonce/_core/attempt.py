@@ -209,7 +209,8 @@ class Attempt:
         """Reports whether an error handler has turned the handler's exception into a response that looks like a success.
 
         Unless classify or the handler has set the result, the status decides. A 2xx looks like a success. A 3xx does so only if there is
-        a transaction, because the exception has rolled back the work. Otherwise, raising a redirect is a normal way to end a handler.
+        a transaction, because the exception has rolled back the work. Without a transaction, raising a redirect is a normal way to end
+        a handler.
         """
         return result == "success" or (result == "by_status" and response.status < (400 if self.transaction else 300))
 

@@ -3,7 +3,7 @@
 --   waiting  A request is blocked until the look-up is done.
 --   named    A request, an operator or the reconciler has asked about the order.
 --   swept    The sweep of track_recovery found the order. The most recently used of these orders come first.
--- Once a background look-up has been tried, the order's due_at is a real time, which sorts after all of these.
+-- If a background look-up has to be repeated, the order's due_at is a real time, which sorts after all of these.
 CREATE OR REPLACE FUNCTION payments.rank_lookup(p_reason text, p_idle interval DEFAULT '0')
 RETURNS timestamptz
 LANGUAGE plpgsql
