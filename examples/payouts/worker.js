@@ -45,8 +45,8 @@ async function sendTransfer (withdrawal, claim) {
     return { transfer: transfer.id }
   } catch (error) {
     // Stripe validates a request before it checks the idempotency key. So a retry can get a validation error although
-    // an earlier request made the transfer. So the error counts as a refusal only if this is certainly the first
-    // request, or if Stripe marks the error as a replay of the first request's response.
+    // an earlier request made the transfer. The error therefore counts as a refusal only if this is certainly the
+    // first request, or if Stripe marks the error as a replay of the first request's response.
     if (error instanceof Stripe.errors.StripeInvalidRequestError && (!mayHaveRun || error.headers?.['idempotent-replayed'] === 'true')) {
       return { refused: error.code ?? error.message }
     }

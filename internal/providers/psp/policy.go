@@ -34,9 +34,9 @@ type Policy struct {
 	// complete. To avoid a second payment, payonce does not charge a card or payment code for the same order until the
 	// provider confirms that the page is closed.
 	BankDebits bool
-	// CancelRefunds says what happens if the buyer pays just before payonce's cancel arrives: if it is true, the
-	// provider refunds the payment. ReportsCancelRefunds means that the provider also sends a webhook for that full
-	// refund. `make generate` copies both fields into the SQL function list_providers.
+	// CancelRefunds means that the provider refunds a charge if the buyer has already paid it when payonce's cancel
+	// arrives. ReportsCancelRefunds means that the provider also sends a webhook for that full refund.
+	// `make generate` copies both fields into the SQL function list_providers.
 	CancelRefunds, ReportsCancelRefunds bool
 	// RefundGap is the least time between two refunds of one payment.
 	RefundGap time.Duration

@@ -53,7 +53,8 @@ BEGIN
     IF v_decision.reschedule THEN
         -- due_at is when the reconciler next visits the attempt. schedule_query returns null if no further query is
         -- needed. Even then, keep the old due_at if the attempt had already succeeded and the caller does not hold it
-        -- (p_fence is null). The reconciler may still have to store the response for the attempt's key.
+        -- (p_fence is null). The reconciler may still have to store the response for the attempt's key. If the response
+        -- is already stored, the reconciler just clears due_at.
         v_row.due_at := coalesce(payments.schedule_query(p_attempt => v_row, p_in_flight_window => v_evidence.in_flight_window),
                                  CASE WHEN v_old.status = 'succeeded' AND p_fence IS NULL THEN v_old.due_at END);
     END IF;

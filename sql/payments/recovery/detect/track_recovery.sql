@@ -52,8 +52,8 @@ BEGIN
         v_orders := payments.build_node_source(p_table => 'payments.orders', p_node => p_node);
         EXECUTE format('SELECT max(b.order_id) FROM (SELECT o.order_id FROM %s AS o WHERE o.order_id > $1 ORDER BY o.order_id LIMIT $2) AS b', v_orders)
            INTO v_last USING v_window.swept_to, p_batch;
-        -- Commits after v_window.since may be lost. Queue each order that is unpaid, and each order that has changed
-        -- after that time, because it may have been unpaid then.
+        -- Commits after v_window.since may be lost. Queue each order that is still open. Also queue each order that
+        -- has changed since that time, for example by expiring or being paid, because it may have been open then.
         FOR v_row IN EXECUTE format($query$
             SELECT o.order_id, o.merchant, CASE WHEN o.status = 'processing' THEN $4 ELSE o.updated_at END FROM %s AS o
              WHERE o.order_id > $1 AND o.order_id <= $2 AND (o.status IN ('pending', 'processing') OR o.updated_at >= $3)
