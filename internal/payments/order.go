@@ -24,7 +24,7 @@ type OrderRequest struct {
 	Money   money.Money
 	Items   []OrderItem
 	// ExpiresAt is when the order closes unless it is paid. If it is zero, the order has no expiry at first, and every
-	// new charge resets the expiry to the charge's start plus Policy.Checkout.
+	// new charge resets the expiry to the charge's start plus Policy.Checkout, unless Checkout is zero too.
 	ExpiresAt time.Time
 	Metadata  map[string]string
 }

@@ -82,7 +82,7 @@ func (r Row) isTruncated() bool {
 	}
 	// The file ends without a line break, so its last cell may have been cut short. A shortened time, kind, state,
 	// line ID, currency or amount could still look valid. So the row counts as truncated if it ends in one of those
-	// fields, other than NetField.
+	// fields. The net amount (NetField) is an exception.
 	f := Field(slices.Index(r.at[:], len(r.cells)-1))
 	return f >= 0 && (f < AccountField || f >= AmountField && f != NetField)
 }

@@ -29,9 +29,9 @@ const resetTimeout = 30 * time.Second
 // StandIn replaces every guard in the process with a fake until the test ends. Call it before building the routes.
 // Tests of the real guard must not run in parallel with this test.
 //
-// The fake de-duplicates nothing, and runs the handler even if the request has no key or scope. A route's transaction
-// still commits or rolls back, and its database need not be PostgreSQL. The test fails if guardgorm detects a
-// statement that runs outside that transaction by mistake.
+// The fake de-duplicates nothing. It runs the handler with a fake claim, even if the request has no key or scope.
+// A route's transaction still commits or rolls back, and its database need not be PostgreSQL. The test fails if
+// guardgorm detects a statement that runs outside that transaction by mistake.
 func StandIn(t testing.TB) {
 	t.Cleanup(standIn(func(message string) { t.Error(message) }))
 }

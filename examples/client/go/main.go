@@ -8,7 +8,7 @@
 // Exit codes:
 //   - 0: the order is paid.
 //   - 1: the payment was refused permanently.
-//   - 2: the result is not known yet.
+//   - 2: any other error, which means that the result is not known yet.
 //   - 64: wrong usage.
 package main
 

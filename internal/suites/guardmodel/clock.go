@@ -10,7 +10,8 @@ import (
 
 // steppedClock is the SQL that installs a fake clock, which a test can set. Real time does not move this clock, but
 // each read adds one microsecond. A test can therefore make a lease end at the exact moment when a claim reads the
-// clock. cloneStepped makes the guard's functions use it, and turns off their lock timeout.
+// clock. cloneStepped makes the guard's functions use it. It also turns off the lock timeout of open_request and
+// open_requests.
 const steppedClock = `
 CREATE SCHEMA proof;
 GRANT USAGE ON SCHEMA proof TO payonce_app;

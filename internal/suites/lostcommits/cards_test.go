@@ -172,9 +172,9 @@ func TestLostConfirmInFlightIsBarred(t *testing.T) {
 	}
 }
 
-// Charge A is in doubt, and its row says that it was last sent an hour ago. But the lost commits could have included a
-// more recent retry of A, which could still debit the card. The order must therefore refuse charge B until A's
-// PaymentIntent is cancelled.
+// Charge A is in doubt, and its row says that it was last sent an hour ago. But the database has lost commits, which
+// may have recorded a more recent retry of A. That retry could still debit the card. The order must therefore refuse
+// charge B until A's PaymentIntent is cancelled.
 func TestUnresolvedChargeHoldsItsOrderUntilItsIntentIsCancelled(t *testing.T) {
 	t.Parallel()
 	w, _ := newLaggingWorld(t)

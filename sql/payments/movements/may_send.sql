@@ -20,8 +20,8 @@
 --
 -- 3. A client requests a failed refund again, with the same refund ID and a new key. If the refund failed as unsent,
 --    the old key works too.
---   - The payment must have enough money left, and must have no open or lost dispute (start_refund). The refund may
---     also have to wait for another refund of that payment (awaits_other_refund).
+--   - The payment must have enough money left, and must have no open or lost dispute (start_refund). The request is
+--     also refused while it must wait for another refund of that payment (awaits_other_refund).
 --   - The provider is queried first if the failure is uncertain: the row is from before schema version 9 (legacy), or
 --     the refund failed only because its in-flight window ended.
 --   - If commits were lost, the provider's list of refunds is read first.

@@ -1,6 +1,6 @@
 -- Returns the time of an attempt's next status query, or null if the attempt has a final status and no rechecks left.
--- For a queued refund, it returns the unchanged time at which the refund is to be sent. The header of list_due
--- summarizes the schedule.
+-- The waits grow with the number of queries so far (inquiries). For a queued refund, it returns the unchanged time at
+-- which the refund is to be sent. The header of list_due summarizes the schedule.
 CREATE OR REPLACE FUNCTION payments.schedule_query(p_attempt payments.movements, p_in_flight_window interval DEFAULT NULL)
 RETURNS timestamptz
 LANGUAGE plpgsql

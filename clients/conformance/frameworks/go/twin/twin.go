@@ -29,7 +29,7 @@ type call struct {
 	responded  <-chan struct{}
 }
 
-// NewHandler serves each handler in the map patterns, with and without the guard. layer is "pgx" or "gorm".
+// NewHandler serves each handler in the patterns map, with and without the guard. layer is "pgx" or "gorm".
 func NewHandler(layer string) http.Handler {
 	pool := shop.NewPool()
 	db, join := store(pgxStore{guard.WrapPool(pool)}), guard.JoinPool(pool)
