@@ -23,8 +23,8 @@ func listGoTargets() []*target {
 		{name: "go-nethttp-pgx", runtime: "go/nethttp", tutorial: true, environments: true},
 		{name: "go-gin-gorm", runtime: "go/gin", tutorial: true, short: true, environments: true},
 		{name: "go-echo4-sql", runtime: "go/echo4", tutorial: true, environments: true, trips: promisedTrips},
-		// lib/pq skips the scenario "added cost", which limits the guard's round trips. Unlike pgx, lib/pq cannot send
-		// several statements with arguments in one round trip.
+		// This target skips the scenario "added cost", which limits the guard's round trips. Unlike pgx, lib/pq cannot
+		// send several statements with arguments in one round trip.
 		{name: "go-echo4-pq", runtime: "go/echo4", tutorial: true, env: []string{"DRIVER=postgres"}, without: []string{"added cost"}},
 		{name: "go-echo5-pgx", runtime: "go/echo5", tutorial: true},
 	}

@@ -1,5 +1,6 @@
 -- Creates the database payonce and two login roles. payonce_owner owns and migrates the schemas. The server logs in as
--- payonce_server. That role is a member of payonce_app, which may call payonce's functions but not write to its tables.
+-- payonce_server. That role is a member of payonce_app, which may call payonce's functions. It cannot read or write
+-- the keys or payments directly.
 \getenv owner_password OWNER_PASSWORD
 \getenv server_password SERVER_PASSWORD
 CREATE ROLE payonce_app NOLOGIN;

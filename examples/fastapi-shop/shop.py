@@ -48,7 +48,7 @@ OwnOrder = Annotated[Order, Depends(load_order)]
 
 
 # Creating an order and paying for it are separate requests, because the guard can release a key for a retry only if the
-# request had no effect. A single handler that committed the order would already have had one when its charge failed.
+# request had no effect. If one handler committed the order and its charge then failed, the key could not be released.
 # The guarded handlers do not call commit, because the guard commits for them.
 @app.post("/orders", status_code=201, response_model=OrderView)
 @guard.route(scope=Depends(authenticate), transaction=Depends(get_db))

@@ -64,8 +64,8 @@ SELECT 'repayment' AS type, day, at, provider, account, merchant, kind, order_id
        0::bigint AS fee, 0::bigint AS tax, 0::bigint AS withheld
   FROM payments.statement_list_repayments(...)`)
 
-// forEachLogRow yields the rows of a period's log in this order: the movements, their totals, the rows from
-// listLogAdjustments, the repayments, and their totals.
+// forEachLogRow yields the rows of a period's log in this order: the movements, their totals, the changes to
+// signed-off months (see listLogAdjustments), the repayments, and their totals.
 func (b *Books) forEachLogRow(ctx context.Context, period statements.Period, each func(logRow) error) error {
 	totals, repaid := logTotals{}, logTotals{}
 	var adjustments, repayments []logRow

@@ -264,7 +264,7 @@ func (r *Recovery) applyListed(ctx context.Context, list eventList, n psp.Notifi
 	return err
 }
 
-// lookUpElsewhere looks up the order that mark names at every provider except list.provider.
+// lookUpElsewhere queries every provider except list.provider for the order named in mark.
 func (r *Recovery) lookUpElsewhere(ctx context.Context, list eventList, mark psp.Mark) error {
 	var merchant string
 	err := r.service.PatientDatabase().QueryRow(ctx, findChargeOwnerSQL, mark.ChargeID, r.service.NumberPrefixes()[list.account], mark.OrderID).Scan(&merchant)

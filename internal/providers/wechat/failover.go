@@ -54,7 +54,7 @@ func (c Config) newHTTPClient() (*http.Client, error) {
 // domain only if the request was never sent or moves no money.
 //
 // A request that may have moved money is not retried, because the first try might succeed and the retry be rejected.
-// The caller would then take a success for a failure. In that case, only later requests switch domains.
+// The caller would then take a success for a failure. After such a request fails, only later requests switch domains.
 type failover struct {
 	primary, backup http.RoundTripper
 	primaryFailedAt atomic.Pointer[time.Time]

@@ -1,7 +1,7 @@
 -- Returns a routing value for each Citus worker that has shards. Citus routes a call by the hash of an argument, so
 -- passing this value as p_node runs the call on that worker. The value is normally a generated name whose hash falls
--- into one of the worker's shards. No such name may be found if the worker has only single-merchant shards. The name
--- of one of those merchants is then used instead.
+-- into one of the worker's shards. If the worker has only single-merchant shards, the search for such a name can fail.
+-- The name of one of those merchants is then used instead.
 CREATE OR REPLACE FUNCTION payments.list_nodes()
 RETURNS text[]
 LANGUAGE plpgsql

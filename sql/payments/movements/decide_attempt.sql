@@ -32,7 +32,7 @@ BEGIN
     attempt := p_attempt;
     IF v_is_holder AND p_evidence.in_flight IS NOT TRUE THEN
         -- The caller holds the attempt's lease, and none of its own requests is in flight. A previous lease holder's
-        -- request may still be, in which case earlier_sent_at is set. If it is null, nothing is in flight.
+        -- request may still be in flight if earlier_sent_at is set. Otherwise nothing is in flight.
         attempt.sent_at := p_attempt.earlier_sent_at;
         attempt.request_state := CASE WHEN attempt.sent_at IS NULL THEN 'settled'::payments.request_state ELSE 'in_flight' END;
     END IF;

@@ -1,4 +1,5 @@
--- Reconciles imported statements again, because a status query or a webhook may have settled a difference since.
+-- Reconciles imported statements again, because a status query or a webhook may have settled a difference since the
+-- import.
 CREATE OR REPLACE FUNCTION payments.statement_review(p_account text)
 RETURNS void
 LANGUAGE plpgsql

@@ -81,7 +81,7 @@ BEGIN
                       AND r.kind = 'refund' AND r.status = 'succeeded' AND r.amount = p_evidence.refund_amount
                       AND (r.origin = 'external' AND r.trade_no IS NULL
                            OR r.origin = 'legacy' AND starts_with(coalesce(r.trade_no, r.number), 'webhook:')
-                           -- A row for a full refund matches whatever its origin, because adopt_refund changes the
+                           -- A row for a full refund matches with any origin, because adopt_refund changes the
                            -- origin to client when it gives the row to a client's retry.
                            OR r.trade_no IS NULL AND r.amount = p_charge.amount AND v_evidence.result = 'succeeded'))
         RETURNING m.* INTO v_refund;

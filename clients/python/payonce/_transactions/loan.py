@@ -31,7 +31,7 @@ class Opening:
         self._statements: list[str] = []
 
     async def admit(self, statement: str) -> None:
-        """Records a statement that the handler is about to run. Neither it nor any earlier statement of the handler may take a snapshot.
+        """Records a statement that the handler is about to run. Do not call this for a statement that takes a snapshot, or after one.
 
         For a LOCK or a change of isolation level, this also restarts the transaction, resends the recorded statements, and runs SEAL.
         A transaction that has already written is not restarted.

@@ -26,7 +26,7 @@ import org.springframework.util.function.SingletonSupplier;
 public class GuardTemplate implements DisposableBean {
     private static final Duration DEFAULT_TTL = Duration.ofDays(30);
 
-    /** Null if the application has no DataSource, as in a test that fakes the guard with {@link GuardTesting#startStandIn}. */
+    /** Null if the application has no DataSource. Only the fake guard of {@link GuardTesting#startStandIn} works then. */
     private final DataSource dataSource;
     private final PayonceProperties properties;
     private final ClaimPools pools;
