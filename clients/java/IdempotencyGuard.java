@@ -110,7 +110,10 @@ public class IdempotencyGuard implements Filter {
      * exception or a 5xx response, the transaction rolls back, and a retry runs the servlet again.
      */
     public DataSource transaction;
-    /** Only for a filter with a transaction: commits the claim on the guard's pool before the transaction begins. It is slower, and rarely needed. */
+    /**
+     * If true, the guard commits the claim on its own pool before it begins the servlet's transaction. That is slower, and rarely needed. This field
+     * has no effect unless {@code transaction} is set.
+     */
     public boolean durableClaim;
     /** How long a stalled or crashed attempt may keep its key. */
     public Duration lease = Duration.ofMinutes(1);
@@ -148,8 +151,13 @@ public class IdempotencyGuard implements Filter {
     private boolean legacy = true;
 
     /**
-     * Creates a filter like {@link #scoped} does, with two differences: a request with a null scope runs unguarded, and a 408 response is stored for
-     * replay.
+     * Creates a filter that differs from {@link #scoped} in these ways:
+     *
+     * <ul>
+     * <li>If the scope function returns null, the request runs unguarded instead of being rejected.
+     * <li>A 408 response is stored and replayed.
+     * <li>It does not throw if an earlier filter has consumed the request's body.
+     * </ul>
      */
     public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, ?> scope) {
         this.pool = pool;
@@ -175,8 +183,8 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * Logs an error if the guard's SQL is missing or too old. The check uses the pool in the field {@code transaction}, and is skipped without one,
-     * so that startup opens no connection in the guard's own pool.
+     * If the field {@code transaction} is set, checks the guard's SQL through that pool, and logs an error if the SQL is missing or too old. If the
+     * field is null, nothing is checked, because startup should not open a connection in the guard's own pool.
      */
     @Override
     public void init(FilterConfig config) throws ServletException {
@@ -235,9 +243,9 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * Hashes a job's arguments as JSON. A retry is compared with the stored hash, so the calculation must never change. The application's JSON library is
-     * risky here: its settings may change, and it may omit values that distinguish two jobs. This class therefore writes common types itself, and uses
-     * the library only for the others.
+     * Hashes a job's arguments as JSON. A retry is compared with the stored hash, so the calculation must never change. This class writes strings,
+     * numbers, records, collections and other common types itself, because the application's JSON library may be reconfigured, or may omit a value that
+     * distinguishes two jobs. Any other type falls back to that library.
      */
     private static record Arguments(Json library) {
         byte[] hash(Object arguments) {
@@ -342,8 +350,8 @@ public class IdempotencyGuard implements Filter {
         private boolean unused;
 
         /**
-         * Identifies a request. If the route has a custom fingerprint, {@code previousHash} is the hash of the raw body. A key that was stored before
-         * the route got its fingerprint has that hash, so its retries still get a replay.
+         * Identifies a request. If the route has a custom fingerprint, {@code hash} comes from that fingerprint, and {@code previousHash} from the raw
+         * body. The guard accepts either, so that keys stored before the fingerprint was configured still get their replay.
          */
         record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash) { }
 
@@ -486,8 +494,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Remembers whether the handler has used the transaction. Call it before a rollback, which erases that information. It does nothing without a
-         * route, as in a test's {@link StandInAttempt}.
+         * Remembers whether the handler has used the transaction. Call it before a rollback, which erases that information. A {@link StandInAttempt} does
+         * not need the answer, and is skipped because its {@code route} is null.
          */
         final void noteUse() {
             if (connection != null && route != null) {
@@ -1004,7 +1012,7 @@ public class IdempotencyGuard implements Filter {
                 + "in a test, use GuardTesting.startStandIn()");
         }
 
-        /** Declares that this attempt had no effect, so a retry runs the handler again. It does not undo {@link #abandon}. */
+        /** Declares that this attempt had no effect, so a retry runs the handler again. If {@link #abandon} was called earlier, this call is ignored. */
         public void release() {
             if (declared == null) {
                 declared = Result.NO_EFFECT;
@@ -1121,14 +1129,14 @@ public class IdempotencyGuard implements Filter {
     /**
      * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
      *
-     * <p>With the option recovers or durableClaim, the guard commits the claim on its own pool before the transaction begins. Without those options,
-     * the way it claims depends on what has already run in the route's transaction:
+     * <p>If the route has no transaction, or has the option recovers or durableClaim, the guard first commits the claim on its own pool. Otherwise it
+     * begins the route's transaction first, and then claims in one of three ways:
      *
      * <ul>
-     * <li>If no statement has run, the guard commits the claim on the same connection.
-     * <li>If a statement has run under READ COMMITTED, the guard commits the claim on its own pool.
-     * <li>If a statement has run at a higher level, the transaction's snapshot would hide the claim. The guard claims on its own pool and restarts the
-     * transaction. If a restart is impossible, it holds a {@link KeyLock} instead of committing a claim.
+     * <li>If no statement has run in the transaction yet, the guard commits the claim on the transaction's connection.
+     * <li>If a statement has run and the isolation level is READ COMMITTED, the guard commits the claim on its own pool.
+     * <li>If a statement has run and the level is higher, the transaction already has its snapshot, and would not see a new claim. The guard rolls it
+     * back, claims on its own pool, and begins it again. If the transaction cannot be restarted, the guard takes a {@link KeyLock} instead.
      * </ul>
      */
     private static final class DatabaseAttempt extends Attempt {
@@ -1146,16 +1154,16 @@ public class IdempotencyGuard implements Filter {
         private static final List<String> LEVELS = List.of("read committed", "repeatable read", "serializable");
         private static final long CANCEL_TIMEOUT_MS = 60_000;
         /**
-         * The lease is extended three times per lease length. Extensions stop after ten lease lengths, so that a hung handler cannot keep its key
-         * forever.
+         * Limits lease extensions, so that a hung handler cannot keep its key forever. The guard extends three times per lease length, so it stops after
+         * ten lease lengths (10 minutes by default).
          */
         private static final int MAX_EXTENSIONS = 30;
         private static final SecureRandom RANDOM = new SecureRandom();
         private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
         /**
-         * An optimization. The seal is a statement that makes the handler's COMMIT fail, and it is normally sent with the claim. Some database settings
-         * require sealing later (see {@link HandlerConnection}). This flag is true if the previous request found such settings, and the next request
-         * then assumes the same. A wrong guess costs only a round trip.
+         * Predicts whether the next request must postpone the seal, the statement that makes a handler's COMMIT fail (see {@link HandlerConnection}). It
+         * is true if the previous request had to. If it is false, the guard sends the seal together with the claim. A wrong prediction costs only a round
+         * trip.
          */
         private static volatile boolean sealedLate;
 
@@ -1320,9 +1328,9 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Claims the key on the transaction's connection if that connection is idle. If a statement has already run there, it makes no claim, because
-         * committing the claim would commit that statement too. The returned row has the transaction's settings and schema, and the claim's outcome if
-         * there was a claim.
+         * Reads the transaction's settings and schema. If no statement has run in the transaction yet, it also claims the key on the same connection, and
+         * the returned row includes the claim's outcome. Otherwise the caller must claim elsewhere, because committing the claim here would also commit
+         * the earlier statements.
          */
         private Row claimIfIdle(AtomicInteger sent, Object... arguments) throws SQLException {
             claimedHere = !transaction.hasEarlierWork(connection);
@@ -1430,7 +1438,10 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** Stops extending the lease. It waits for any extension in progress, which could otherwise renew the lease after the key was left in doubt. */
+        /**
+         * Stops extending the lease, and waits for a running extension to finish. A late extension could renew the lease of a key that this attempt has
+         * just left in doubt.
+         */
         private void stopExtending() {
             if (extensions != null) {
                 extensions.cancel(false);
@@ -1555,7 +1566,10 @@ public class IdempotencyGuard implements Filter {
             return true;
         }
 
-        /** Reports that the handler threw. The transaction rolls back, and no response counts as a success any more. */
+        /**
+         * Reports that the handler threw, and rolls the transaction back. If an error handler then writes a response that looks like a success, such as a
+         * 200, the guard treats it as a 500.
+         */
         public void fail() {
             threw = true;
             if (running != null) {
@@ -1702,8 +1716,8 @@ public class IdempotencyGuard implements Filter {
         static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
         private static final long BUSY_TIMEOUT_MS = 10_000;
         /**
-         * The number of the guard's statements that are running. The guard reads it when a wait for a connection times out. If statements are running,
-         * the pool may be full. If none are, the guard assumes that the database is unreachable.
+         * How many {@link #commit} calls are running in this process. The count explains a timeout while waiting for a connection: above zero, the guard
+         * reports a full pool, and at zero, an unreachable database.
          */
         private static final AtomicInteger RUNNING = new AtomicInteger();
 
@@ -1851,8 +1865,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Begins a READ COMMITTED transaction on an idle connection and runs the given SQL, which may commit it and begin another. Auto-commit is turned
-         * on for this call, so that the driver does not add its own BEGIN, or a savepoint for its autosave option.
+         * Sends BEGIN ISOLATION LEVEL READ COMMITTED and then the given SQL on an idle connection. The SQL may contain its own COMMIT and BEGIN.
+         * Auto-commit is on during this call, so that the driver adds neither a BEGIN nor a savepoint (its autosave option).
          */
         Row beginReadCommitted(Connection db, long timeoutMs, String sql, Object... arguments) throws SQLException {
             db.setAutoCommit(true);
@@ -1971,8 +1985,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Installs the SQL and commits, unless the installed version is already new enough. This check lets an older instance of the application start
-         * after an upgrade. Without it, the script would fail, because it refuses to replace a newer version.
+         * Installs the SQL and commits, but only if the SQL is missing or too old. An older instance of the application can therefore still start after
+         * an upgrade. With {@link #install} it would fail, because the script refuses to replace a newer version.
          */
         public static void installIfOutdated(DataSource database, String schema) throws SQLException {
             try {
@@ -2021,8 +2035,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Runs {@link #checkVersion} but only logs its error, because an application may start before its database is up or migrated. Returns the error
-         * if the database is not PostgreSQL, which no migration can fix.
+         * Runs {@link #checkVersion} and logs any error instead of throwing it, because an application may start before its database is up or migrated.
+         * The result is normally empty. It holds the error if the database is not PostgreSQL, since no migration can fix that.
          */
         public static Optional<SQLException> checkAtStartup(DataSource database, String schema) {
             try {
@@ -2068,9 +2082,9 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Replaces the guard in this process until the returned StandIn is closed. Every guarded handler and job then runs with a fake claim, even
-         * without a key, and the method {@code once} always returns true. Nothing is de-duplicated. A route's transaction still commits only with a
-         * success.
+         * Replaces the guard in this process with a fake, the stand-in, until the returned StandIn is closed. Nothing is de-duplicated: every guarded
+         * handler and job runs with a fake claim, even without a key, and {@code once} always returns true. A route's transaction still commits if the
+         * handler succeeds, and rolls back otherwise.
          */
         public static StandIn startStandIn() {
             StandIn standIn = new StandIn();
@@ -2083,9 +2097,9 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * For adapters to call while the stand-in is active. Calls the scope function, and logs a warning if it throws, because in production that
-         * exception would fail the request.
-         * Always returns "".
+         * Lets a test notice a broken scope function. Framework adapters call this method while the guard is faked by {@link #startStandIn}. If the
+         * function throws, this method logs a warning, because the real guard would fail the request. The fake needs no scope, so the result is
+         * always "".
          */
         public static String checkScope(Supplier<String> scope) {
             try {
@@ -2120,7 +2134,7 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** An active stand-in. Close it to turn the stand-in off. */
+        /** The handle that {@link #startStandIn} returns. The real guard comes back when every such handle has been closed. */
         public static final class StandIn implements AutoCloseable {
             private StandIn() {
             }
@@ -2136,9 +2150,9 @@ public class IdempotencyGuard implements Filter {
      * Wraps the connection that a handler gets, so that the handler cannot commit. The guard "seals" the transaction with a statement that makes a later
      * COMMIT fail. Sealing also begins the transaction and takes its snapshot.
      *
-     * <p>The guard normally seals before the handler starts, but that is harmful in two cases. Above READ COMMITTED, the snapshot would be taken too
-     * early. With idle_in_transaction_session_timeout, the transaction could time out while the handler calls a provider. In both cases the guard seals
-     * just before the handler's first statement other than LOCK, SET or SHOW.
+     * <p>By default, the guard seals before the handler starts. Above READ COMMITTED, that would take the snapshot too early. With
+     * idle_in_transaction_session_timeout, it could make the transaction time out while the handler calls a provider. In these two cases, if the
+     * handler's statements go through this wrapper, the guard seals just before the first one that is not LOCK, SET or SHOW.
      */
     private static final class HandlerConnection {
         /** Reads the transaction's settings with SHOW, which does not take a snapshot. */
@@ -2147,9 +2161,9 @@ public class IdempotencyGuard implements Filter {
             "(?is)(?:\\s|/\\*.*?\\*/|--[^\\n]*)*+(?:lock|set|show)\\b(?!.*\\b(?:commit|end|rollback|abort|savepoint)\\b)");
         private static final Pattern SET_ISOLATION = Pattern.compile("(?is)\\s*set\\s+transaction\\s.*\\bisolation\\b");
         /**
-         * Before the handler calls one of these methods, the guard must "seal" the transaction, which makes any COMMIT fail. With unwrap, getConnection
-         * or setAutoCommit, the handler could commit without this proxy noticing. For setSavepoint the order matters: if the seal came after the
-         * savepoint, a rollback to the savepoint would undo it.
+         * The JDBC methods before which the guard must seal the transaction (make any COMMIT fail). The methods unwrap, getConnection and setAutoCommit
+         * let the handler commit without this proxy noticing. The method setSavepoint is listed because a rollback to a savepoint would remove a seal
+         * that was set after it.
          */
         private static final Set<String> NEED_SEAL = Set.of("unwrap", "getConnection", "setAutoCommit", "setSavepoint");
         /** The interfaces that a proxy must implement, because a handler may cast a connection or a statement to an interface of its driver. */
@@ -2165,7 +2179,7 @@ public class IdempotencyGuard implements Filter {
         private final Connection target;
         private final DatabaseAttempt attempt;
         private boolean awaitsSeal;
-        /** True if the transaction can safely be restarted, because its only statement so far is the one with which the guard blocks COMMIT. */
+        /** True if the guard has sealed the transaction and nothing else has run in it. Restarting the transaction then loses no work. */
         private boolean isFresh;
         private boolean rolledBack;
 
@@ -2185,7 +2199,7 @@ public class IdempotencyGuard implements Filter {
          *
          * @param settings the transaction's isolation level and idle timeout
          * @param wasIdle whether only the guard has used the transaction so far
-         * @param isSealed whether the guard has already sealed the transaction
+         * @param isSealed whether the caller has already sent the seal; if sealing must be postponed, this method rolls that seal back
          * @return whether sealing was postponed
          */
         boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {
@@ -2212,8 +2226,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Returns the SQL that allows COMMIT again, or "" if the guard has not blocked COMMIT yet. That SQL fails if the handler has ended the
-         * transaction. After this call, the guard does not block COMMIT again.
+         * Returns the SQL that removes the seal, so that the guard can commit. That SQL fails if the handler has ended the transaction. If sealing was
+         * postponed and never happened, this method returns "" and cancels the pending seal.
          */
         String formatUnseal() {
             String sql = awaitsSeal ? "" : Contract.UNSEAL + "; ";
@@ -2628,7 +2642,7 @@ public class IdempotencyGuard implements Filter {
          *
          * @param scope the owner of the key: a string, a number, a UUID, or a list of these
          * @param key 1 to 255 characters that name the work, such as a payout's ID
-         * @param arguments what every call with this key must repeat: a record, a Map, a List, a simple value or null
+         * @param arguments the job's input, which must be the same in every call with this key: a record, a Map, a List, a simple value or null
          * @param type the class of the result, or Void.class
          * @throws RunException if there is no result; its subclass says whether to retry, acknowledge or alert
          * @throws IllegalArgumentException for bad input, before anything is claimed
@@ -2649,8 +2663,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * For adapters: the guard, transaction and options that one call uses. The transaction may be null. If durableClaim is true, the call behaves as
-         * if {@link RunOptions#durableClaim} were set.
+         * What {@link #prepare} chooses for one call of {@code run}. The transaction is null if the job has none. If durableClaim is true, the call
+         * behaves as if {@link RunOptions#durableClaim} were set.
          */
         public record Setup(Guard guard, Transaction transaction, boolean durableClaim, Waiting waiting) { }
     }
@@ -2670,8 +2684,8 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * Claims a key by holding a lock on one of the guard's connections, instead of committing a row. Above READ COMMITTED, a transaction that already has
-     * its snapshot would never see a newly committed row. The guard uses a lock if the handler's transaction is in that state and cannot be restarted.
+     * Claims a key by holding a lock on one of the guard's connections, instead of committing a row. The guard does this if the handler's transaction
+     * runs above READ COMMITTED, already has its snapshot, and cannot be restarted. Such a transaction would never see a newly committed row.
      */
     private static record KeyLock(Attempt attempt, Connection holder, Row row) {
         /** Claims the key. If the outcome is "claimed", the connection stays open to hold the lock. Otherwise it is closed. */
@@ -2684,7 +2698,7 @@ public class IdempotencyGuard implements Filter {
                 Row row = guard.beginReadCommitted(holder, guard.claimTimeoutMs, Contract.ENTER_IN_SCHEMA, id.scope(), id.key(), id.target(), id.hash(),
                     id.previousHash(), Guard.toSeconds(attempt.route.lease()), Guard.toSeconds(attempt.route.ttl()), schema);
                 if (!row.outcome().equals("claimed")) {
-                    // Commit rather than roll back. For a replay, the commit waits until the synchronous standby has the stored response.
+                    // If the outcome is a replay, COMMIT waits until the synchronous standby has the stored response. ROLLBACK would not wait.
                     guard.queryWithTimeout(holder, guard.claimTimeoutMs, "COMMIT");
                     holder.close();
                 }
@@ -2750,8 +2764,8 @@ public class IdempotencyGuard implements Filter {
          * Tells the driver to use a server-side prepared statement from the first execution, but only on a direct connection. A connection pooler may run
          * the next execution on another backend.
          *
-         * <p>Detecting a pooler needs one query per connection. Pass false for mayQuery if the transaction must not take its snapshot yet, because that
-         * query would take it. A connection that has not been checked is then treated as pooled.
+         * <p>The first call for a connection runs a query to detect a pooler. That query takes the transaction's snapshot, so pass false for mayQuery if
+         * it is too early for the snapshot. This call then assumes a pooler, unless an earlier call has checked the connection.
          */
         static void prepareIfDirect(Connection db, Statement statement, boolean mayQuery) throws SQLException {
             requireDriver();
@@ -3170,8 +3184,9 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * For a job with a transaction: always commits the claim on the guard's pool before the transaction begins. Without this option, the guard
-         * normally claims on the transaction's connection, and in rare cases holds the key with a lock instead of a committed row.
+         * Affects only a job with a transaction. By default, the guard usually commits the claim on the transaction's connection. In rare cases it
+         * commits no claim, and only locks the key while the job runs. Set this option to always commit the claim on the guard's own pool, before the
+         * transaction begins.
          */
         public RunOptions durableClaim(boolean value) {
             return change(copy -> copy.durableClaim = value);
@@ -3314,14 +3329,17 @@ public class IdempotencyGuard implements Filter {
             return !PgDriver.readTransactionState(connection).equals("IDLE");
         }
 
-        /** Returns whether the transaction can be restarted with {@link #close} and {@link #begin} without losing any state that it began with. */
+        /**
+         * Returns whether the guard may restart the transaction by calling {@link #close} and then {@link #begin}. Return false if the application would
+         * lose state, such as JPA entities that the request has already loaded.
+         */
         default boolean canBeginAgain() {
             return true;
         }
 
         /**
-         * Routes the handler's statements through the given wrapper of the connection, so that the guard can postpone the transaction's snapshot until
-         * the handler's first statement. Returns false if that is not possible.
+         * Makes the handler use {@code view}, the guard's wrapper of the connection. Returns false if that is not possible. The wrapper tells the guard
+         * when the handler sends its first statement, so the guard can avoid taking the transaction's snapshot before then.
          */
         default boolean lend(Connection view) {
             return false;
@@ -3343,9 +3361,9 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Runs a query on a connection that is set up like the one from {@link #begin}, and leaves no transaction open. If
-         * {@link Route#needsDurableClaim} is true, the guard uses this method to read the tenant's schema before it claims the key. Return null if the
-         * schema is unknown.
+         * Runs the query on a connection that is set up like the one from {@link #begin}, returns its result, and leaves no transaction open. The query
+         * asks for the connection's current schema, which may differ for each tenant. The guard calls this method before it claims the key, if
+         * {@link Route#needsDurableClaim} is true. The default returns null, which means that the schema is unknown.
          */
         default String inspect(Inspection query) throws SQLException {
             return null;
@@ -3474,8 +3492,8 @@ public class IdempotencyGuard implements Filter {
         private static final long LONGEST_PAUSE_MS = 500;
 
         /**
-         * Retries the claim while another attempt has the key, and returns the result of the last try.
-         * Between tries, it holds no connection or lock of the guard.
+         * Tries to claim the key, and returns the last try. While another attempt has the key, it keeps trying until {@code time} has passed, unless
+         * {@code maxWaiters} duplicates are already waiting. Between tries, it holds none of the guard's connections or locks.
          */
         Attempt open(Supplier<Attempt> attempts) {
             Attempt attempt = attempts.get();

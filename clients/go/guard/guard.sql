@@ -13,20 +13,20 @@
 --
 -- | to guard                                                   | begin with    | end with       |
 -- | ---------------------------------------------------------- | ------------- | -------------- |
--- | an HTTP request or a job, by the rules of the packages     | open_request  | close_request  |
+-- | an HTTP request or a job, as payonce's packages do         | open_request  | close_request  |
 -- | many such requests in one statement                        | open_requests | close_requests |
 -- | any work, by your own rules for failures and recovery      | claim         | complete       |
 -- | writes to this database that have no response to replay    | once          | your COMMIT    |
--- | a request in a transaction that cannot commit a claim      | enter_request | store_request  |
--- | nothing new: this pair serves the packages of release 0.3  | begin_request | finish_request |
+-- | a request whose claim cannot commit before its work        | enter_request | store_request  |
+-- | requests from release 0.3 packages (not for new code)      | begin_request | finish_request |
 --
 -- Run this file as the role that will own the schema guard. That role needs CREATE
 -- on the database, or must already own an empty schema guard. If the schema exists,
 -- everything is created as its owner, whoever runs the file.
 --
 -- The file creates the role payonce_app. If you lack the right to create roles, only
--- the owner can use the guard. To change that, have the role created and run the file
--- again.
+-- the schema's owner can use the guard. To let other roles use it, ask an
+-- administrator to create payonce_app, and then run the file again.
 --
 -- The file runs in one transaction and is safe to run again. It upgrades an older
 -- guard in place while requests continue, and keeps every key. It refuses to replace
@@ -60,7 +60,8 @@ BEGIN
     IF pg_catalog.to_regclass('pg_catalog.pg_dist_object') IS NOT NULL THEN
         SET LOCAL citus.enable_unsafe_triggers = on;
         -- If no payonce object is distributed yet, the Citus workers do not need this DDL, so turn propagation off.
-        -- Otherwise Citus would copy the existing roles to the workers in this transaction, which needs a superuser.
+        -- With propagation on, Citus would copy the existing roles to the workers in this transaction, and only a
+        -- superuser may do that.
         IF NOT EXISTS (SELECT FROM pg_catalog.pg_dist_object AS d JOIN pg_catalog.pg_namespace AS n ON n.oid = d.objid
                         WHERE d.classid = n.tableoid AND n.nspname = ANY (ARRAY['guard'])) THEN
             SET LOCAL citus.enable_ddl_propagation = off;
@@ -801,7 +802,8 @@ and a null database, even if it is this one.';
 --   - has another lineage: this is a promoted standby or another cluster;
 --   - was written before the last restart, on storage where the row would survive a crash or a snapshot restore.
 --
--- Locks: the continuity row, only after a restart or a loss. Concurrent callers all get the same time of detection.
+-- Locks: the row of guard.continuity, only after a restart or a loss. Concurrent callers all get the same time of
+-- detection.
 CREATE OR REPLACE FUNCTION guard.detect_loss()
 RETURNS timestamptz
 LANGUAGE plpgsql
@@ -830,8 +832,8 @@ BEGIN
     END IF;
 
     v_replaced := v_replaced OR (v_row.lineage <> guard.get_lineage()) IS TRUE;
-    -- A crash normally empties guard.continuity. It does not on Aurora, whose unlogged tables are crash-safe, or on
-    -- services that turn unlogged tables into logged ones. There, every restart counts as a possible loss.
+    -- A crash normally empties guard.continuity, but the row survives on Aurora and on services that turn unlogged
+    -- tables into logged ones. A crash then looks like a clean restart, so every restart counts as a possible loss.
     SELECT c.relpersistence <> 'u' OR (guard.detect_platform() = 'aurora') IS TRUE INTO v_survives
       FROM pg_class AS c WHERE c.oid = 'guard.continuity'::regclass;
     IF v_emptied OR v_replaced OR v_survives AND v_row.started_at IS NOT NULL THEN
@@ -848,8 +850,8 @@ COMMENT ON FUNCTION guard.detect_loss() IS
 'Returns when a possible loss of commits (a promotion, restore or crash) was first detected, or null. Records a new one.';
 
 -- Detects Aurora and Neon. Both replace PostgreSQL's storage with their own, so their commits are durable even if
--- fsync is off. Aurora is detected in two ways, because some of its versions hide the function aurora_version from the
--- catalog.
+-- fsync is off. Some Aurora versions hide the function aurora_version from the catalog, so the setting rds.extensions
+-- is checked too.
 CREATE OR REPLACE FUNCTION guard.detect_platform()
 RETURNS text
 LANGUAGE plpgsql
@@ -1064,8 +1066,8 @@ The outcome is one of:
 Raises IK016 for another p_transaction, IK018 for another p_result, and the errors of complete.';
 
 -- Locks: the rows that it completes. It skips locked rows, so it never waits and cannot deadlock.
--- Plans: a session may cache a query plan that it made while the table was small, and such a plan could read a whole
--- index. The planner settings below and the LATERAL subquery force one index lookup per key.
+-- Plans: a query plan that was cached while the table was small could scan a whole index, even after the table has
+-- grown. The planner settings below and the LATERAL subquery force one index lookup per key instead.
 CREATE OR REPLACE FUNCTION guard.close_requests(
     p_scopes   text[],
     p_keys     text[],
@@ -1150,8 +1152,8 @@ $function$;
 COMMENT ON FUNCTION guard.hold_request(text, text, text) IS
 'The same as hold, for a claim that open_request made.';
 
--- Locks: the same as claim. With p_transactional, it first takes the advisory locks of lock_key. The short lock_timeout
--- keeps a blocked call from claiming the key long after its caller gave up.
+-- Locks: the same as guard.claim. With p_transactional, it may first take some of the advisory locks that lock_key
+-- describes. The short lock_timeout keeps a blocked call from claiming the key long after its caller gave up.
 CREATE OR REPLACE FUNCTION guard.open_request(
     p_scope            text,
     p_key              text,
@@ -1217,8 +1219,8 @@ BEGIN
                 check_first := false;
                 RETURN;
             END IF;
-        -- Try to take the key's presence lock (see lock_key). If that succeeds, no other session is running this
-        -- request through enter_request.
+        -- With p_transactional, another session may be running this request through enter_request. That session would
+        -- hold the advisory lock that lock_key calls "presence", so insert the row only if that lock is free.
         ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
             v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (
@@ -1250,9 +1252,9 @@ BEGIN
     END IF;
 
     v_path := guard.request_path(p_target);
-    -- Another server may be running this request through enter_request, which holds the key with advisory locks and
-    -- writes no row, so check those locks. The check is skipped if the key has a row with an active lease, because
-    -- claim_request then refuses the request anyway.
+    -- Another server may be running this request through enter_request, which writes no row for the key, so check its
+    -- advisory locks. That is unnecessary if the key has a row with an active lease, because claim_request will refuse
+    -- the request anyway.
     IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
              THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
     THEN
@@ -1302,8 +1304,9 @@ taken over with another. That gives the outcome other_schema: respond with 422, 
 downstream_key is a UUID that is the same for every attempt at this request.
 Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';
 
--- Locks: the rows that it inserts, in the order of scope and key, so two batches cannot deadlock.
--- It waits only for a transaction that is inserting one of the same keys.
+-- Locks: the rows that it inserts, in the order of scope and key, so two batches cannot deadlock. If any request sets
+-- p_recovers, it also calls detect_loss, which may lock the row of guard.continuity.
+-- Waits: for that row, and for a transaction that is inserting one of the same keys.
 CREATE OR REPLACE FUNCTION guard.open_requests(
     p_scopes         text[],
     p_keys           text[],
@@ -1431,8 +1434,8 @@ or invalid arguments, or the table is distributed: call open_request for it afte
 Unlike open_request, it returns no downstream key. Arrays of different lengths are invalid arguments.
 Raises 55P03 after waiting 250 ms for a transaction that is inserting one of the keys.';
 
--- Locks: the key's row until the transaction ends. If another server tries to take the key over after this call, it
--- waits for the handler's commit, and then sees has_effects.
+-- Locks: the key's row, until the handler's transaction ends. A server that tries to take the key over meanwhile must
+-- wait. If the handler commits, that server sees that has_effects is set.
 CREATE OR REPLACE FUNCTION guard.record_commit(p_scope text, p_key text, p_fence text, OUT ok boolean)
 LANGUAGE plpgsql
 VOLATILE
@@ -1496,9 +1499,9 @@ DECLARE
     v_path  text := guard.request_path(p_target);
     v_claim guard.result;
 BEGIN
-    -- Earlier releases of the packages set p_recovers for a route that runs in one transaction. A newer server may be
-    -- running the same request through enter_request, which holds the key only with advisory locks, so check those
-    -- locks.
+    -- p_recovers may mean that the route runs in one transaction, because the old packages that call this function set
+    -- it for such routes. A server with a newer package may be running the same request through enter_request. That
+    -- function writes no row for the key, so check its advisory locks.
     IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
         v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     END IF;
@@ -1548,8 +1551,8 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 BEGIN
-    -- After a timeout status (408, 503 or 504), end_request keeps the lease if p_recovers is set. Callers of this
-    -- older function expect the lease to end. Passing the result 'unknown' makes end_request end it.
+    -- Callers of finish_request expect the lease to end after a timeout status (408, 503 or 504). With p_recovers,
+    -- end_request would leave the lease running, so pass it the result 'unknown', which ends the lease.
     RETURN guard.end_request(
         p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
         p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
@@ -1607,9 +1610,11 @@ COMMENT ON FUNCTION guard.extend(text, text, bigint, interval) IS
 was taken over. Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Stop working in that case. Raises IK001, IK002, IK005 and IK007 for invalid arguments.';
 
--- Identifies the cluster and its timeline. A restore into another cluster changes the system identifier. A promotion or
--- a point-in-time recovery changes the timeline. Some managed services refuse to report these values, and the timeline
--- is then "unknown". For example, Aurora reports no WAL position unless wal_level is logical.
+-- Identifies the cluster and its timeline. A restore into another cluster changes the system identifier. A promotion
+-- or a point-in-time recovery changes the timeline.
+--
+-- If a managed service refuses to report either value, the result has the word "unknown" as its timeline. For example,
+-- Aurora refuses to report the WAL position, which gives the timeline, unless wal_level is logical.
 CREATE OR REPLACE FUNCTION guard.get_lineage()
 RETURNS text
 LANGUAGE plpgsql
@@ -1753,8 +1758,8 @@ COMMENT ON FUNCTION guard.inspect(text, text) IS
 'Returns one key without its stored body, or no row. The state is held (an attempt is running), in_doubt (the lease ended
 without a response), completed, or expired (completed and past its TTL).';
 
--- Citus runs a call on the key's worker only if the call is a transaction of its own. Callers therefore check this
--- function before they combine several calls in one transaction.
+-- Citus sends a whole function call to the worker that stores the key only if the call is alone in its transaction.
+-- Code that would batch several calls therefore first asks is_distributed whether the keys are on workers.
 CREATE OR REPLACE FUNCTION guard.is_distributed()
 RETURNS boolean
 LANGUAGE plpgsql
@@ -1797,9 +1802,9 @@ $function$;
 COMMENT ON FUNCTION guard.is_held(text, text) IS
 'Returns true if the key is claimed, not completed and within its lease.';
 
--- Reports whether commits may have been lost within the last p_ttl. This check is not part of guard.claim, because
--- only some callers need it. Also, on Citus the check must run on the coordinator, which has guard.continuity, whereas
--- guard.claim runs on a worker.
+-- Reports whether a possible loss of commits was detected within the last p_ttl. guard.claim does not make this check,
+-- because only some callers need it. Also, on Citus, guard.claim runs on a worker, and this check must read the
+-- coordinator's guard.continuity.
 CREATE OR REPLACE FUNCTION guard.is_recovering(p_ttl interval DEFAULT '24 hours')
 RETURNS boolean
 LANGUAGE plpgsql
@@ -1827,8 +1832,8 @@ DECLARE
     v_lineage text := guard.get_lineage();
 BEGIN
     INSERT INTO guard.continuity (only_row, stamp) VALUES (true, '0') ON CONFLICT (only_row) DO UPDATE SET stamp = excluded.stamp;
-    -- detect_loss expects the stamp to equal the row's xmin, so copy it from there. pg_current_xact_id() would be
-    -- wrong inside a savepoint, where xmin is the subtransaction's ID.
+    -- detect_loss expects stamp to equal the row's xmin, so copy the xmin that the statement above gave the row.
+    -- pg_current_xact_id() would be wrong inside a savepoint, where xmin is the subtransaction's ID.
     UPDATE guard.continuity AS c
        SET stamp = c.xmin, loss_detected_at = p_at, started_at = pg_postmaster_start_time(), lineage = v_lineage, restart_only = false
      WHERE c.only_row;
@@ -1842,13 +1847,13 @@ COMMENT ON FUNCTION guard.mark_loss(timestamptz) IS
 -- keep purge, stats and operator_list fast in a large table.
 --
 -- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
--- builds these indexes only if the table is small. Otherwise `payonce migrate` or an operator builds them.
+-- builds these indexes only if the table is small. For a large table, `payonce migrate` or an operator builds them.
 --
--- A lookup of one key must use the primary key, so these indexes are deliberately unusable for it. The two partial
--- indexes have a condition on response_status, whereas key lookups test completed_at. The other index has the scope in
--- the collation POSIX, which sorts like "C" but does not match the lookups' collation.
+-- The planner must always choose the primary key to look up one key, so the indexes are defined not to match such a
+-- lookup. The two partial indexes test response_status, whereas lookups test completed_at. The third index stores the
+-- scope in the collation POSIX, which sorts like "C" but is not the collation that lookups use.
 --
--- None of the indexes contains an expression, because PostgreSQL would plan the expression again for each row.
+-- No index is on an expression, because PostgreSQL would prepare that expression again for every INSERT of a key.
 CREATE OR REPLACE FUNCTION guard.missing_indexes()
 RETURNS SETOF text
 LANGUAGE plpgsql
@@ -1881,7 +1886,7 @@ COMMENT ON FUNCTION guard.missing_indexes() IS
 They do not block claims.';
 
 -- De-duplicates a webhook, queue message or job inside the caller's transaction.
--- Locks: the key's row, if the result is true. A concurrent duplicate waits for it.
+-- Locks: the key's row, if the result is true. A concurrent duplicate then waits until the caller's transaction ends.
 CREATE OR REPLACE FUNCTION guard.once(p_scope text, p_key text, p_ttl interval DEFAULT '30 days')
 RETURNS boolean
 LANGUAGE plpgsql
@@ -1913,7 +1918,8 @@ COMMENT ON FUNCTION guard.once(text, text, interval) IS
 'True the first time a key is seen, false for a duplicate within p_ttl (1 second to 3650 days). Call it in the transaction
 that does the work: a rollback forgets the key. Raises IK001, IK002, IK006, and IK015 if a request uses the key.';
 
--- Locks: the rows that it deletes. Waits for a transaction that has changed one of them.
+-- Deletes a completed key, or all completed keys of a scope, for an operator.
+-- Locks: the rows that it deletes. If another transaction has changed one of them, this call waits for it to end.
 CREATE OR REPLACE FUNCTION guard.operator_forget(
     p_scope        text,
     p_key          text,
@@ -1939,8 +1945,8 @@ BEGIN
     PERFORM guard.check_holder(p_scope => p_scope, p_key => CASE WHEN p_whole_scope THEN '*' ELSE p_key END, p_fence => 0);
     PERFORM guard.check_operator(p_actor, p_reason);
 
-    -- The entry is logged under the next fencing token. If an operator resolved this key
-    -- earlier, the log already has an entry under the current token.
+    -- Log each deletion under the key's fencing token plus one. The token itself is already in operator_log if an
+    -- operator resolved the key earlier.
     WITH deleted AS (
         DELETE FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key) AND k.completed_at IS NOT NULL
@@ -1990,8 +1996,8 @@ $function$;
 COMMENT ON FUNCTION guard.operator_history(text, text) IS
 'Lists which operators took this key over or forgot it, when and why, oldest first. The entries outlive the key.';
 
--- This function needs the indexes that guard.missing_indexes defines. The header of guard.stats explains why
--- enable_bitmapscan is off.
+-- Lists keys for an operator. To be fast, it needs the indexes whose definitions are in guard.missing_indexes. The
+-- header of guard.stats explains why enable_bitmapscan is off.
 CREATE OR REPLACE FUNCTION guard.operator_list(
     p_scope      text DEFAULT NULL,
     p_prefix     text DEFAULT NULL,
@@ -2049,7 +2055,8 @@ BEGIN
         WHEN 'expired' THEN format(' AND k.response_status IS NOT NULL AND k.expires_at <= %L', v_now)
         ELSE '' END;
     IF p_prefix <> '' THEN
-        -- Appending '' to the key stops the planner from scanning the whole primary key index for the prefix.
+        -- k.key || '' cannot use an index. With plain k.key, the planner might scan the whole primary key index to
+        -- find the prefix.
         v_where := v_where || format($$ AND starts_with(k.key || '', %L)$$, p_prefix);
     END IF;
     IF guard.is_distributed() THEN
@@ -2092,7 +2099,9 @@ COMMENT ON FUNCTION guard.operator_list(text, text, text, interval, int) IS
 or expired) and minimum age; a null filter matches every key. For the state expired, it returns the keys that expired last.
 Raises IK014 for invalid arguments.';
 
--- Locks: the key's row, whatever the outcome. Waits for a transaction that has changed it.
+-- Takes an unfinished key over, so that an operator can release or resolve it.
+-- Locks: the key's row, whatever the outcome. If another transaction has changed the row, this call waits for it to
+-- end.
 CREATE OR REPLACE FUNCTION guard.operator_take(
     p_scope     text,
     p_key       text,
@@ -2431,8 +2440,8 @@ COMMENT ON FUNCTION guard.release(text, text, bigint) IS
 Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Raises IK001, IK002 and IK007 for invalid arguments.';
 
--- This function is IMMUTABLE, so the planner evaluates it, and a prepared statement does not call it on every
--- execution.
+-- Raises an error if the installed guard is older than p_version. It is IMMUTABLE so that PostgreSQL calls it when it
+-- plans a prepared statement, and not on every execution.
 CREATE OR REPLACE FUNCTION guard.require_version(p_version int)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -2500,7 +2509,8 @@ BEGIN
     ELSIF (v_row.response_status, v_row.response_headers, v_row.response_body)
           IS DISTINCT FROM (p_result.response_status, p_result.response_headers, p_result.response_body)
     THEN
-        -- The row was deleted or replaced since the response was read, so that response's schema is unknown.
+        -- The row was deleted or replaced after the caller read p_result from it, so it is no longer possible to check
+        -- which application schema stored that response.
         v_refusal.outcome := 'conflict';
     ELSE
         RETURN p_result;
@@ -2513,9 +2523,9 @@ $function$;
 COMMENT ON FUNCTION guard.check_replay(text, text, text, guard.result) IS
 'Internal: returns p_result, unless it replays a response that was stored under another schema than p_schema.';
 
--- Decides whether a request may run. open_request and enter_request have their own fast paths for a new key and for a
--- replay, and rely on this function for the other cases.
--- Locks: the same as claim.
+-- Decides whether a request may run. open_request and enter_request handle a new key and a replay in their own fast
+-- paths, and use this function for everything else.
+-- Locks: the same as guard.claim.
 CREATE OR REPLACE FUNCTION guard.claim_request(
     p_scope         text,
     p_key           text,
@@ -2554,8 +2564,8 @@ BEGIN
     END IF;
 
     IF v_claim.recovered THEN
-        -- The takeover has locked the row, so this read sees has_effects if the earlier attempt has committed any work
-        -- (see record_commit).
+        -- An attempt that commits work sets has_effects on the key's row (see record_commit). The takeover has locked
+        -- that row, so the value read here is up to date.
         SELECT * INTO v_row
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key;
@@ -2564,8 +2574,8 @@ BEGIN
             -- takeover: end the new lease and restore the previous fencing token. An earlier attempt that was only
             -- paused can then still finish.
             --
-            -- If the key's TTL had expired, the token is not restored. The takeover may then have rewritten the row
-            -- for a different request, which the earlier attempt must not complete.
+            -- The exception is a key whose TTL had expired, which keeps its new fencing token. Its row may now
+            -- describe a different request, so the earlier attempt must not be able to complete it.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
@@ -2575,9 +2585,9 @@ BEGIN
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
-        -- Taking over a key whose TTL has expired resets created_at. cancel_request would mistake that row for a first
-        -- claim and delete it, although the earlier attempt is still in doubt. To prevent that, return without storing
-        -- the claim token, which cancel_request needs to recognize the row.
+        -- Do not store p_token after taking over a key whose TTL had expired. Such a takeover resets created_at, so
+        -- the row looks like a first claim. If cancel_request found the row by p_token, it would delete it, although
+        -- the earlier attempt is still in doubt.
         IF v_row.created_at = v_row.locked_at THEN
             RETURN v_claim;
         END IF;
@@ -2594,9 +2604,9 @@ $function$;
 COMMENT ON FUNCTION guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval, text) IS
 'Internal: the rules of open_request. It compares p_schema before a takeover, and the caller stores it.';
 
--- Writes the key's row for an attempt that began with enter_request, which itself writes no row. The ticket is the
--- string that enter_request returned (see read_ticket). The row stores the claim token from that ticket, so that later
--- calls of the same attempt recognize the row as theirs.
+-- Writes the key's row for an attempt that began with enter_request, which itself writes no row. p_ticket is the
+-- string that enter_request returned (see read_ticket). The ticket's claim token is stored in the row, so that a later
+-- call with the same ticket can tell that this attempt owns the row.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.claim_ticket(
     p_scope         text,
@@ -2627,9 +2637,10 @@ DECLARE
 BEGIN
     PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
                               p_request_hash => p_request_hash, p_lease => v_lease, p_ttl => v_ttl);
-    -- Try the insert before any lookup, for two reasons. An insert waits for another attempt that is still committing
-    -- this key, whereas a lookup would miss it. And under SERIALIZABLE, a lookup could make transactions on unrelated
-    -- keys fail each other; see holder_row.
+    -- Try the insert before any lookup, for two reasons:
+    --   - If another attempt is still committing this key, an insert waits for it, whereas a lookup would miss its
+    --     row.
+    --   - Under SERIALIZABLE, a lookup can cause serialization failures between unrelated keys (see holder_row).
     INSERT INTO guard.idempotency_keys AS k (
         scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
     VALUES (
@@ -2650,8 +2661,8 @@ BEGIN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- The row holds another attempt's claim token. claim_request would erase that token even if it refused this
-    -- request as in_doubt. So call claim_request only if the dry run (preview_claim) succeeded.
+    -- Call claim_request only if the dry run above succeeded. The row may hold another attempt's claim token, and
+    -- claim_request erases that token even when its outcome is in_doubt.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
@@ -2695,7 +2706,7 @@ COMMENT ON FUNCTION guard.classify_result(text, int, boolean) IS
 'Internal: what a handler''s response means: success, failure, no_effect, unknown or error.';
 
 -- Derives the idempotency key that a handler sends to its provider. The formula must never change, or the provider
--- would take a retry for a new request. open_request has a copy of the formula.
+-- would mistake a retry for a new request. open_request has a copy of the formula.
 CREATE OR REPLACE FUNCTION guard.downstream_key(p_scope text, p_key text, p_request_path text, p_request_hash bytea)
 RETURNS text
 LANGUAGE plpgsql
@@ -2715,8 +2726,8 @@ COMMENT ON FUNCTION guard.downstream_key(text, text, text, bytea) IS
 'Internal: a version 8 UUID that is the same for every attempt at one request.';
 
 -- Decides what happens to a key after its handler has run: the response is stored, the key is released, or the key is
--- left in doubt. close_request and store_request have their own fast paths for a success, and rely on this function
--- for the other cases.
+-- left in doubt. close_request and store_request store a success in their own fast paths, and use this function for
+-- everything else.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.end_request(
     p_scope        text,
@@ -2838,9 +2849,9 @@ COMMENT ON FUNCTION guard.end_request(text, text, bigint, boolean, text, bytea, 
 'Internal: the rules of close_request.';
 
 -- Returns the downstream key, which is the idempotency key that the handler sends to its provider. It is derived from
--- the request's hash, and a retry must get the same one as the earlier attempt. The application may have changed how
--- it hashes requests in between, and then passes the old hash as p_previous_hash. If the key's row has that old hash,
--- the downstream key is derived from it.
+-- the request's hash, and must be the same for every attempt. An application that has changed how it hashes requests
+-- also passes the old hash, as p_previous_hash. If the earlier attempt stored that old hash in the key's row, the
+-- retry uses the old hash too.
 -- Locks: none.
 CREATE OR REPLACE FUNCTION guard.find_downstream_key(
     p_scope         text,
@@ -2871,19 +2882,21 @@ $function$;
 COMMENT ON FUNCTION guard.find_downstream_key(text, text, text, bytea, bytea, boolean) IS
 'Internal: returns the downstream key for the hash under which the key was claimed.';
 
--- Manages the advisory locks that keep duplicates out while a request runs through enter_request, which writes no row
--- for the key. If two attempts run despite these locks, the primary key lets only one of them commit. The session that
--- holds a key (the holder) has four kinds of lock:
+-- enter_request writes no row for its key, so it keeps duplicates out with the advisory locks that this function
+-- manages. If two attempts run despite these locks, the primary key lets only one of them commit.
 --
---   periods   Time is divided into periods as long as the lease. The holder locks the period that contains p_at and the
---             next one. Among concurrent duplicates with the same lease length, exactly one gets both locks.
---             Later requests lock later periods, so a frozen holder stops blocking them after one to two leases.
---   presence  A shared lock that depends only on the key, so attempts see each other even if their leases or clocks differ.
---             open_request takes this lock exclusively while it commits a new row.
---   deadline  A shared lock whose number has the end of the lease, in hundredths of a second, as its lower 32 bits.
---             It shows whether the lease of a session that holds the presence lock has expired.
---   marker    A lock whose two numbers are hashes of the key and of the request. It distinguishes a duplicate from a
---             different request with the same key.
+-- The session that holds a key (the holder) has four kinds of lock:
+--
+--   period    Keeps duplicates out. Time is divided into periods, each one lease long, and the key has a lock for each
+--             period. The holder locks the period that contains p_at and the next one. Concurrent duplicates with the
+--             same lease length compete for at least one of these locks, so only one of them gets both. Later requests
+--             lock later periods, so a frozen holder stops blocking them after one to two leases.
+--   presence  Shows that a session is using the key. It is a shared lock that depends only on the key, so attempts see
+--             each other even if their leases or clocks differ. open_request may take it exclusively to insert a row.
+--   deadline  Shows when the holder's lease ends. It is a shared lock, and the lower 32 bits of its number are that
+--             time in hundredths of a second. Other sessions read the number from pg_locks.
+--   marker    Shows which request the holder is running, to tell a duplicate from a different request with the same
+--             key. Its two numbers are hashes of the key and of the request.
 CREATE OR REPLACE FUNCTION guard.lock_key(
     p_scope         text,
     p_key           text,
@@ -2916,8 +2929,8 @@ DECLARE
 BEGIN
     CASE p_action
     WHEN 'take', 'unpin' THEN
-        -- The deadline lock is taken before the presence lock, so a session that sees a holder can also see when that
-        -- holder's lease ends.
+        -- Take the deadline lock before the presence lock. Another session that finds our presence lock in pg_locks
+        -- can then also read when our lease ends.
         v_locked := CASE WHEN NOT pg_try_advisory_xact_lock(v_this) THEN false
                          WHEN NOT pg_try_advisory_xact_lock(v_next) THEN false
                          WHEN NOT pg_try_advisory_xact_lock_shared(v_deadline) THEN false
@@ -2928,16 +2941,17 @@ BEGIN
     WHEN 'share' THEN
         v_locked := pg_try_advisory_xact_lock_shared(v_this);
         IF v_locked THEN
-            -- This waits only while another session commits a new row for the key, just as an INSERT of the key would.
+            -- If open_request is inserting the key's row in another session, this waits for that transaction to end,
+            -- just as an INSERT of the key would.
             PERFORM pg_advisory_xact_lock_shared(v_presence);
         END IF;
     ELSE -- compare
         IF NOT pg_try_advisory_xact_lock_shared(v_key, v_request) THEN
             RETURN true;
         END IF;
-        -- Report a mismatch only if another request's marker lock is visible. The absence of this request's marker
-        -- proves nothing, because a holder takes and releases its locks one by one. A false mismatch would tell the
-        -- client to pay under a new key.
+        -- No session holds the marker lock for this request. That does not prove a mismatch, because the holder takes
+        -- and releases its locks one by one. So return false (a mismatch) only if pg_locks shows a marker lock for
+        -- this key and a different request. A false mismatch would tell the client to pay under a new key.
         RETURN NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
              WHERE l.locktype = 'advisory' AND l.mode = 'ExclusiveLock' AND l.objsubid = 2
@@ -2946,13 +2960,13 @@ BEGIN
 
     IF p_action = 'unpin' THEN
         PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next), pg_advisory_unlock_shared(v_deadline), pg_advisory_unlock_shared(v_presence);
-    -- Usually no other session holds the presence lock. Getting the lock exclusively proves that, and saves reading
-    -- pg_locks. A single expression takes and releases the lock, so a cancelled query cannot leave it held.
+    -- Usually no other session holds the presence lock. To check that without reading pg_locks, try to take the lock
+    -- exclusively. The same expression releases it again, so that a cancelled query cannot leave it held.
     ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
         -- Look at the other sessions that have the presence lock. There are two kinds:
         --   - A session that also has a deadline lock holds the key. Return false unless its lease has expired.
-        --   - A session without a deadline lock is writing the key's row. Return false only if p_action is 'take',
-        --     because enter_request, which uses that action, would not see the uncommitted row.
+        --   - A session without a deadline lock is writing the key's row. It blocks only the action 'take', whose
+        --     caller (enter_request) would not see the uncommitted row.
         v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
         v_locked := NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
@@ -2961,8 +2975,8 @@ BEGIN
             HAVING bool_or(((l.classid::bigint << 32) | l.objid::bigint) = v_presence)
                AND coalesce(bool_or(((l.objid::bigint - v_now) & c_half) < c_half / 2) FILTER (WHERE l.classid = v_key::oid), p_action = 'take'));
     END IF;
-    -- The holder continues even if it cannot get its marker lock. A request with the same key and another body then
-    -- gets conflict instead of mismatch.
+    -- Take the marker lock last, and succeed even if it is unavailable. Without it, a different request with the same
+    -- key merely gets conflict instead of mismatch.
     RETURN CASE WHEN v_locked AND p_action <> 'share' THEN pg_try_advisory_xact_lock(v_key, v_request) IS NOT NULL ELSE v_locked END;
 END;
 $function$;
@@ -2971,9 +2985,9 @@ COMMENT ON FUNCTION guard.lock_key(text, text, text, bytea, double precision, ti
 'Internal: take locks the key for this transaction, and share keeps it from being taken. pin and unpin move the lock to the
 session and back. Each returns false if another session has the key. compare returns false if that session runs another request.';
 
--- Makes a dry run of a claim: it calls claim_request and rolls back the writes, which also releases the row lock. If
--- the row stayed locked while the handler runs, a frozen handler would block the key forever.
--- Locks: the same as claim, but only during the call.
+-- Makes a dry run of a claim: it calls claim_request and rolls back the writes. The rollback also releases the lock on
+-- the key's row. Otherwise a frozen handler would keep that lock, and block the key forever.
+-- Locks: the same as guard.claim, but they are released before this function returns.
 CREATE OR REPLACE FUNCTION guard.preview_claim(
     p_scope         text,
     p_key           text,
@@ -3013,9 +3027,10 @@ $function$;
 COMMENT ON FUNCTION guard.preview_claim(text, text, text, bytea, bytea, interval, interval, text) IS
 'Internal: returns what claim_request would decide for a transactional route, and leaves the key unchanged.';
 
--- A ticket is a hexadecimal string. Its first 16 bytes are the claim token: 8 bytes for the time of enter_request, in
--- microseconds since 1970, and 8 random bytes. A zero byte and the name of the application's schema may follow. The
--- ticket carries that name, because the connection or the search_path may change before the request ends.
+-- Checks a ticket from enter_request, and returns the time at which it was issued. A ticket is these bytes, in hex:
+--   - The claim token: 8 bytes for that time, in microseconds since 1970, and 8 random bytes.
+--   - Optionally, a zero byte and the name of the application's schema. Later calls cannot look the schema up
+--     themselves, because the connection or its search_path may have changed.
 CREATE OR REPLACE FUNCTION guard.read_ticket(
     p_ticket text
 )
@@ -3036,9 +3051,9 @@ $function$;
 COMMENT ON FUNCTION guard.read_ticket(text) IS
 'Internal: returns the time at which a ticket was issued. Raises IK017.';
 
--- Decides the outcome for a key whose advisory locks another session holds (see lock_key). That session may only be
--- replaying a stored response. So if the key has an unexpired row, the row decides the outcome, which can be a replay
--- too.
+-- Decides the outcome for a key whose advisory locks another session holds (see lock_key). The outcome is not always a
+-- refusal, because that session might just be replaying a stored response. If the key has an unexpired row, the row
+-- decides between replay, conflict and mismatch.
 -- Locks: the same as lock_key.
 CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
     p_scope         text,
@@ -3060,8 +3075,8 @@ DECLARE
     v_same   boolean;
     v_result guard.result;
 BEGIN
-    -- Ask lock_key whether the other session is running the same request, and only then read the row. If that session
-    -- commits and releases its locks in between, the read sees its row.
+    -- First ask whether the session that holds the locks is running the same request, and then read the key's row. In
+    -- this order, the read finds the row even if that session commits and releases its locks between the two steps.
     v_same := guard.lock_key(p_scope, p_key, p_target, p_request_hash, 1, v_now, 'compare');
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k
@@ -3360,6 +3375,7 @@ $function$;
 COMMENT ON FUNCTION guard.table_pages() IS
 'Internal: the size of the key table in pages.';
 
+-- Claims a key inside the caller's transaction, with advisory locks instead of a row.
 -- Locks: the advisory locks of lock_key, until the transaction ends. It leaves no row changed or locked.
 CREATE OR REPLACE FUNCTION guard.enter_request(
     p_scope            text,
@@ -3409,9 +3425,9 @@ BEGIN
     IF v_locked AND octet_length(p_target) <= 2048 AND current_setting('transaction_isolation') = 'read committed'
         AND current_setting('transaction_read_only') = 'off'
     THEN
-        -- The lookup runs after the lock is taken, so under READ COMMITTED it sees the previous holder's commit. At a
-        -- higher isolation level it could miss that commit. Those levels therefore use preview_claim, whose insert
-        -- detects the commit.
+        -- This lookup needs READ COMMITTED, where it sees whatever the previous lock holder committed. A higher
+        -- isolation level may use a snapshot from before that commit. Those levels use preview_claim instead, because
+        -- its INSERT conflicts even with a row that the snapshot hides.
         SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
         IF NOT FOUND THEN
             outcome := 'claimed';
@@ -3538,7 +3554,8 @@ that commit, a failure or crash leaves the key in doubt. With p_has_effects = fa
 Returns false if another attempt has the key: roll back in that case. The request still ends with store_request.
 Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 2 s for a lock.';
 
--- Locks: the key's row. It waits for another attempt that has stored its response and not yet committed.
+-- Ends a request that began with enter_request.
+-- Locks: the key's row. If another attempt has stored its response but not yet committed, this call waits for it.
 CREATE OR REPLACE FUNCTION guard.store_request(
     p_scope         text,
     p_key           text,
@@ -3600,9 +3617,9 @@ BEGIN
     IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN
-        -- This attempt has failed, but a retry holds the key's lock and may still succeed. So do not claim the key to
-        -- store the failure. The failure can be stored only in a row that this attempt wrote earlier. Look for such a
-        -- row by this attempt's claim token.
+        -- This attempt has failed, but a retry holds the key's advisory locks and may still succeed. Claiming the key
+        -- to store the failure would shut that retry out. So store the failure only if this attempt has already
+        -- written the key's row, in which case the row has this attempt's claim token.
         v_token := decode(left(p_ticket, 32), 'hex');
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k
@@ -3611,8 +3628,8 @@ BEGIN
     ELSE
         v_claim := guard.claim_ticket(p_scope, p_key, p_ticket, p_target, p_request_hash, p_previous_hash, p_lease_seconds, p_ttl_seconds);
     END IF;
-    -- If this attempt has no row, pass the fencing token 0, which no row has. close_request then treats the attempt as
-    -- if its key had been taken over.
+    -- v_claim.fence is null if this attempt does not own the key's row. Pass 0 then, which is never a valid fencing
+    -- token, so that close_request treats the key as taken over by another attempt.
     SELECT c.outcome, c.status, c.headers, c.body INTO outcome, status, headers, body
       FROM guard.close_request(
                p_scope => p_scope, p_key => p_key, p_fence => coalesce(v_claim.fence, 0)::text, p_recovered => v_claim.recovered IS TRUE,
@@ -3633,8 +3650,8 @@ If open does not complete, or if a call or its commit fails, roll back and call 
 That call also returns completed if a commit that seemed lost went through.
 Raises the errors of enter_request and close_request, IK017 for an invalid ticket, and 55P03 after waiting 2 s for a lock.';
 
--- Earlier releases of the packages and the proxy call this.
--- Locks: the key's row. Waits for a claim that is still being committed.
+-- Undoes a claim whose result was lost. It is kept for earlier releases of the packages and the proxy.
+-- Locks: the key's row. If another transaction is still committing a claim of the key, this call waits for it.
 CREATE OR REPLACE FUNCTION guard.unclaim(p_scope text, p_key text, p_ttl interval)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -3657,10 +3674,10 @@ COMMENT ON FUNCTION guard.unclaim(text, text, interval) IS
 identified by its p_ttl alone, which must therefore have random microseconds. Returns false, and changes nothing, if there
 is no such claim. Raises IK001, IK002, and IK006 for a TTL of whole seconds.';
 
--- Undoes a claim whose caller never received the fencing token, so the claim must be recognized by something else.
--- cancel_request passes the claim's random token (p_token). The older function unclaim passes the claim's exact TTL.
+-- Undoes a claim whose caller never received the fencing token. cancel_request identifies the claim by its random
+-- claim token (p_token) instead, and the older function unclaim identifies it by its exact TTL (p_ttl).
 --
--- Locks: the key's row. Waits for a claim that is still being committed.
+-- Locks: the key's row. If another transaction is still committing a claim of the key, this call waits for it.
 CREATE OR REPLACE FUNCTION guard.undo_claim(p_scope text, p_key text, p_token bytea, p_ttl interval)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -3673,8 +3690,8 @@ DECLARE
     v_row guard.idempotency_keys;
 BEGIN
     PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
-    -- Wait for any transaction that is still inserting this key, so that the SELECT below sees its row. holder_row is
-    -- called only for that wait: no row has the fencing token -1.
+    -- Wait for any transaction that is still inserting this key, so that the SELECT below sees its row. The INSERT in
+    -- holder_row does the waiting. Its result is not needed, so pass a fencing token that no row has.
     PERFORM guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => -1);
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k
