@@ -45,7 +45,7 @@ func TestRecoverOpensAndEndsAWindow(t *testing.T) {
 		{"--end", exitRefused, "not confirmed"},
 		{"--json", 0, `"ended_at": null`},
 		{"", 0, "API key revocations"},
-		{"", 0, "recorded repayments"},
+		{"", 0, "record repayments"},
 		{"", 0, "erasures"},
 		{"--force", exitFailed, "needs --end"},
 		{"--end --yes", 0, "declared harmless"},

@@ -191,9 +191,9 @@ func (s *Service) Expire(ctx context.Context, workers int) (int, error) {
 
 // SettleCases resolves cases about unknown payments whose charges have since been stored, for example by recovery.
 //
-// SettleCases has its own citus.Layout, because a Layout skips the workers on which a call has failed. A case on the
-// shared provider account needs data from every worker. So while worker A is down, this call also fails on the healthy
-// worker B. With a common Layout, all other background work would then skip B too.
+// On Citus, this call can fail on a healthy worker, because that worker may need data from another worker that is down.
+// A citus.Layout skips the workers on which a call has failed. SettleCases therefore has its own Layout, so that its
+// failures do not make the other background work skip healthy workers.
 func (s *Service) SettleCases(ctx context.Context) error {
 	_, err := citus.Collect(ctx, s.caseLayout, func(ctx context.Context, node string) ([]int, error) {
 		return nil, s.db.QueryRow(ctx, settleCasesSQL, node).Scan(new(int))

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A trade gets a second QR code, from a delayed request, before the response with its first code has reached the shop.
-// When that response arrives, the buyer must still be able to pay with the first code.
+// The simulator issues two QR codes for one trade, and only the response with the first code reaches the shop. The
+// buyer must still be able to pay with the first code.
 func TestLostCodeDoesNotHideOneOnItsWay(t *testing.T) {
 	t.Parallel()
 	s := New(Options{Buyer: BuyerAtOnce, Quiet: true})

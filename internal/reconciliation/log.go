@@ -37,9 +37,9 @@ const (
 	rowRepaymentTotal = "repayment_total"
 )
 
-// logRow is a row of the log, the export that lists each movement of a period. A row is one movement or a sum of
-// movements. A total covers the whole period and has no Day. An adjustment has a Day, and shows how that day has
-// changed since its month was signed off (closed).
+// logRow is a row of the export that lists each movement of a period (the log). A row is either one movement or a sum.
+// There are two kinds of sum. A total covers the whole period and has no Day. An adjustment has a Day, and shows how
+// that day has changed since its month was signed off (closed).
 type logRow struct {
 	Type                                                   string
 	Day, At                                                time.Time

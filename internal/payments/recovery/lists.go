@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// listMargin is how far before the first possibly lost commit recovery starts to read a provider's event list. It
+	// listMargin makes recovery read a provider's event list from this long before the period of lost commits. It
 	// allows for clock skew and for late webhooks: a lost commit may have stored the webhook of an earlier event.
 	listMargin = 10 * time.Minute
 	// listLease is how long a server's claim to read an event list lasts without renewal. If that server dies, another

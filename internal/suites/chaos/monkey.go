@@ -212,7 +212,7 @@ func (m *monkey) loseStandby(ctx context.Context) {
 		return
 	}
 	m.database.mu.Unlock()
-	m.CountFault("database: synchronous standby away")
+	m.CountFault("database: standby killed and restarted")
 	m.running.Go(func() { m.fail(m.database.loseStandby(ctx, away)) })
 }
 

@@ -164,9 +164,9 @@ func describeKey(ctx context.Context, owner *pgx.Conn) (key string, err error) {
 	return key, err
 }
 
-// listEndings returns the endings to try. A handler either names its result, such as "success", or lets its HTTP
-// status decide ("by_status"). Both forms are tried in every transaction state, unless the route's functions do not
-// accept the combination.
+// listEndings returns the ways in which a handler can end. A handler either names its result, such as "success", or
+// lets its HTTP status decide ("by_status"). Both forms are combined with every transaction state. The older SQL
+// functions (earlierPair) accept only some of these combinations.
 func (r route) listEndings() (endings []ending) {
 	for _, transaction := range []string{"none", "open", "committing", "ended"} {
 		for _, status := range []int{200, 306, 307, 399, 400, 408, 429, 499, 500, 503} {

@@ -24,8 +24,9 @@ DECLARE
 BEGIN
     PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'payment_not_taken',
                                 p_reference => p_charge.movement_id);
-    -- If both payments may have been made before a loss of commits, one of them may already have been refunded without
-    -- a record. An automatic refund could then leave the shop with neither payment, so a person decides.
+    -- After lost commits, the record of a refund may be missing. Suppose that the order's accepted payment (p_paid_by)
+    -- was refunded in that way. Refunding this excess payment too would leave the shop with no money for the order.
+    -- So if both payments may be older than the loss, a person decides.
     IF p_charge.unmarked OR p_paid_by.unmarked OR payments.may_both_predate_loss(p_charge => p_charge, p_paid_by => p_paid_by, p_paid_at => p_paid_at) THEN
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'unverified_payment', p_paid_by => p_paid_by.movement_id);
     ELSIF NOT p_auto_refund OR p_charge.number IS NULL THEN
