@@ -38,7 +38,7 @@ func ensureSnapshot(ctx context.Context, folder string) (string, error) {
 		return "", fmt.Errorf("lock the snapshot's folder: %w", err)
 	}
 	snapshot := filepath.Join(folder, "snapshot")
-	if _, err := os.Stat(snapshot); err == nil {
+	if _, err := os.Stat(snapshot); err == nil { //nolint:gosec // as above
 		return snapshot, nil
 	}
 	dir, err := localDir()
@@ -54,7 +54,7 @@ func ensureSnapshot(ctx context.Context, folder string) (string, error) {
 	if err := copyFolder(ctx, dir, unfinished); err != nil {
 		return "", err
 	}
-	if err := os.Rename(unfinished, snapshot); err != nil {
+	if err := os.Rename(unfinished, snapshot); err != nil { //nolint:gosec // as above
 		return "", fmt.Errorf("save the snapshot: %w", err)
 	}
 	return snapshot, nil
@@ -75,7 +75,7 @@ func initializeSnapshot(ctx context.Context, dir string) error {
 
 // copyFolder keeps the files' owners and permissions, because PostgreSQL checks both.
 func copyFolder(ctx context.Context, from, to string) error {
-	if output, err := exec.CommandContext(ctx, "cp", "-Rp", from, to).CombinedOutput(); err != nil { //nolint:gosec // our own folders
+	if output, err := exec.CommandContext(ctx, "cp", "-Rp", from, to).CombinedOutput(); err != nil {
 		return fmt.Errorf("copy %s: %w: %s", from, err, output)
 	}
 	return nil
