@@ -83,7 +83,7 @@ func figures(reports []Report) string {
 	row("exemptions used", Report.summarizeExemptions)
 
 	out.WriteString("\n")
-	head("faults")
+	head("faults injected")
 	for _, kind := range union(reports, Report.groupFaults) {
 		count(kind, func(r Report) int { return r.groupFaults()[kind] })
 	}
