@@ -148,9 +148,9 @@ func TestLostDatabaseResponses(t *testing.T) {
 		wire, appURL := wired(t, db.AppURL)
 		h := setupOn(t, db.URL, appURL, afterwards(func() { wire.lose.Store(1) }))
 		h.arm("charge", "error_before", 1)
-		// The database releases the key, but its response is lost. When the server repeats the call, it no longer
-		// holds the key. It cannot tell whether it released the key itself or another request took the key over, so
-		// the test accepts any error status. The client's retry then succeeds.
+		// The database releases the key, but its response is lost. The server repeats the call, and finds that it no
+		// longer holds the key. The server cannot tell whether its first call worked or another request took the key
+		// over, so the test accepts any error status. The client's retry then succeeds.
 		require.GreaterOrEqual(t, h.charge("k1", chargeBody("order-1", 1000)).status, 400)
 		require.Empty(t, h.keyState("k1"))
 		require.Equal(t, http.StatusCreated, h.charge("k1", chargeBody("order-1", 1000)).status)

@@ -81,9 +81,9 @@ func TestAnotherInstallationsRefundChangesNothing(t *testing.T) {
 	}
 }
 
-// Two payonce installations share an Alipay account, and use the same order ID. One of them closes an unscanned QR
-// code. Such a code has no transaction ID, so the request names only the reference. If the request arrives late, it
-// closes the other installation's charge, unless a prefix makes their references differ.
+// Two payonce installations share an Alipay account, and use the same order ID. One of them asks Alipay to close an
+// unscanned QR code. That code has no trade_no yet, so the close request names only the reference. If the request
+// arrives late, it closes the other installation's charge, unless a reference prefix tells the two charges apart.
 func TestLateCloseEndsAnotherInstallationsChargeOnlyWithoutAPrefix(t *testing.T) {
 	t.Parallel()
 	opensTrade := payMethod{"alipay mini program", "alipay", "create", `,"buyer_id":"2088102146225135"`}

@@ -68,8 +68,8 @@ func (l *Lease) stop() {
 // endWithin until the database responds, even if ctx is cancelled. Repeating the call is safe, because it carries the
 // fencing token.
 //
-// The order matters. The call may abandon the key, which ends the lease so that the client can retry. A later
-// extension would renew the lease and block that retry.
+// The extensions must stop first. The call may end the lease early, so that the client can retry. An extension after
+// the call would renew the lease and block that retry.
 func (l *Lease) End(ctx context.Context, call func(context.Context) error) error {
 	l.stop()
 	err := postgres.Retry(context.WithoutCancel(ctx), endWithin, callWithin, call)

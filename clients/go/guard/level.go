@@ -13,9 +13,9 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
-// checkHealth is SQL that does nothing in a healthy transaction, and fails in an aborted one. When the handler commits
-// a nested transaction after an SQL error, it must get an error. Normally RELEASE returns that error. If the nested
-// transaction has no savepoint to release, the guard runs checkHealth instead.
+// checkHealth is SQL that fails only in an aborted transaction, and otherwise has no effect. If the handler commits a
+// nested transaction after an SQL error, that commit must fail. Normally the commit runs RELEASE SAVEPOINT, which
+// fails by itself. For a nested transaction that has no savepoint, the guard runs checkHealth instead.
 const checkHealth = "SAVEPOINT payonce_check; RELEASE payonce_check"
 
 var (

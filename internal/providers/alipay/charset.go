@@ -32,9 +32,9 @@ func (t *transcoded[A]) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(toUTF8(text), &t.node)
 }
 
-// charsetFixer is a transport that adds the charset to the URL, where Alipay's own SDKs put it. It also converts
-// unsigned responses to UTF-8. The type transcoded cannot do that, because the SDK parses an unsigned response without
-// using it.
+// charsetFixer is a transport that adds the charset to the URL, as Alipay's own SDKs do. It also converts unsigned
+// responses to UTF-8 before the SDK parses them. Signed responses are converted later, by the type transcoded, which
+// the SDK does not use for unsigned ones.
 type charsetFixer struct{ next http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.

@@ -89,9 +89,9 @@ func (w *world) countWindows(in *installation) int {
 // produces.
 func (w *world) crashHarmlessly(r *rand.Rand) {
 	in := pick(r, w.installations...)
-	// A server restart, a loss of commits or a failover can leave a dead server listed as running, so do not crash in
-	// the minute after one. After a crash, every listed server must confirm that no commits were lost. A dead server
-	// cannot, so payonce would be right to open a recovery window.
+	// After a crash, every server that is listed as running must confirm that no commits were lost. A dead server
+	// cannot confirm, so payonce would be right to open a recovery window. A dead server may still be listed in the
+	// minute after a server restart, a loss of commits or a failover, so do not crash in that minute.
 	if !chance(r, 0.08) || clock.Now().Sub(in.restartedAt) < time.Minute || clock.Now().Sub(w.lostAt) < time.Minute || clock.Now().Sub(w.failover.at) < time.Minute {
 		return
 	}
@@ -127,9 +127,9 @@ func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	return min(clock.Now().Sub(start), wait)
 }
 
-// refundedOnlyExtraPayment reports whether refund i was paid only from a payment that lost commits have turned into an
-// extra payment. For example, payment A is partly refunded, the database loses both records, and payment B then pays
-// the order. B has no refund, so payonce may correctly respond that the order was not refunded.
+// refundedOnlyExtraPayment reports whether refund i returned money only from a payment that, after a loss of commits,
+// no longer pays the order. For example, payment A is partly refunded, and the database loses A and its refund.
+// Payment B then pays the order. B has no refund, so payonce may correctly respond that the order was not refunded.
 func (w *world) refundedOnlyExtraPayment(i *intent) bool {
 	if i.op != opRefund || w.lostAt.IsZero() || !w.hasLostCommits(i.order) {
 		return false

@@ -1,6 +1,6 @@
--- Stores a request's random token in the row of its key, so that withdraw_claim can tell which request holds the key.
--- This is needed when a request continues an existing attempt. If the request creates an attempt, or sends a failed
--- one again, its token is already in the attempt's row.
+-- Records which request holds an idempotency key, for withdraw_claim. Each request has a random token, and this
+-- function stores that token in the key's row. Only a request that continues an existing attempt needs this. A request
+-- that creates an attempt, or resends a failed one, has already stored its token in the attempt's row.
 --
 -- The caller holds the key.
 CREATE OR REPLACE FUNCTION payments.mark_claim(p_request payments.movements)

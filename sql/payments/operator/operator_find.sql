@@ -44,8 +44,8 @@ BEGIN
         v_ids := ARRAY(SELECT b.b FROM payments.operator_begun_by(p_keys => v_all) AS b);
     END IF;
 
-    -- A case about the shared provider account may name no merchant. Take the merchant from the order that has the
-    -- case's order ID. That order must use the shared account too, which means that orders.listed is false.
+    -- If several merchants share a provider account, a case about that account may name no merchant. Take the merchant
+    -- from the order that has the case's order ID. Skip orders whose merchant has its own account (orders.listed).
     v_orders := ARRAY(SELECT t.order_id FROM payments.cases AS t WHERE lower(t.detail ->> 'trade_no') COLLATE "C" = ANY (v_all)) || v_all;
     SELECT jsonb_object_agg(o.order_id, o.merchant) INTO v_owners FROM payments.orders AS o WHERE o.order_id = ANY (v_orders) AND NOT o.listed;
     RETURN QUERY

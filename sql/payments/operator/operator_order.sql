@@ -31,8 +31,9 @@ BEGIN
               FROM payments.movements AS m
              WHERE m.merchant = v_order.merchant AND m.order_id = p_order_id
              GROUP BY m.kind) AS k;
-    -- If a payment was reported on the shared provider account before its order existed, its case has no merchant. So
-    -- if this order uses the shared account (orders.listed is false), also read the cases without a merchant.
+    -- Several merchants can share one provider account. If that account reports a payment before its order exists, the
+    -- resulting case has no merchant. So also read the cases without a merchant, unless this order's merchant has its
+    -- own account (orders.listed).
     v_cases := payments.operator_case_list(p_order_id => p_order_id, p_merchant => v_order.merchant, p_limit => 1000) -> 'rows';
     IF NOT v_order.listed THEN
         v_cases := v_cases || (payments.operator_case_list(p_order_id => p_order_id, p_merchant => '', p_limit => 1000) -> 'rows');

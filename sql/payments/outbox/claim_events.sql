@@ -14,9 +14,10 @@ SET jit = off
 AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
-    -- c_hold is how long an undelivered event blocks the later events of its order, counted from its first try. It is
-    -- 55 seconds so that their delay stays under a minute, including the polling interval. After c_hold, the event
-    -- blocks them only while its own retry is due or running, so that a backlog is still sent in sequence.
+    -- An undelivered event blocks the later events of its order for c_hold, counted from its first try. With 55
+    -- seconds plus the polling interval, the later events are delayed by less than a minute. After c_hold, the
+    -- undelivered event blocks only while its own retry is due or running, so that a backlog is still sent in
+    -- sequence.
     c_hold  CONSTANT interval := interval '55 seconds';
     v_now    timestamptz := clock_timestamp();
     v_due_at timestamptz;

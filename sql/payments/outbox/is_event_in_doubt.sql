@@ -1,6 +1,6 @@
--- Reports whether an event about a failed refund must be held back. The refund may have been retried, and the retry's
--- row may be among lost commits. A shop that was told of the failure could then refund a second time under a new ID.
--- Commits can be lost after the event was stored, so webhook delivery and the event feed both make this check just
+-- Reports whether an event about a failed refund must be held back, because the database may have lost a later retry
+-- of that refund. If the retry succeeded, a shop that is told of the failure could refund a second time under a new
+-- ID. Commits can be lost after the event was stored, so webhook delivery and the event feed both make this check just
 -- before they send the event.
 CREATE OR REPLACE FUNCTION payments.is_event_in_doubt(p_event payments.outbox)
 RETURNS boolean

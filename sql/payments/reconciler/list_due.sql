@@ -22,8 +22,9 @@
 -- A recheck is a query of an attempt that already has a final status. A query that fails does not use up a recheck,
 -- but the remaining rechecks are dropped after 30 days of failed queries (decide_check).
 --
--- After a failed query, the wait is at most as long as the queries have been failing, or 1 minute if that is longer.
--- This limit does not apply to an attempt that is in doubt.
+-- While queries are failing, the wait is capped at the time since they began to fail. For example, after 10 minutes of
+-- failures, the next query comes within 10 minutes. The cap is at least 1 minute, and does not apply to an attempt
+-- that is in doubt.
 --
 -- A provider's Retry-After postpones the next planned query (apply_evidence). The following functions make an attempt
 -- due immediately, even during a Retry-After:

@@ -16,10 +16,9 @@ BEGIN
     IF p_kind = 'refund_failed' THEN
         v_key := payments.derive_case_key(p_attempt => p_refund, p_kind => p_kind);
     ELSIF p_kind = 'refunded_twice' THEN
-        -- v_announced says whether the shop can see the double refund in its own records. It cannot if p_refund and
-        -- another attempt of the same refund have both succeeded, because a shop records one amount per refund_id.
-        -- The case key then gets the suffix #repeated, so that a new case opens even if p_refund had one while
-        -- pending.
+        -- A shop records one amount per refund_id. So if p_refund and another attempt of the same refund have both
+        -- succeeded, the shop's records do not show the double refund, and v_announced is false. The case key then
+        -- gets the suffix #repeated. This opens a new case even if p_refund already had a case while it was pending.
         SELECT count(*) < 2 OR p_refund.status <> 'succeeded' INTO v_announced
           FROM payments.movements AS m
          WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND coalesce(m.retry_of, m.movement_id) = v_id

@@ -1,5 +1,6 @@
--- Several imports may each contain a version of the same line. This function chooses the version that counts, and
--- marks it in_force. Among the versions in active imports, it prefers, in this order:
+-- A line of a provider's statement can be imported several times, so it can have several versions. This function
+-- chooses the version that counts, and sets its in_force. Among the versions in active imports, it prefers, in this
+-- order:
 --   1. one that has the same settled amount and fee as the newest version;
 --   2. one from the most detailed report;
 --   3. one with the earliest day.

@@ -85,12 +85,12 @@ func TestLockComesBeforeTheSnapshot(t *testing.T) {
 	}
 }
 
-// Eight REPEATABLE READ requests all start, and then update the same row one after another. Each must take its
-// snapshot only at its UPDATE. With an earlier snapshot, all but the first would get a serialization failure.
+// Eight requests start at REPEATABLE READ, and then update the same row one after another. All must succeed. A request
+// whose snapshot is older than the previous request's commit would get a serialization failure, so the guard must not
+// take the snapshot before the handler's UPDATE.
 //
-// The test runs twice, to cover both ways of postponing BEGIN. At first the guard does not know the isolation level,
-// so it sends BEGIN with the claim and then has to roll back. In the second round it knows (beginsLate), and sends no
-// BEGIN until the handler's first statement.
+// The test has two rounds. The very first request sends BEGIN together with its claim, learns the isolation level, and
+// rolls back. The guard remembers this (beginsLate), so later requests send no BEGIN until the handler's UPDATE.
 func TestEightBuyersPayOnce(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		db, stock := open(8, isolation, "repeatable read"), f.addLedger("public", "16")
@@ -147,9 +147,9 @@ func TestHandlerRunsAtTheTopLevel(t *testing.T) {
 	})
 }
 
-// A COMMIT from the handler must always fail. The guard blocks COMMIT with an SQL statement (seal, in package guard).
-// That block could be missing after a SET, because the guard postpones it, or after a rollback, which removes it. This
-// test tries to commit at those moments.
+// A COMMIT from the handler must always fail. The guard ensures this by running a statement, the seal, in the
+// handler's transaction. The test tries to commit when the seal is most likely to be missing: for example, while it is
+// postponed because the handler has only sent SET, or after a rollback has undone it.
 func TestNoStatementEscapesTheSeal(t *testing.T) {
 	for name, prelude := range map[string]func(context.Context, layer){
 		"first statement": func(context.Context, layer) {},
