@@ -218,9 +218,9 @@ func endedDays(provider string, days []time.Time) []time.Time {
 	return slices.DeleteFunc(append([]time.Time{}, days...), func(day time.Time) bool { return !day.Before(current) })
 }
 
-// findOwnAccount decides which merchant account is ours, in a file that has the lines of several accounts. It prefers
-// the account in the provider's configuration. If that account has no lines in the file, it returns Statement.Account.
-// For a file with a single account, it returns "".
+// findOwnAccount returns our merchant account, for a file that has the lines of several accounts. Ours is the account
+// in the provider's configuration, if the file has lines for it. Otherwise ours is Statement.Account, normally the
+// account named in the file's totals. For a file with a single account, the result is "".
 func (b *Books) findOwnAccount(ctx context.Context, file *statements.File) (string, error) {
 	if !file.Format.SharedFiles {
 		return "", nil

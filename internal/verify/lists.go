@@ -44,9 +44,10 @@ func (r *run) checkDebitList(ctx context.Context) *Step {
 	return nil
 }
 
-// listEvents checks that the test order appears in the provider's list of events or refunds, which recovery from lost
-// commits reads. Recovery assumes that an event is listed within ListLag, so this step waits no longer for one. For a
-// refund it waits stepTimeout. It stores nothing.
+// listEvents checks that the test order appears in the list that payonce reads to recover from lost commits. That is
+// the provider's event list or, if it has none, its refund list. The step waits up to ListLag for an event, because
+// recovery assumes that events are listed within that time. It waits up to stepTimeout for a refund. It stores
+// nothing.
 func (r *run) listEvents(ctx context.Context) Step {
 	if r.debitListFailure != nil {
 		return *r.debitListFailure

@@ -100,9 +100,9 @@ func (r *Recovery) lookUpReference(ctx context.Context, line referenceLookup) (b
 	return true, r.applyFound(ctx, line.Account, line.Provider, refund)
 }
 
-// deriveMark builds a mark for a payment that the provider reported without one. It checks whether line.Number, the
-// payment's reference, is one that this installation derives (see payments.DeriveReference). If so, the payment is
-// ours. If not, deriveMark returns the zero Mark.
+// deriveMark builds a mark (proof that a payment is ours) for a payment that the provider reported without one. The
+// payment is ours if this installation could have generated its reference, line.Number (see payments.DeriveReference).
+// For any other payment, deriveMark returns the zero Mark.
 func (r *Recovery) deriveMark(ctx context.Context, line referenceLookup) (psp.Mark, error) {
 	prefix := r.service.NumberPrefixes()[line.Account]
 	orderID := r.service.Adapter(line.Account, line.Provider).Numbers("").GuessOrderID(prefix, line.Number)

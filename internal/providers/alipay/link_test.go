@@ -113,8 +113,8 @@ func TestLinkFields(t *testing.T) {
 	}
 }
 
-// A link that was never opened cannot be closed, and without an expiry it could be paid for days. So every link and QR
-// code is sent with a fixed end time (time_expire).
+// Alipay cannot close a payment link that the buyer has never opened, and a link without an expiry could be paid for
+// days. So every link and QR code is sent with a fixed end time (time_expire).
 //
 // The method "create" sends time_expire only if the order has an expiry to copy. A value computed from the current
 // time would make a resent request differ from the first.

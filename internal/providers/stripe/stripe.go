@@ -66,9 +66,10 @@ type Provider struct {
 	// unclaimed means that the key belongs to a sandbox that Stripe's CLI created. Until somebody claims that sandbox,
 	// it has no dashboard in which the key can be edited.
 	unclaimed bool
-	// prefersAllowedTypes holds the cardLimit for the next charge that has a confirmation token: true for
-	// allowedTypes, false for namedTypes. When a token does not match an intent's cardLimit, the flag is set to the
-	// other one. See chooseLimit.
+	// Stripe has two parameters that restrict a PaymentIntent to cards (see cardLimit), and a confirmation token works
+	// with only one of them. prefersAllowedTypes is the guess for the next token: true for
+	// allowed_payment_method_types, false for payment_method_types. When Stripe rejects a token because the guess was
+	// wrong, the flag is set to the parameter that was not tried.
 	prefersAllowedTypes atomic.Bool
 }
 

@@ -54,9 +54,9 @@ func (a actions) addIf(possible bool, kind, target string, do func(*rand.Rand)) 
 	}
 }
 
-// choose picks a step's action and stores the choice in c. When a history is rerun, c is already set. choose then
-// picks an action of the same kind, with the same target if possible, or returns nil if no action of that kind is
-// possible.
+// choose picks a step's action and stores the choice in c. When a simulated run is repeated, c already holds the
+// earlier choice. choose then picks an action of the same kind, preferably with the same target. It returns nil if no
+// action of that kind is possible.
 func (w *world) choose(c *choice, r *rand.Rand) func(*rand.Rand) {
 	possible := w.listActions()
 	if c.kind == "" {

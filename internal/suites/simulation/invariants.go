@@ -90,9 +90,9 @@ func (w *world) checkResponse(i *intent) {
 	}
 }
 
-// mayMeetBankDebit reports whether direct debit i is rightly blocked because the order may have an open Stripe payment
-// page. The buyer could start a bank debit on that page, and so pay twice. payonce may have been unable to close the
-// page if i's last request made no provider call, or if one of its calls failed.
+// mayMeetBankDebit reports whether payonce was right to block direct debit i because of an earlier Stripe payment
+// page. While that page is open, the buyer could start a bank debit on it and pay twice, so payonce must close it
+// first. The page may still be open if i's last request made no provider call, or if a provider call for i failed.
 func (w *world) mayMeetBankDebit(i *intent) bool {
 	return i.method.direct && (i.requests[len(i.requests)-1].calls == 0 || w.metFault(i)) &&
 		slices.ContainsFunc(i.order.trades, func(t *trade) bool { return t.Provider == stripe && t.debit == nil })
@@ -170,9 +170,9 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 		final.Paying = &t.Payment
 		final.SucceededRefunds = queryAll[int64](o.shop.installation.db, succeededRefundsSQL, recorded.PaidChargeID)[0]
 		// Subtract bank transfers from payonce's refund total, because the provider's total does not include them.
-		// payonce caps its total at the price, so a total that equals the price may have been cut off. The subtraction
-		// could then leave too little, so never go below the sum of the successful refunds. For example, with a
-		// price of 50, refunds of 40 and a transfer of 20, it would leave 50 - 20 = 30 instead of 40.
+		// payonce caps its total at the price, so the subtraction can leave too little. With a price of 50, refunds of
+		// 40 and a transfer of 20, the total is capped at 50, and 50 - 20 is 30 instead of 40. So if the total equals
+		// the price, use at least the sum of the successful refunds.
 		if final.Refunded -= t.transferred; t.transferred > 0 && recorded.Refunded == price {
 			final.Refunded = max(final.Refunded, final.SucceededRefunds)
 		}
@@ -307,9 +307,9 @@ func (w *world) checkBackoff() {
 		}
 		return false
 	}
-	// The check passes as soon as one 10-second round has no provider call. But recovery may retry each provider's
-	// unread payment list every 15 seconds, so two such lists can put a call into every round. With two or more, try
-	// again with rounds that are short enough to fit between those retries.
+	// The check passes as soon as one 10-second round has no provider call. But after lost commits, payonce may retry
+	// every 15 seconds to read a provider's list of payments. With two or more unread lists, those retries can fall
+	// into every round, so repeat the check with rounds short enough to fit between the retries.
 	unread := queryAll[int](w.installations[0].db, "SELECT count(*) FROM payments.recovery_lists WHERE required AND NOT is_read")[0]
 	if !rests(10*time.Second) && (unread < 2 || !rests(15*time.Second/time.Duration(unread+2))) {
 		w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds", rounds)

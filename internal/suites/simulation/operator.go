@@ -141,12 +141,13 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 	}
 }
 
-// isSeparateRefund is called after the operator has replaced refund i with a bank transfer. It reports whether payonce
-// had no way to link the transfer to i, for example because the shop has resent i as a new refund. payonce would then
-// be right to pay out a retry of i, so the shop must stop retrying. replacedID is the refund that payonce did link.
+// isSeparateRefund reports whether the shop must stop retrying refund i after the operator has repaid it by bank
+// transfer. payonce normally links the transfer to the refund that it replaces (replacedID), and does not pay that
+// refund again. The shop must stop if payonce could not link the transfer to i, for example because the shop has
+// resent i as a new refund.
 //
-// If the shop has not resent i as a new refund and payonce has stored i as failed, payonce should have made the link.
-// The shop then keeps retrying, so that a missing link shows up as a second payout.
+// If i was not resent as a new refund and is stored as failed, payonce must make the link. The shop then keeps
+// retrying, so that a missing link shows up as a second payout.
 func (w *world) isSeparateRefund(i *intent, replacedID string) bool {
 	id, hasID := i.body["refund_id"].(string)
 	return i.startedOver || hasID && id != replacedID && w.get(i.order.shop, "refunds", id).Status != "failed"

@@ -1,6 +1,6 @@
--- Applies the retention period to one batch of orders. A cursor visits each order, charge and refund once, in the
--- order of creation. If personal data is written to an existing row, the order is found through the queue
--- deferred_erasures.
+-- Erases personal data that is past the retention period, for one batch of orders. A cursor visits each order, charge
+-- and refund once, oldest first, so it would miss personal data that is later written to an existing row. Such a write
+-- therefore puts the order into the queue deferred_erasures, which this function also reads.
 --
 -- Locks, in this sequence:
 --   1. Its own advisory lock. If that is not free, the function returns.

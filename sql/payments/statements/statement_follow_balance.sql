@@ -45,9 +45,10 @@ BEGIN
         INSERT INTO payments.statement_balances (provider, account, day, currency, opening, closing)
         SELECT p_provider, p_account, p_day, p_currency, b.opening, b.closing FROM bounds AS b
     ), sides AS (
-        -- Missing lines break the chain into pieces, such as 100 -> 130 and 150 -> 120. A gap runs from the end of one
-        -- piece (130) to the start of the next (150). Leave out the day's opening and closing balance, and number the
-        -- other ends and starts in time order. Gap n then runs from end n to start n.
+        -- Each statement line leads from one balance to the next. Missing lines break that chain into pieces, such as
+        -- 100 -> 130 and 150 -> 120, with a gap from 130 to 150. To find the gaps, list the pieces' ends and the
+        -- pieces' starts, each in time order and without the day's opening and closing balance. The nth gap runs from
+        -- the nth end to the nth start.
         SELECT e.balance, e.ids, e.first_at, n.surplus > 0 AS is_start,
                row_number() OVER (PARTITION BY n.surplus > 0 ORDER BY CASE WHEN n.surplus > 0 THEN e.first_at ELSE e.last_at END, e.balance) AS gap
           FROM loose AS e, bounds AS b,

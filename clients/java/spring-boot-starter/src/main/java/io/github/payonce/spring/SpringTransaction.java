@@ -215,9 +215,8 @@ class SpringTransaction implements Transaction {
     }
 
     /**
-     * Runs a job in this transaction. {@code outerConnection} is the connection of the caller's open transaction, or null if there is none. That
-     * transaction cannot end before the job does. If a statement of the job waits for a lock that the caller's transaction holds, the guard therefore
-     * cancels the statement.
+     * Runs a job in this transaction. The caller may have its own transaction open, on {@code outerConnection} (null if it has none). The caller's
+     * locks are held until the job ends, so a statement of the job that waits for one of them would wait forever. The guard cancels such a statement.
      */
     <T, E extends Exception> T runJob(Job<T, E> job, Connection outerConnection) throws E {
         Runnable stop;

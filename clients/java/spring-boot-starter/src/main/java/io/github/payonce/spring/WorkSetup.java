@@ -45,8 +45,8 @@ final class WorkSetup {
      *
      * <p>In a test that runs in a transaction, the claim must come before the call's savepoint, so that it survives a rollback to that savepoint.
      *
-     * <p>With open-in-view, the request may already have loaded JPA entities. If the transaction began first and the key could not be claimed, the
-     * guard would roll back, which detaches those entities. That is harmless if the request ends there, so this case also requires {@code goesOn}.
+     * <p>A request that uses open-in-view may already have loaded JPA entities, and a rollback detaches them. If the transaction begins first and the
+     * key cannot be claimed, the guard rolls back. So the claim must come first if the request would continue after a failed claim.
      *
      * @param goesOn whether the request continues when the key cannot be claimed: true for a route with waitFor, and for every job
      */
