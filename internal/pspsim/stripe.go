@@ -112,9 +112,9 @@ type stripeEndpoint struct {
 
 func stripeOp(op string) func(stripeParams) string { return func(stripeParams) string { return op } }
 
-// stripeCreateOp classifies a request that creates an intent, for counting requests and injecting faults (Fault.Op).
-// It returns "charge" if the request also confirms the intent, or if the buyer will pay with its client_secret. It
-// returns "create" if the merchant's server still has to confirm the intent.
+// stripeCreateOp names the operation (Fault.Op) of a request that creates an intent. Requests are counted, and faults
+// injected, by that name. It is "create" if the merchant's server still has to confirm the intent. It is "charge" if
+// this request confirms the intent, or the buyer will do so with the client_secret.
 func stripeCreateOp(p stripeParams) string {
 	if p.confirms() || p.forBuyer() {
 		return opCharge
@@ -247,9 +247,8 @@ func (a *stripeAPI) serve(endpoint stripeEndpoint) http.HandlerFunc {
 // once executes a request, or replays the response that is stored for its idempotency key. Only POST requests use the
 // key.
 //
-// The execute function returns the response, and whether an injected fault cuts the connection. After a cut, the key
-// stays in progress until the request has been applied, which may happen later. execute reports that by calling its
-// store callback with the response to replay.
+// execute returns the response, and true if an injected fault cuts the connection. A request whose connection is cut
+// may still be applied later. Its key stays in progress until execute passes the response to the store callback.
 func (a *stripeAPI) once(r *http.Request, id string, execute func(store func(answer)) (answer, bool)) (answer, bool) {
 	key := r.Header.Get("Idempotency-Key")
 	if key == "" || r.Method != http.MethodPost {

@@ -13,9 +13,9 @@ import (
 // twoctwopInvoice holds the 2C2P-specific data of a trade.
 type twoctwopInvoice struct {
 	asked twoctwopClaims // the fields of its payment token request
-	// The field `told` is the response code of the latest special outcome, such as a declined card, an overpayment or
-	// a chargeback. The field `left` is the status that this outcome left the trade in. Once the status changes, for
-	// example because a second card pays, a payment inquiry stops reporting `told`.
+	// A special outcome, such as a declined card, an overpayment or a chargeback, has its own response code. `told` is
+	// the latest such code, and `left` is the trade's status right after that outcome. A payment inquiry reports the
+	// code only until the status changes, for example because a second card pays.
 	told      twoctwopRefusal
 	left      tradeStatus
 	voided    bool

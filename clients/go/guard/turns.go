@@ -34,8 +34,9 @@ func (t *turns) take(ctx context.Context) (end func()) {
 	return t.newEnd(own)
 }
 
-// takeLast is like take, but faster: if the turn is free, it does not look up and record the goroutine's ID. As a
-// result, it is not reentrant. If this goroutine called take before giving the turn up, it would wait for itself.
+// takeLast gives this goroutine exclusive use of the transaction, like take. It is faster, because it does not look up
+// and record the goroutine's ID if the transaction is free. As a result, it is not reentrant: if this goroutine called
+// take before end, it would wait for itself.
 func (t *turns) takeLast(ctx context.Context) (end func()) {
 	if own := (&turn{ended: make(chan struct{})}); t.current.CompareAndSwap(nil, own) {
 		return t.newEnd(own)
@@ -50,9 +51,9 @@ func (t *turns) newEnd(own *turn) func() {
 	})
 }
 
-// await waits until the goroutine that holds this turn gives it up, and returns false after a timeout. The timeout
-// prevents a deadlock, because that goroutine may itself be waiting for the caller. It is at most half of the time
-// that ctx has left, so that the caller can still finish its work.
+// await waits until another goroutine ends its turn (its exclusive use of the transaction). That goroutine may itself
+// be waiting for the caller, so await returns false after a timeout to prevent a deadlock. The timeout is at most half
+// of the time that ctx has left, so that the caller can still finish its work.
 func (t *turn) await(ctx context.Context) (hasEnded bool) {
 	limit := finishTimeout
 	if deadline, ok := ctx.Deadline(); ok {

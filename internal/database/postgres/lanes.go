@@ -25,8 +25,9 @@ type lane struct {
 	// calls must not be modified, because the lane's goroutine reads it without holding the Batcher's mutex.
 	calls    []*call
 	openedAt time.Time
-	// failedAt is the key or order on which a failed batch probably stopped: that of the first call without a result
-	// row. It stays empty if that call was part of a SetStatement, where any of the calls could be the cause.
+	// failedAt is the key or order of the call that probably made the batch fail: the first call without a result row.
+	// It stays empty if that call shared one SQL statement (a SetStatement) with others, because any of them could be
+	// the cause.
 	failedAt string
 }
 
@@ -93,8 +94,8 @@ func (b *Batcher) dispatch(now time.Time) {
 			return
 		}
 		// A lone call normally runs its own SQL, which may wait for a row lock. If too many connections are already
-		// waiting for locks, a call that has a SetStatement runs as a batch of one instead, because that statement
-		// skips locked rows.
+		// waiting for locks, use the call's batch SQL (SetStatement) instead, if it has any. The batch SQL skips
+		// locked rows.
 		size, _ := b.pace.at(now)
 		isSingle := len(calls) == 1 && (calls[0].set == nil || calls[0].priority == alone || calls[0].mayWait || size == 1 || b.hasRoomToWait(now))
 		// Sort by subject, so that all servers lock keys and orders in the same order.
@@ -176,9 +177,9 @@ func (b *Batcher) takeCalls(now time.Time) []*call {
 				return false
 			}
 			if holder := b.subjects[c.subject]; holder != nil && size > 1 {
-				// Another transaction (holder) is working on c's key or order, so c would wait for its locks. Normally
-				// c stays in the queue. The exception is a holder with just one call that has stalled. Then c may be
-				// sent in a transaction of its own, to wait for the lock in the database.
+				// Another transaction (holder) is working on c's key or order, so c would wait for holder's locks.
+				// Normally c stays in the queue. But if holder has stalled and contains only one call, c may be sent
+				// in a transaction of its own, to wait for the lock in the database.
 				if len(calls) > 0 || len(holder.calls) > 1 || !b.isStalled(holder, now) || !mayGoAndWait(c) {
 					return false
 				}

@@ -124,9 +124,9 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 		next := limitOf(intent.PaymentIntent).other()
 		p.prefersAllowedTypes.Store(next == allowedTypes)
 		if request.Fallback == "" {
-			// Stripe rejected the confirmation token because it does not match this intent's cardLimit. No money has
-			// moved. An intent's cardLimit cannot be changed, so ask the caller for a new charge that uses the other
-			// cardLimit.
+			// Stripe has two parameters that restrict an intent to cards (see cardLimit), and the confirmation token
+			// needs the one that this intent does not use. No money has moved. The intent cannot switch parameters, so
+			// ask the caller for a new charge that uses the other one.
 			result.Verdict, result.Invalid, result.Repeated, result.Fallback = psp.Transient, nil, true, string(next)
 			return result
 		}
@@ -163,12 +163,12 @@ const (
 	describeTime = 5 * time.Second
 )
 
-// describe adds the request's details to the intent, for the receipt, the dashboard and Stripe's fraud rules. They
-// cannot be part of the create call, because Query must be able to repeat that call exactly, and Query does not have
-// them.
+// describe adds the request's details to the intent, for the receipt, the dashboard and Stripe's fraud rules. This
+// takes a separate update call, because Query must be able to repeat the create call exactly without knowing the
+// details.
 //
-// If the update fails and includes a customer, receipt email or shipping address, describe returns the failure, and
-// the charge stops before any money moves. Any other failed update is ignored, and the payment goes ahead.
+// If the details include a customer, receipt email or shipping address, describe returns a failure of the update, and
+// the charge stops before any money moves. Otherwise a failure is ignored, and the payment goes ahead.
 func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRequest) *psp.Result {
 	params := sdk.PaymentIntentUpdateParams{
 		Description: optional(cut(request.Subject, maxDescription)), ReceiptEmail: receiptEmail(request.Fields),

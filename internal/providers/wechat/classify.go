@@ -191,9 +191,9 @@ func classifyRejection(op operation, r refusal) psp.Result {
 	case refunding:
 		result.Verdict, result.Again = known.refund, known.again
 	case reversing:
-		// The map `codes` has no verdicts for reversals, so borrow the verdict for charges. Here the verdict is about
-		// the reversal, not the payment: InDoubt means that WeChat Pay may have applied the reversal, and any other
-		// verdict means that it refused.
+		// WeChat Pay may have applied the reversal only if the error code is one that would leave a charge InDoubt.
+		// Any other code means that it refused the reversal. So reuse known.charge. The verdict then describes the
+		// reversal, not the payment.
 		if result.Verdict = known.charge; r.code == codeOrderNotExist || r.code == codeOrderNotExistOld {
 			result.Verdict = psp.NotFound
 		}

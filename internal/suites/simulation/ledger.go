@@ -85,9 +85,9 @@ type trade struct {
 	staffRefunded bool
 	// reversedLate means that the provider applied payonce's reversal only after its in-flight window.
 	reversedLate bool
-	// returnedByOperator means that the operator refunded this payment because a case called it an extra payment. That
-	// is tolerated even if the buyer paid before the order was cancelled, because payonce may not know the payment's
-	// time.
+	// returnedByOperator means that the operator refunded this payment because a case called it an extra payment. The
+	// simulation normally reports a violation if a payment is refunded although the buyer submitted it before the
+	// order was cancelled. It allows the operator's refund, because payonce may not know when the buyer paid.
 	returnedByOperator bool
 }
 

@@ -72,9 +72,9 @@ func (w *world) noteFault(fault string) {
 	if sent != nil && sent.intent.method.direct && (!inDatabase || isCrash(fault)) && fault != responseLost {
 		sent.intent.order.debitUnknown = true
 	}
-	// An unpaid charge by WeChat Pay payment code blocks its order until the reconciler reverses the charge. Allow the
-	// buyer a longer wait if this fault can delay the reversal. It can if it hits a call whose URL names the charge,
-	// or if it is a WeChat Pay rate limit, which pauses the calls for other charges too.
+	// An unpaid charge by WeChat Pay payment code blocks its order until the reconciler reverses the charge. Two
+	// faults can delay the reversal, so allow the buyer a longer wait after either: a fault in a call whose URL names
+	// the charge, and a WeChat Pay rate limit, which also pauses the calls for other charges.
 	isPaused := fault == "rate_limit" && strings.Contains(w.calling, "/v3/")
 	for _, t := range w.trades {
 		if sent == nil && t.Provider == wechat && t.debit != nil && t.Paid == 0 && (isPaused || strings.Contains(w.calling, t.OutTradeNo)) {
@@ -83,9 +83,9 @@ func (w *world) noteFault(fault string) {
 	}
 }
 
-// endLeftovers is called when a server has restarted (died) or has finished a reconciler round without a database
-// fault. Until then, it may hold results in memory that a database fault kept it from storing. The round stores them.
-// A restart loses them, so clients may have to wait longer.
+// endLeftovers notes that a server no longer holds unstored results. A server keeps a result in memory if a database
+// fault prevents storing it. The next reconciler round without such a fault stores the result. If the server restarts
+// first (died), the result is lost, so clients may have to wait longer.
 func (w *world) endLeftovers(in *installation, died bool) {
 	for _, o := range w.orders {
 		if o.shop.installation == in && o.claimUnwritten {
@@ -195,8 +195,9 @@ func (w *world) canRefund(i *intent) bool {
 	return t != nil && t.Kept()-t.transferred >= i.amount && !t.EverDisputed && !t.staffRefunded && (t.Provider != stripe || !w.storedError)
 }
 
-// isRefundOwed reports whether payonce must send the refund even if the client never retries it. It need not if the
-// buyer has been repaid by bank transfer. payonce then only queries the refund's status and reports a failure.
+// isRefundOwed reports whether payonce must send the refund even if the client never retries it. No refund is owed
+// once the buyer has been repaid by bank transfer: payonce then only queries the refund's status and reports a
+// failure.
 func (w *world) isRefundOwed(i *intent) bool {
 	return w.canRefund(i) && i.order.view.payment.transferred == 0 && i.wasAccepted() && !i.bounced && !i.order.view.failed[i.amount] && !w.suspectsLoss()
 }

@@ -1,6 +1,6 @@
--- Finds the case of a statement difference. If a line's difference has changed from paid_twice to unknown_payment, and
--- a person has already resolved the paid_twice case, it returns that case. This keeps a second case from opening for
--- the same payment.
+-- Finds the case for a statement line that differs from our records. A line first classified as paid_twice may later
+-- become unknown_payment. If a person has already resolved its paid_twice case, this function returns that case, so
+-- that no second case opens for the same payment.
 CREATE OR REPLACE FUNCTION payments.statement_find_case(p_account text, p_kind text, p_order_id text, p_event_key text)
 RETURNS payments.cases
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Returns each discrepancy between a funds report and its payments report, in the shape of a statement line, for cases
--- and reports. Four columns have a special meaning:
+-- Returns each discrepancy between a provider's report of account funds and its report of payments. The rows have the
+-- type of a statement line, but four columns have a special meaning:
 --   amount    The amount in the funds report.
 --   known     The amount in the payments report.
 --   order_id  The provider's name, as in a case that covers a whole day.

@@ -1,6 +1,6 @@
--- If a report does not carry our charge IDs, the payment of an order that the database lost looks like another
--- system's payment, and would be ignored. So this function requests a look-up at the provider for such unmatched
--- lines, if they date from a period in which commits may have been lost.
+-- Requests a look-up at the provider for unmatched statement lines that have no charge ID and date from a period in
+-- which commits may have been lost. Such a line may belong to an order that the database lost. Without the look-up, it
+-- would be ignored as another system's payment.
 CREATE OR REPLACE FUNCTION payments.statement_suspect_loss(p_provider text, p_account text, p_now timestamptz)
 RETURNS void
 LANGUAGE plpgsql

@@ -1,7 +1,7 @@
--- Handles a client's retry of a refund whose row was among lost commits. The provider may already have reported that
--- refund. payonce then did not recognize it, and stored it as an external refund (one made outside payonce). The retry
--- takes over the external refund's row, so the buyer is not refunded again. The lost row may have been the refund's
--- first attempt or a later one.
+-- Handles a client's retry of a refund whose row the database has lost, whether that row was the first attempt or a
+-- later one. If the provider reported the refund after the loss, payonce did not recognize it, and stored it as an
+-- external refund (one made outside payonce). The retry takes over the external refund's row, so the buyer is not
+-- refunded again.
 --
 -- The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.adopt_refund(
