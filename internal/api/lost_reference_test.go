@@ -41,8 +41,8 @@ func TestDerivedReferenceProvesAStatementsPaymentOurs(t *testing.T) {
 }
 
 // The buyer has paid, but the database has lost the order. Alipay omits the mark, so payonce cannot prove that the
-// payment is ours. The shop creates a payment page for the order, and that page gets the lost payment's reference.
-// Next, the shop tries to charge the buyer's payment code. payonce must refuse, or the buyer would pay twice.
+// payment is ours. The shop creates a payment page for the same order, which reuses the lost payment's reference. Then
+// the shop tries to charge the buyer's payment code. payonce must refuse this debit, or the buyer would pay twice.
 func TestUnprovenPaymentStopsASecondDebit(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, alipayCode)

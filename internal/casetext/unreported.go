@@ -8,8 +8,8 @@ type UnreportedChange struct {
 	// What tells the operator how to repeat the change. It appears in the output of `payonce recover` and in docs/failover.md.
 	What string
 	// check tells an operator what to verify before repaying a buyer. It is set only if losing this kind of change
-	// could lead to a second repayment. After the database has lost commits, it becomes the first step of any advice
-	// that may repay the buyer.
+	// could make someone repay the buyer twice. After the database has lost commits, any advice that involves repaying
+	// a buyer starts with this text.
 	check i18n.Text
 }
 

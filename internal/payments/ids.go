@@ -27,9 +27,9 @@ func DeriveDigits(parts ...string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// DeriveReference returns an order's nth reference, where n is ordinal. It appends six characters to the prefix stem.
-// They are a hash of the ordinal and the charge ID's OwnerDigits. All charges of an order have the same OwnerDigits,
-// so recovery can compute the references even if the order's rows are lost.
+// DeriveReference returns an order's first, second or later reference, as chosen by ordinal. The reference is stem
+// followed by a six-character hash of ordinal and OwnerDigits(chargeID). Those digits are the same for all charges of
+// an order, so recovery can compute the references even if the order's rows are lost.
 //
 // The result must equal that of the SQL function payments.derive_reference.
 func DeriveReference(stem, chargeID string, ordinal int) string {

@@ -117,8 +117,8 @@ func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.Result, error)
 	return closed, err
 }
 
-// AdoptPayment records a payment, or a debit in progress, that the provider has under the reference of m. The charge m
-// need not have a database row. The returned charge has no ID if nothing proves that the payment is ours.
+// AdoptPayment records a payment, or a debit in progress, that was found at the provider under charge m's reference. m
+// need not have a database row. If nothing proves that the payment is ours, the returned charge has no ID.
 func (s *Service) AdoptPayment(ctx context.Context, m Movement, paid psp.Result) (Movement, error) {
 	e := report{paid, queryCall}.evidence(m)
 	e.Provider, e.Account, e.Prefix = m.Provider, m.Account, s.account(m.Account).NumberPrefix

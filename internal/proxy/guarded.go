@@ -35,9 +35,9 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 		if err != nil || claim.Outcome != guard.Mismatch || r.Header.Get("Content-Encoding") == "" {
 			return claim, err
 		}
-		// The hash of the decompressed body did not match. An earlier version of the proxy may have stored the key,
-		// and it hashed bodies while they were still compressed. So claim again with that hash. This is a separate
-		// call because downstreamKey needs attempt.Hash to be the hash that matched.
+		// The key is stored with a different request hash. We hashed the decompressed body, but earlier versions of
+		// the proxy hashed the compressed one. So claim again with the hash of the compressed body. Each hash gets its
+		// own call, because downstreamKey needs attempt.Hash to be the one that matched.
 		attempt.Hash = rule.fingerprint(r, body)
 		return p.claim(bounded, attempt)
 	})

@@ -104,8 +104,8 @@ func lookUpLines(ctx context.Context, adapter psp.Statements, file *statements.F
 	return all, nil
 }
 
-// appendNeighbors returns the given days, followed by the days just before and after them. A file's times may be in
-// another zone than the provider's, so a line may be in the report of a neighboring day.
+// appendNeighbors returns the given days, followed by the days just before and after them. An imported file may use
+// another time zone than the provider, so the provider may report one of its lines a day earlier or later.
 func appendNeighbors(days map[time.Time]bool) []time.Time {
 	own, beside := slices.SortedFunc(maps.Keys(days), time.Time.Compare), map[time.Time]bool{}
 	for _, day := range own {

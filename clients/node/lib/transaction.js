@@ -172,8 +172,8 @@ class Transaction {
   }
 
   /**
-   * Delays a database call that the handler makes after it has responded. If the response gets stored, the promise resolves, and the call
-   * runs outside the transaction. If not, the promise rejects, because a retry may run the handler again and make the same call twice.
+   * Holds back a database call that the handler makes after responding, until it is known whether the response was stored. If it was, the
+   * call runs outside the transaction. If not, this throws, because a retry may run the handler again and repeat the call.
    */
   async admitLateCall () {
     if (!await this.#final) throw new TransactionEndedError()

@@ -133,8 +133,8 @@ func (c *certificates) ensureLoaded(ctx context.Context, number string) error {
 	return nil
 }
 
-// check verifies a downloaded certificate, whose SN must equal the given number. A certificate with the same key as
-// the configured one is accepted. One with a new key must meet three conditions:
+// check verifies a downloaded certificate, chain[0]. Its SN (Alipay's ID for a certificate) must equal number. If it
+// has the same public key as the configured certificate, it is accepted. Otherwise it must meet three conditions:
 //   - It has the same name as the configured one. A valid chain is not enough, because every merchant's certificate
 //     also chains to Alipay's roots.
 //   - Its issuer is signed directly by a root. With longer chains, a merchant could use its own certificate to sign
@@ -161,8 +161,8 @@ func (c *certificates) check(chain []*x509.Certificate, number string, now time.
 	return nil
 }
 
-// signer searches a list for the issuer of the signed certificate, and returns nil if it is not there. crypto/x509's
-// own verification cannot be used: it requires an issuer to be marked as a CA, and Alipay's issuers are not.
+// signer returns the certificate in the list that issued the given one, or nil if there is none. crypto/x509's own
+// verification cannot be used: it requires an issuer to be marked as a CA, and Alipay's issuers are not.
 func signer(among []*x509.Certificate, signed *x509.Certificate) *x509.Certificate {
 	for _, candidate := range among {
 		if bytes.Equal(candidate.RawSubject, signed.RawIssuer) && candidate != signed &&

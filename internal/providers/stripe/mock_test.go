@@ -23,9 +23,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
-// seen is a transport that records the result of each request. It also edits the payment intents that stripe-mock
-// returns, because they always show a decline and lack our metadata. seen adds the metadata of order-1. It removes the
-// decline, except from the response to a confirm call.
+// seen is a transport that records the result of each request. It also corrects stripe-mock's payment intents, which
+// always lack our metadata and show a decline. It adds the metadata of order-1, and removes the decline unless the
+// request was a confirm call.
 type seen struct {
 	next  http.Transport // not shared, so that no connection to the port's previous server is reused
 	mu    sync.Mutex

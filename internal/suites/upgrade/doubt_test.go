@@ -15,9 +15,9 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// A server of an old release leaves a charge and a refund in doubt at each provider. If the release is older than
-// schema 12, it also records refunds as failed that the providers apply late. After the upgrade, the current version
-// must finish each of these charges and refunds under its original reference, so that no money moves twice.
+// A server of an old release leaves a charge and a refund in doubt at each provider. A release older than schema 12
+// also records some refunds as failed, which the providers then apply after all. After the upgrade, the current
+// version must finish each of these charges and refunds under its original reference, so that no money moves twice.
 func TestWorkInDoubt(t *testing.T) {
 	forEachRelease(t, listReleasesToRun(), func(t *testing.T, release Release) {
 		r := startReleased(t, release)

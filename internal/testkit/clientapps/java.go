@@ -31,8 +31,8 @@ func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error)
 }
 
 // BuildSpringApp compiles payonce's Spring Boot starter and the given sources, and returns the command that runs the
-// given class. The stack argument names one of the class paths that install-needs.sh writes. resources is a folder of
-// the repository.
+// given class. The stack argument selects the libraries: it names one of the class paths that install-needs.sh writes.
+// The resources argument is a folder of the repository to add to the class path.
 func BuildSpringApp(ctx context.Context, root, dir, stack, class, resources string, sources ...string) ([]string, error) {
 	// As in the published jars, the library is compiled against the oldest Spring Boot, whichever version it runs on.
 	if _, err := compileJava(ctx, root, dir, "library", "clients/java/*/src/main/java/io/github/payonce/*/*.java"); err != nil {

@@ -1,8 +1,9 @@
--- Handles a payment that its order cannot take. It emits payment_not_taken, and then applies the first rule that fits:
---   1. This payment or the one that paid the order is not provably ours, or lost commits may hide a refund of either.
---      An unverified_payment case opens.
---   2. p_auto_refund is true, and the charge has a reference (number is not null). An automatic refund is stored.
---   3. Otherwise a case opens: second_payment if the order is paid, and paid_after_close if it is not.
+-- Handles an excess payment: one whose order is already paid or closed. It emits the event payment_not_taken, and then
+-- applies the first rule that fits:
+--   1. Open an unverified_payment case if a refund is unsafe. It is unsafe if this payment, or the one that paid the
+--      order, is not provably ours or may have a refund whose record was lost.
+--   2. Store an automatic refund if p_auto_refund is true and the charge has a reference (number is not null).
+--   3. Open a case: second_payment if the order is paid, or paid_after_close if it is closed.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.handle_excess_payment(
@@ -24,14 +25,14 @@ DECLARE
 BEGIN
     PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'payment_not_taken',
                                 p_reference => p_charge.movement_id);
-    -- After lost commits, the record of a refund may be missing. Suppose that the order's accepted payment (p_paid_by)
-    -- was refunded in that way. Refunding this excess payment too would leave the shop with no money for the order.
-    -- So if both payments may be older than the loss, a person decides.
+    -- If both payments may be older than a loss of commits, a person decides. The payment that paid the order
+    -- (p_paid_by) may have a refund whose record was lost. Refunding the excess payment too would then leave the shop
+    -- with no money for the order.
     IF p_charge.unmarked OR p_paid_by.unmarked OR payments.may_both_predate_loss(p_charge => p_charge, p_paid_by => p_paid_by, p_paid_at => p_paid_at) THEN
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'unverified_payment', p_paid_by => p_paid_by.movement_id);
     ELSIF NOT p_auto_refund OR p_charge.number IS NULL THEN
-        -- A charge whose number is null shares its reference with another payment. It is not refunded automatically,
-        -- because the refund could return that other payment.
+        -- The column number holds a charge's reference. It is null if another payment already has that reference. A
+        -- refund could then return the wrong payment, so none is made automatically.
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => v_reason, p_paid_by => p_paid_by.movement_id);
     ELSE
         v_refund := payments.add_automatic_refund(p_charge => p_charge, p_now => v_now);

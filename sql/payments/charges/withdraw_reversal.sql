@@ -1,6 +1,6 @@
--- Undoes start_reversal after the provider has refused the reversal. The buyer may have paid in the meantime, and
--- payonce does not credit a payment while a reversal is on record. If a newer reversal has started, the call changes
--- nothing.
+-- Removes the record of a reversal (reversal_sent_at, set by start_reversal) after the provider has refused to reverse
+-- the charge. The buyer may have paid in the meantime, and that record would stop payonce from crediting the payment.
+-- If a newer reversal has started, the call changes nothing.
 --
 -- Locks: the order, then the attempt.
 CREATE OR REPLACE FUNCTION payments.withdraw_reversal(

@@ -1,5 +1,5 @@
 -- Decides whether a client's retry may send an unresolved attempt again. It returns false if:
---   - the provider accepts no further try under the attempt's reference (the column spent);
+--   - the provider accepts no further try under the attempt's reference (movements.spent is true);
 --   - the attempt is a charge that should already be closed (closes_at); or
 --   - the attempt is a charge, and a pending charge of the same order has a debit in progress.
 --

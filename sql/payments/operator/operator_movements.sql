@@ -24,9 +24,9 @@ AS $function$
 DECLARE
     -- One call scans at most c_read rows. If too few match, the next page continues the scan.
     --
-    -- Refunds and failed charges are read through the index movements_apart, newest first. That costs about one table
-    -- page for each row, so the lower limit c_apart applies. A search for failed rows tests failure_kind in the index,
-    -- and does not read the table for rows that did not fail.
+    -- Refunds and failed charges are read newest first through the index movements_apart. Each row costs about one
+    -- table page, so these scans stop sooner, after c_apart rows. The index includes failure_kind, so a search for
+    -- failures skips the other rows without reading the table.
     c_read  CONSTANT int := 5000;
     c_apart CONSTANT int := 1000;
     v_apart boolean := p_kind = 'refund' OR coalesce(p_status = 'failed', false);

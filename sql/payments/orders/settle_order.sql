@@ -1,6 +1,7 @@
--- Updates an unpaid order after its charges have changed. Without an open charge, the order becomes pending again. Its
--- stock is released when no charge needs it, unless it is still reserved (reserved_until). A cancelled or expired
--- order closes once none of its charges can be paid.
+-- Updates an unpaid order after its charges have changed:
+--   - An order without an open charge becomes pending again.
+--   - The order's stock is released once no charge needs it and any reservation (reserved_until) has ended.
+--   - A cancelled or expired order closes once none of its charges can be paid.
 --
 -- Locks: the order's stock rows. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.settle_order(p_merchant text, p_order_id text)

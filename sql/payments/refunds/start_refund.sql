@@ -67,9 +67,9 @@ BEGIN
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
     v_prefix := coalesce(p_accounts #>> ARRAY[v_charge.account, 'prefix'], '');
     IF v_charge.account = '' AND p_accounts ? p_merchant AND payments.get_node_role() <> 'single' THEN
-        -- Several merchants use the shared provider account, and two of them may choose the same refund ID. On Citus,
-        -- no unique index spans merchants to catch that. So do not use the refund ID as the reference. A null prefix
-        -- makes list_refund_references offer only a hash, which includes the merchant.
+        -- Merchants without their own provider account share one (named ''), and two of them may choose the same
+        -- refund ID. On Citus, no unique index spans merchants to catch that, so the refund ID must not become the
+        -- reference. With a null prefix, list_refund_references offers only a hash that includes the merchant.
         v_prefix := NULL;
     END IF;
     IF payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => coalesce(v_charge.provider, '*')) THEN
@@ -118,8 +118,8 @@ BEGIN
         v_outcome := 'refund_in_progress';
     ELSIF v_loss.ask_first AND (c_listed IS NULL OR c_listed = 'applied' AND v_in_flight > interval '0') THEN
         -- The payment may have refunds whose records were lost, so have the caller read the provider's list of
-        -- refunds. Querying only the next reference would not be enough. Suppose that the records of attempts 2 and 3
-        -- were lost. If attempt 2 was declined, the provider may have no trace of it, although attempt 3 succeeded.
+        -- refunds. Querying only the next reference is not enough. Suppose that attempt 2 was declined, attempt 3
+        -- succeeded, and both records were lost. A query for attempt 2 may find nothing, and would miss attempt 3.
         v_result := payments.reject_request(p_request => v_request, p_outcome => 'list_first', p_attempt => v_charge);
         v_result.retry_after_ms := ceil(extract(epoch FROM v_in_flight) * 1000)::int;
         RETURN v_result;

@@ -37,8 +37,8 @@ async def delete_own_keys(database: Database, name: str) -> None:
     last = _deleted_until.setdefault((database, name), 0)
     claims = [claim for claim in _claims.copy() if claim[0] > last]
     names = json.dumps([claim[1:] for claim in claims]).encode().hex()
-    # _claims does not record which database a key was claimed in. A key that a test claimed elsewhere may therefore have the same name as
-    # a real key here. To protect the real key, delete only rows that were created after tracking began.
+    # A test may have claimed a key in another database, and _claims does not say in which. This database may hold a real key of the same
+    # name. To protect such a key, delete only rows that were created after tracking began.
     await database.delete_keys(
         f"created_at >= pg_catalog.clock_timestamp() - interval '{abs(monotonic() - _started_at):f} s' AND (scope, key) IN (SELECT"
         f" own ->> 0, own ->> 1 FROM pg_catalog.jsonb_array_elements(pg_catalog.convert_from('\\x{names}', 'UTF8')::jsonb) AS own)"

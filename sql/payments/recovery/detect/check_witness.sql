@@ -1,9 +1,10 @@
--- Reports whether a crash that lost an operator's commit would be noticed (is_witnessed). After a crash, each payonce
--- server checks only its own commits. But PostgreSQL loses the newest commits first. So once a server has checked in
--- after the operator's commit, a crash that loses the commit also loses that check-in, and the server notices.
+-- Reports whether payonce would notice if a database crash lost an operator's commit (is_witnessed). Each payonce
+-- server regularly commits a check-in, and after a crash looks only for its own commits. A crash loses the newest
+-- commits first. So once a check-in follows the operator's commit, losing that commit also loses the check-in, which
+-- the server notices.
 --
--- No check-in is needed if no server's commits are durable (can_prove), as with synchronous_commit = off. Every crash
--- then opens a recovery window anyway.
+-- The result is also true if no server's commits are durable (can_prove is false), as with synchronous_commit = off.
+-- Every crash then opens a recovery window anyway.
 CREATE OR REPLACE FUNCTION payments.check_witness(p_since timestamptz, OUT since timestamptz, OUT is_witnessed boolean)
 LANGUAGE plpgsql
 VOLATILE

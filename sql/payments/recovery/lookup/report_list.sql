@@ -1,8 +1,9 @@
--- Records the progress of the server that is reading an account's event list, and extends or ends its lease.
+-- After a loss of commits, a server reads each provider account's list of events to find lost payments. This function
+-- records that server's progress, and extends or ends its lease on the list.
 --
--- A payment takes some time to appear in the list. So if the reading began too soon after the loss was detected, a
--- second one is scheduled (see claim_list). The list counts as unread until that one is done: the debits and refunds
--- that need it keep waiting, and so does `payonce recover --wait`.
+-- A payment takes some time to appear in the list. So if the server began too soon after the loss was detected, a
+-- second pass is scheduled (see claim_list). Until that pass is done, the list counts as unread: the debits and
+-- refunds that need it keep waiting, and so does `payonce recover --wait`.
 --
 -- Locks: the recovery window, then the list's row. track_recovery locks them in the same order.
 CREATE OR REPLACE FUNCTION payments.report_list(
@@ -49,9 +50,9 @@ BEGIN
     IF p_outcome = 'reading' THEN
         v_due_at := v_now + p_wait;
     ELSIF p_outcome = 'failed' THEN
-        -- Try again after a growing pause. For a required list, the pause stops growing at 15 seconds, because the
-        -- account's debits and refunds are waiting. (A list is required if it is the only way to find the account's
-        -- lost payments.) If the provider's Retry-After is longer than the pause, it is used instead.
+        -- Try again after a growing pause, or after the provider's Retry-After if that is longer. If the list is the
+        -- only way to find the account's lost payments (v_required), the account's debits and refunds are waiting for
+        -- it, so the pause stops growing at 15 seconds.
         v_due_at := v_now + greatest(least(p_wait, interval '1 hour'), least(interval '1 second' * (pow(2, least(v_failures, 12)) - 1),
                                          CASE WHEN v_required THEN interval '15 seconds' ELSE interval '1 hour' END));
         v_failures := v_failures + 1;
