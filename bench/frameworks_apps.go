@@ -35,9 +35,9 @@ type runningApp struct {
 	replay *load.Op
 }
 
-// runApps starts the selected apps on each version of the packages, calls the measure function, and then checks what
-// the requests wrote. redis is the address of the Redis server that the peer libraries need. If it is empty, they are
-// skipped.
+// runApps starts the selected apps on each version of the packages, calls measure, and then checks what the requests
+// wrote. redis is the address of a Redis server. The peer libraries need Redis, so they are skipped if the address is
+// empty.
 func runApps(ctx context.Context, s *suite.Suite, versions []*packageVersion, redis string, measure func(ops, replays []*load.Op) error) error {
 	s.Step("starting the apps and warming them up")
 	servers := &fleet{clients: map[string]*harness{}}

@@ -26,9 +26,9 @@ const aliasFlag = "alias"
 
 var formatFlags = []string{"format", formatJSON, formatCSV}
 
-// addFormatFlags adds --format, --json and --csv. withVariable names those that an environment variable can also set
-// for this command. The rest ignore the environment, for compatibility: a script may export PAYONCE_JSON for one
-// command, and still parse the text output of another.
+// addFormatFlags adds --format, --json and --csv. Only the flags named in withVariable can also be set by an
+// environment variable. This keeps existing scripts working: a script may export PAYONCE_JSON for one command, and
+// still parse the text output of another.
 func addFormatFlags(cmd *cobra.Command, withVariable ...string) {
 	flags := cmd.Flags()
 	flags.String("format", formatText, "output format: text, json or csv")

@@ -28,9 +28,9 @@ const (
 
 var errOrderBusy = errors.New("another request still works on this order")
 
-// postWebhook is POST /webhooks/{provider}. For a merchant of the merchants file, the path ends with /{merchant}. A
-// webhook is acknowledged only if it has been applied, now or earlier, or needs no action. Otherwise the provider
-// sends it again.
+// postWebhook is POST /webhooks/{provider}. For a merchant listed in the merchants file, the path ends with
+// /{merchant}. It acknowledges a webhook only if the webhook needs no action or has been applied. The provider resends
+// a webhook that is not acknowledged.
 func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 	name := mux.Vars(r)["provider"]
 	account, err := url.PathUnescape(mux.Vars(r)["merchant"])

@@ -9,8 +9,8 @@ import (
 const (
 	// maxBacklog limits the expected wait for the database. While the wait is longer, new work is refused.
 	maxBacklog = 250 * time.Millisecond
-	// firstStepsInBacklog is how many first steps (see AdmitFirstStep), such as order creations, may run concurrently
-	// while the database is falling behind. It is not zero, because clients that create an order first would then be
+	// firstStepsInBacklog is how many requests that start a sequence, such as creating an order before charging it,
+	// may run at once while the database is falling behind. With zero, clients that create an order first would be
 	// starved by clients that charge in a single request.
 	firstStepsInBacklog = 16
 )

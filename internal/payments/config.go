@@ -56,7 +56,7 @@ type Config struct {
 	// OnEvent, if set, is called after a commit that may have stored a merchant event. It must not block.
 	OnEvent func()
 
-	// LookUp queries the providers about an order whose commits may be lost. price is zero if it is unknown.
+	// LookUp queries the providers about an order whose commits may be lost. price is zero if the price is unknown.
 	//
 	// A CLI command leaves LookUp nil, because it may be configured with fewer provider accounts than the servers. A
 	// look-up by such a command would mark the order as checked without querying the missing accounts.

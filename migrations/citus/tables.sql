@@ -19,8 +19,8 @@ BEGIN
     DROP TRIGGER only_for_reading ON payments.charges;
     DROP TRIGGER only_for_reading ON payments.refunds;
     -- These two indexes keep IDs unique across all merchants that share a provider account. They must be dropped,
-    -- because Citus requires every unique index to include the merchant column. Without them, merchants cannot safely
-    -- share an account, so each must be in the merchants file, with its own provider accounts.
+    -- because Citus requires every unique index to include the merchant column. So on Citus, merchants cannot safely
+    -- share an account: each needs its own provider accounts, listed in the merchants file.
     DROP INDEX payments.orders_shared_id, payments.movements_shared_id;
     FOREACH v_name IN ARRAY '{payments.movements_number, payments.movements_back}'::text[] LOOP
         EXECUTE format('DROP INDEX %s; %s', v_name, replace(pg_get_indexdef(v_name::regclass), 'account)', 'account, merchant)'));

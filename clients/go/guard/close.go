@@ -67,9 +67,9 @@ func (a *attempt) closeTransaction(ctx context.Context, response record, result 
 			last = append(last, a.describe(response, result, "committing", got))
 		}
 		err := a.tx.commit(ctx, last...)
-		// errUnconfirmed means that the transaction committed, but the synchronous standby did not confirm it. Ignore
-		// that error if the request has no key and the pool is the application's. Without the guard, the application
-		// would see this commit succeed too.
+		// errUnconfirmed means that the transaction committed, but the synchronous standby did not confirm it. This
+		// counts as success for a request without a key on the application's own pool, because the application would
+		// see the same commit succeed without the guard.
 		if err == nil || errors.Is(err, errUnconfirmed) && !hasKey && !a.route.ownsPool {
 			return !a.usesGuardPool || a.server != nil
 		}

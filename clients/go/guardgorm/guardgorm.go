@@ -175,9 +175,9 @@ func (r *router) findJoined(ctx context.Context) *guard.SQLTx {
 	return nil
 }
 
-// choose returns the transaction, connection or pool on which to run one database call. Call end as soon as that
-// database call returns. If choose borrowed a connection, end releases it in the background, after the rows are closed
-// or the transaction has ended.
+// choose returns the transaction, connection or pool on which to run one database call. The caller must run end() as
+// soon as the call returns. If choose borrowed a connection, end() releases it in the background, once the call's rows
+// are closed or its transaction is over.
 func (r *router) choose(ctx context.Context) (target gorm.ConnPool, end func()) {
 	if tx := r.findJoined(ctx); tx != nil {
 		return tx, func() {}

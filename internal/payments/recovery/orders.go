@@ -99,9 +99,9 @@ func (r *Recovery) LookUpForDueWork(ctx context.Context, merchant, orderID strin
 	return err
 }
 
-// prepare reads what a look-up needs from the database. Right after a database crash, it waits up to verdictWait if
-// the look-up is for a request or the reconciler. The look-up is unnecessary if every server confirms in that time
-// that its commits survived.
+// prepare reads what a look-up needs from the database. After a database crash, the look-up is unnecessary if every
+// server confirms that its commits survived. So if the look-up is for a request or the reconciler, prepare waits up to
+// verdictWait for these confirmations.
 func (r *Recovery) prepare(ctx context.Context, order orderLookup) (lookupPlan, error) {
 	var hold time.Duration
 	if order.isAwaited() {
@@ -163,9 +163,9 @@ func (r *Recovery) lookUp(ctx context.Context, order orderLookup) (Lookup, error
 		return cmp.Or(rank[a.report.Refunded]-rank[b.report.Refunded], a.report.PaidAt.Compare(b.report.PaidAt), cmp.Compare(a.Provider, b.Provider))
 	})
 	for _, found := range search.Payments {
-		// For a refunded payment, first wait for the provider's event list, which has each refund's original ID. The
-		// status query gave only the refunded total. Recording that total first would report the refund to the
-		// merchant under a new ID.
+		// Before recording a refunded payment, wait until the provider's event list has been read. The list has each
+		// refund's original ID, while the status query gave only the refunded total. Recording the total first would
+		// report the refund to the merchant under a new ID.
 		//
 		// Do not wait if the reader of an event list started this look-up (order.except is set). The readers of two
 		// lists could otherwise wait for each other.

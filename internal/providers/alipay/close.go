@@ -75,8 +75,8 @@ func (p *Provider) closeTrade(ctx context.Context, trade psp.Trade) (result psp.
 // cancelTrade cancels a payment-code trade: Alipay closes the trade, or refunds it if the buyer has just paid
 // (opendocs.alipay.com/open/00f7nv).
 //
-// If Alipay does not know the trade, it still reports success, but cancelTrade returns NotFound instead of a final
-// failure. The debit may still be on its way, and Alipay does not promise to reject it.
+// Alipay reports success even for a trade that it does not know. cancelTrade then returns NotFound rather than a final
+// failure, because the debit may still be on its way, and Alipay does not promise to reject it.
 func (p *Provider) cancelTrade(ctx context.Context, trade psp.Trade) (result psp.Result) {
 	ctx, call := watchCall(ctx)
 	defer call.annotate(&result)

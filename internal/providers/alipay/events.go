@@ -35,13 +35,14 @@ const (
 	halfFen = 0.005
 )
 
-// logEntry is an entry of the account log, which lists each change of the balance. The field number holds our
-// reference for the entry's payment. If the entry is a refund with its own reference, refundID holds that reference.
+// logEntry is an entry of Alipay's account log, which lists each change of the balance. Its fields are our references
+// for the payment (number) and for the refund (refundID). refundID is empty unless the entry is a refund with a
+// reference of its own.
 type logEntry struct{ number, refundID string }
 
 // ListEvents implements psp.EventLister by reading Alipay's account log. The log is filtered by when the money moved,
-// so it includes a new refund of an old trade. Each entry's trade is then queried, because the log lacks our mark, and
-// because some entries are only fees or transfers.
+// so it includes a new refund of an old trade. ListEvents then queries each entry's trade, because an entry does not
+// show whether the payment is ours, and may be only a fee or a transfer.
 func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
 	// Some events report only a trade's refunded total, without a refund ID. Apply them last, so that no refund counts
 	// twice. For example, after a refund of 30 with an ID, a total of 100 adds only the remaining 70.
@@ -80,8 +81,8 @@ func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(p
 func (p *Provider) ListLag() time.Duration { return queryLag }
 
 // readAccountLog lists the distinct entries of the period [from, to), oldest first. It skips payments that the caller
-// has already recorded, except those that the log shows as fully refunded. A full refund may have no reference of its
-// own, so the only way to find it is to query the payment.
+// has already recorded. A fully refunded payment is not skipped: its refund may have no reference of its own, and can
+// then be found only by querying the payment.
 func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]logEntry, error) {
 	var items []sdk.AccountLogItem
 	for page := 1; len(items) == (page-1)*logPageSize; page++ {

@@ -16,9 +16,9 @@ type Policy struct {
 	// ChargeWindow and RefundWindow are the in-flight windows. During this time, a direct debit or a refund with an
 	// unknown result may still take effect, and "not found" proves nothing.
 	ChargeWindow, RefundWindow time.Duration
-	// LostRefundWait is how long a refund request may take to reach the provider. If the database loses a refund's
-	// row, the request may still be on its way for this long. LostRefundWait covers only that travel time.
-	// RefundWindow may be longer, because a provider can also respond with an error and complete the refund later.
+	// LostRefundWait is how long a refund request may take to reach the provider. It matters if the database has lost
+	// the refund's row. RefundWindow may be longer, because it also covers a provider that responds with an error and
+	// completes the refund later.
 	LostRefundWait time.Duration
 	// ResendCharge and ResendRefund say that the provider de-duplicates charges or refunds by their reference. payonce
 	// may then resend such a request during its in-flight window.
@@ -26,9 +26,9 @@ type Policy struct {
 	// CancelAfter is the age at which the reconciler calls Close for a direct debit whose result is still unknown.
 	// Zero means never.
 	CancelAfter time.Duration
-	// QueryLag is how long a completed direct debit may take to show in status queries. If the database has just lost
-	// the record of such a debit, a query can miss it too. So after a loss of commits, payonce waits this long before
-	// it sends a direct debit for an order that seems unpaid.
+	// QueryLag is how long a completed direct debit may take to show in status queries. Right after a loss of commits,
+	// a paid order can therefore look unpaid both in the database and at the provider. payonce waits this long before
+	// it sends a direct debit for an order that looks unpaid after such a loss.
 	QueryLag time.Duration
 	// BankDebits says that a buyer on the provider's payment page can pay from a bank account, which takes days to
 	// complete. To avoid a second payment, payonce does not charge a card or payment code for the same order until the

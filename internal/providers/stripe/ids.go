@@ -46,9 +46,9 @@ func eventIDs(event sdk.Event, tradeNo string) (ids []string) {
 	return ids
 }
 
-// identifyCharge handles an event about a Stripe charge object. It finds our order and charge in the object's
-// metadata, which Stripe copies from the intent (docs.stripe.com/metadata). It does not report a payment, because the
-// intent's own events do that.
+// identifyCharge handles an event about a Stripe charge object. It reads our order ID and charge ID from the object's
+// metadata, which Stripe copies from the PaymentIntent (docs.stripe.com/metadata). It does not report a payment,
+// because the PaymentIntent's own events do that.
 func identifyCharge(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	var charge sdk.Charge
 	if err := json.Unmarshal(object, &charge); err != nil {

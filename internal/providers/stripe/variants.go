@@ -52,10 +52,9 @@ func (limit cardLimit) other() cardLimit {
 	return namedTypes
 }
 
-// chooseLimit picks the cardLimit for a new intent. The default is namedTypes, so that a page with an older Stripe.js
-// works on the first try. Once Stripe has rejected a confirmation token for not matching namedTypes, later charges
-// with a token use allowedTypes, because they probably come from the same page. A mismatch with allowedTypes switches
-// them back.
+// chooseLimit picks the parameter that restricts a new intent to cards. The default is namedTypes, which works with an
+// older Stripe.js. If Stripe rejects a confirmation token for not matching the chosen parameter, later charges with a
+// token use the other parameter, because they probably come from the same checkout page.
 func (p *Provider) chooseLimit(request psp.ChargeRequest) cardLimit {
 	switch {
 	case request.Fallback != "":

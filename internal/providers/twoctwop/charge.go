@@ -35,9 +35,9 @@ var (
 	knownFields = map[string]int{"frontendReturnUrl": maxReturnAddress, "return_url": maxReturnAddress, "locale": maxLocale}
 )
 
-// Numbers implements psp.Provider. An invoiceNo has up to 50 alphanumeric characters, but only 20 for QR payments
-// (api-payment-token-request-parameter). The shorter limit also applies if no method is given, because the page then
-// offers all channels, including QR.
+// Numbers implements psp.Provider. 2C2P's reference, the invoiceNo, has up to 50 alphanumeric characters, but only 20
+// for QR payments (api-payment-token-request-parameter). The shorter limit also applies if no method is given, because
+// the payment page then offers every method, including QR.
 func (p *Provider) Numbers(method string) psp.Numbers {
 	if method == "" || strings.Contains(method, channelQR) {
 		return psp.Numbers{Min: 1, Max: 20}

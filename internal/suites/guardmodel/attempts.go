@@ -45,9 +45,9 @@ type attemptCase struct {
 	ending *ending
 }
 
-// listAttemptCases returns the cases for each route. Some cases only claim the key: one for each initial state and
-// request. The others claim the key and then end the attempt, with each ending from listEndings. In those, the key
-// starts as absent, in doubt, or completed and expired.
+// listAttemptCases returns two kinds of case for each route. A claim-only case tries one request on one initial state
+// of the key. A full case claims the key and then ends the attempt with an ending from listEndings. A full case starts
+// from a key that is absent, is in doubt, or has an expired response.
 func listAttemptCases() (cases []attemptCase) {
 	states := initialStates()
 	for _, r := range []route{
@@ -130,8 +130,8 @@ func (c attemptCase) check(ctx context.Context, owner, app, other *pgx.Conn) err
 	return err
 }
 
-// install writes the key's row for this state. If s.locked is set, the session `other` also locks the key, by calling
-// enter_request with requestOf(0, 1). Its lease length differs from that of the attempt under test.
+// install writes the key's row for this state. If s.locked is set, a competing request on the connection `other` also
+// locks the key, with a different lease length than the attempt under test.
 func (s attemptState) install(ctx context.Context, owner, other *pgx.Conn) error {
 	if s.locked {
 		request := requestOf(0, 1)

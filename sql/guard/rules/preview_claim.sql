@@ -1,5 +1,5 @@
 -- Makes a dry run of a claim: it calls claim_request and rolls back the writes. The rollback also releases the lock on
--- the key's row. Otherwise a frozen handler would keep that lock, and block the key forever.
+-- the key's row. If the handler's transaction kept that lock, a handler that hangs would block the key forever.
 -- Locks: the same as guard.claim, but they are released before this function returns.
 CREATE OR REPLACE FUNCTION guard.preview_claim(
     p_scope         text,

@@ -19,8 +19,9 @@ BEGIN
     -- update_summaries rereads only recent attempts, so a change to an older attempt must be queued for it. The header
     -- of update_summaries explains the two minutes.
     --
-    -- p_reindex makes update_summaries index the order's metadata for search again. The metadata can be new if the
-    -- attempt is a refund, or if a later request has reused the attempt (resume_movement). Both set the column token.
+    -- With p_reindex, update_summaries also adds the order's metadata to the search index again. A refund can bring
+    -- new metadata, and so can a later request that reuses an attempt (resume_movement). In these two cases,
+    -- p_attempt.token is not null.
     IF p_attempt.created_at < v_now - interval '2 minutes' THEN
         PERFORM payments.note_late_change(
             p_merchant => p_attempt.merchant, p_order_id => p_attempt.order_id,

@@ -35,9 +35,9 @@ BEGIN
 
     v_wait := least(interval '5 seconds' * pow(1.5::float8, v_count), '1 day');
     SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_attempt.merchant AND o.order_id = p_attempt.order_id;
-    -- Shorten the wait around each deadline, so that the charge is closed on time. If a deadline is still ahead, query
-    -- at that time at the latest. If it passed 5 minutes ago, for example, wait at most 5 minutes. This limit after a
-    -- deadline is never below 30 seconds.
+    -- Shorten the wait around each deadline, so that the charge is closed on time. Before a deadline, wait no longer
+    -- than until the deadline. After it, limit the wait to the time that has passed since, or to 30 seconds if that is
+    -- longer.
     FOREACH v_deadline IN ARRAY ARRAY[v_order.expires_at, v_order.cancelled_at, payments.closes_at(p_order => NULL, p_charge => p_attempt)] LOOP
         IF isfinite(v_deadline) THEN
             v_wait := least(v_wait, CASE WHEN v_deadline > v_now THEN v_deadline - v_now ELSE greatest(v_now - v_deadline, '30 seconds') END);

@@ -19,8 +19,8 @@ DECLARE
     v_charge   payments.movements;
     v_repeated boolean;
     v_kind     text;
-    -- v_unseen is true if no client is sure to get this result as a response. A client is sure to get it only while
-    -- its first request is still running. After that, it has been told that the refund is accepted or in doubt, and
+    -- v_unseen is true if the client may never see this result in an HTTP response. Only a client whose first request
+    -- is still running is sure to see it. Any other client has been told that the refund is accepted or in doubt, and
     -- may have stopped retrying.
     v_unseen   boolean := p_unattended IS TRUE OR p_before <> 'processing' OR p_refund.request_state = 'in_flight' OR p_refund.inquiries > 0
                           OR p_refund.origin IN ('automatic', 'external');
@@ -32,8 +32,9 @@ BEGIN
            bool_or(m.movement_id <> p_refund.movement_id
                    AND (coalesce(m.retry_of, m.movement_id) = v_id AND m.status IN ('pending', 'succeeded')
                         OR p_before = 'failed' AND m.status <> 'failed' AND m.updated_at >= p_refund.created_at))
-           -- The buyer is also repaid twice if a repayment outside the provider and the refunds add up to more than the
-           -- order's amount. The provider does not know of that repayment, so its dashboard allows such a refund.
+           -- The buyer is also repaid twice if a manual repayment, such as a bank transfer, and the refunds together
+           -- exceed the order's amount. The provider cannot prevent this, because it does not know of the manual
+           -- repayment.
            OR p_refund.status = 'succeeded' AND bool_or(m.status = 'succeeded' AND m.origin = 'manual')
               AND sum(m.amount) FILTER (WHERE m.status = 'succeeded') > v_order.amount
       INTO v_total, v_repeated
@@ -69,8 +70,9 @@ BEGIN
            SET resolved_at = v_now
          WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.resolved_at IS NULL AND c.detail ->> 'refund_id' = v_id
            AND (c.kind = 'refund_failed' OR c.kind = 'refund_undelivered' AND p_refund.status = 'succeeded');
-        -- After a loss of commits, is_event_in_doubt holds back the refund_failed event of an earlier try, in case the
-        -- refund was retried. This pending attempt is such a retry, so withdraw the event before it is sent.
+        -- This attempt may be the retry of a refund that failed. After a loss of commits, the refund_failed event for
+        -- that failure is held back in case such a retry turns up (is_event_in_doubt). Withdraw the event before it is
+        -- sent.
         IF p_refund.status = 'pending' AND (payments.weigh_loss(p_charge => NULL, p_refund => NULL)).lost_at IS NOT NULL THEN
             UPDATE payments.outbox AS e
                SET withdrawn_at = v_now
@@ -78,8 +80,8 @@ BEGIN
              WHERE e.merchant = p_refund.merchant AND e.order_id = p_refund.order_id AND e.kind = 'refund_failed' AND e.withdrawn_at IS NULL
                AND m.merchant = e.merchant AND m.movement_id = e.reference AND coalesce(m.retry_of, m.movement_id) = v_id;
         END IF;
-        -- Tell the shop only about refunds of the payment that paid the order. Any other payment is an excess payment:
-        -- the shop has already got payment_not_taken for it, and its refund does not change the order.
+        -- Tell the shop only about refunds of the payment that paid the order. Any other payment is excess. Its refund
+        -- does not change the order, and the shop has already received a payment_not_taken event for that payment.
         IF p_refund.status = 'succeeded' AND p_refund.of_id = v_order.paid_charge_id THEN
             PERFORM payments.emit_event(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id, p_kind => 'refund_notice',
                                         p_reference => p_refund.movement_id);

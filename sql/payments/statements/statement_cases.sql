@@ -1,5 +1,5 @@
--- Opens a case for each discrepancy, and resolves the cases whose discrepancy is gone. If a day has more than c_most
--- discrepancies of one kind, they share a single case. A case that an operator has resolved is not opened again.
+-- Opens a case for each discrepancy, and resolves the cases whose discrepancy is gone. If a day has more than 200
+-- (c_most) discrepancies of one kind, they share one case. A case that an operator has resolved is not opened again.
 CREATE OR REPLACE FUNCTION payments.statement_cases(p_provider text, p_account text)
 RETURNS void
 LANGUAGE plpgsql

@@ -67,8 +67,9 @@ class PooledTransaction(Transaction):
         link = self._link
         assert link
         try:
-            # An idle connection means that the handler has ended the guard's transaction. Fail, or the response would commit without the
-            # handler's writes. If the handler has also begun a new transaction, the connection is not idle, but UNSEAL fails there.
+            # If the connection is idle, the handler has ended the guard's transaction. Fail, so that the response is
+            # not stored without the handler's writes. A handler that went on to begin a new transaction passes this
+            # check, but makes the UNSEAL statement below fail.
             if link.is_idle():
                 await self._end(link, "ROLLBACK")
                 return Ending.FAILED

@@ -21,9 +21,9 @@ BEGIN
     IF payments.get_node_role() = 'coordinator' THEN -- it stores no payments
         RETURN NULL;
     END IF;
-    -- After a database crash, the window is provisional: its column awaited lists the payonce servers that have yet to
-    -- confirm that their commits survived (check_in). If a server has not confirmed within 10 seconds, decide_recovery
-    -- assumes that commits were lost.
+    -- After a database crash, it is not yet known whether commits were lost. v_window.awaited lists the payonce
+    -- servers that have yet to confirm that their commits survived (check_in). If a server has not confirmed within 10
+    -- seconds, decide_recovery assumes a loss.
     IF v_window.awaited IS NOT NULL AND clock_timestamp() < v_detected_at + interval '10 seconds' THEN
         RETURN v_window;
     END IF;

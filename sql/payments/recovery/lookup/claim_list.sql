@@ -1,9 +1,9 @@
 -- Claims the job of reading a provider account's event list. Only one server reads the list at a time, because all
 -- servers share the account's rate limit.
 --
--- The list may be read twice. The first reading starts as soon as the recovery window opens, and restores most lost
--- payments early. But a payment can take up to p_lag to appear in the list. So the job is finished only by a reading
--- that begins at least p_lag after the loss was detected, which is called the final reading.
+-- The provider's event list may be read twice. The first reading starts as soon as the recovery window opens, and
+-- restores most lost payments. But a payment can take up to p_lag to appear in the list. So recovery also needs a
+-- final reading: one that begins at least p_lag after the loss of commits was detected.
 CREATE OR REPLACE FUNCTION payments.claim_list(
     p_detected_at timestamptz,
     p_provider    text,
