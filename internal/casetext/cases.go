@@ -444,9 +444,9 @@ func (c Case) provider() string {
 		return provider
 	}
 	if c.Kind == "refund_undelivered" && !providers.Describe(c.Provider).HoldsUndeliveredRefunds {
-		// A provider is holding a refund that it could not deliver, but the order's provider never does that. The
-		// refund must therefore be for an extra payment made elsewhere. Return the first provider that can hold
-		// refunds.
+		// This case means that a provider is holding a refund that it could not deliver. The order's provider never
+		// holds refunds, so the refund must be for an extra payment through another provider. Return the first provider
+		// that can hold refunds.
 		for _, d := range providers.All() {
 			if d.HoldsUndeliveredRefunds {
 				return d.Name

@@ -77,9 +77,9 @@ func TestSQLAvoidsWhatCitusRefuses(t *testing.T) {
 		name, _, _ := strings.Cut(function, "(")
 		assert.Equal(t, allowed[name], findRefusedPatterns(body, readers), name)
 	}
-	// Some tables, such as payments.recoveries, exist separately on each Citus worker. Citus compiles the functions
-	// that this query selects on each worker, before those tables exist there. So the functions must not declare a
-	// variable with the row type of such a table.
+	// The query below selects functions that Citus compiles on each worker. Each worker also has its own copy of some
+	// tables, such as payments.recoveries, but gets them only after the functions are compiled. So the functions must
+	// not declare a variable with the row type of such a table.
 	for function, body := range bodies(t, conn, ` AND has_function_privilege('payonce_app', p.oid, 'EXECUTE')
 		AND ('p_node' = ANY (p.proargnames) OR p.proargnames[1] = 'p_merchant')`) {
 		assert.NotRegexp(t, `\bv_\w+ +(payments\.(recoveries|recovery_lists|servers|installation|reference_lookups)|guard\.continuity)\b`, body, function)

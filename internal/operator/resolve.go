@@ -31,9 +31,9 @@ var (
 	ErrSuperseded = errors.New("nothing was recorded: somebody else has just taken this key over, or a webhook says otherwise; look at the key again")
 )
 
-// errUnrecorded means that the database did not confirm the resolution, so it may or may not be stored. The message
-// says to wait because resolving a key first claims it. If the resolution was not stored, the key looks busy until the
-// lease of that claim expires.
+// errUnrecorded means that the database did not confirm the resolution, so it may or may not be stored. Resolving a key
+// first claims it. If the resolution was then not stored, the key looks busy until the claim's lease expires. That is
+// why the message says to wait.
 var errUnrecorded = errors.New("the database did not respond, so nobody knows whether this was recorded; look at the key again in a minute")
 
 // Resolution is what an operator says happened to a key's request. Set Verdict if the request was a charge or refund,

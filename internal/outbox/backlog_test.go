@@ -85,8 +85,9 @@ func TestBacklogKeepsEachOrderInSequence(t *testing.T) {
 	require.Zero(t, overtaken)
 }
 
-// The page cursor is due_at, and events that were claimed together have the same due_at. So a page must not end in the
-// middle of such a group, even if the page then exceeds its limit.
+// The backlog is processed in pages, with due_at as the cursor. Events that were claimed together have the same due_at,
+// so the cursor cannot point between them. A page must therefore include all of them, even if it then exceeds its
+// limit.
 func TestBacklogIsAdvancedByPages(t *testing.T) {
 	t.Parallel()
 	s := newShops(t)

@@ -143,9 +143,9 @@ func (a *AccountReport) History(locale i18n.Locale) []string {
 	return history
 }
 
-// describeFigures returns a sentence about the figures that were stored with a sign-off, and the values for its
-// placeholders. Nil values mean that no sentence is needed: either there are no totals, or the sign-off is still in
-// force and the report already shows them.
+// describeFigures returns a sentence about the figures that were stored with a sign-off, and a map that fills the
+// sentence's placeholders. The map is nil if no sentence is needed: either there are no totals, or the sign-off is
+// still in force, so the report already shows its totals.
 func (s SignOff) describeFigures(locale i18n.Locale, inForce bool) (i18n.Text, i18n.Facts) {
 	switch {
 	case s.SignedOff && s.FiguresAt == nil:

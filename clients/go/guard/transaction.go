@@ -105,9 +105,9 @@ func (t *transaction) listCall(queries ...statement) (batch []statement) {
 	return slices.Concat(batch, []statement{{text: t.commands.beginCall}}, queries, []statement{{text: t.commands.commit}})
 }
 
-// prepareFor runs before each statement of the handler. If necessary, it begins the transaction and blocks COMMIT by
-// running seal. But seal makes the transaction take its snapshot, and a handler may need to lock tables or set the
-// isolation level before that. So seal is postponed until the first statement that is not LOCK, SET or SHOW.
+// prepareFor runs before each statement of the handler. If necessary, it begins the transaction and runs seal, the
+// statement that blocks COMMIT. seal also makes the transaction take its snapshot, and a handler may need to lock
+// tables or set the isolation level first. So seal waits for the first statement that is not LOCK, SET or SHOW.
 func (t *transaction) prepareFor(ctx context.Context, text string) error {
 	if t.isSealed && t.hasWork {
 		return nil

@@ -25,9 +25,9 @@ const (
 	// When a batch's connection fails, pgx asks PostgreSQL to cancel the batch. cancelWithin limits the wait for that.
 	cancelWithin = 250 * time.Millisecond
 
-	// Batches must not run on Citus. A worker warns when a commit has not reached its standby, and payonce needs that
-	// warning. But a batch is an explicit transaction, so Citus would run its functions on the coordinator and hide
-	// the warning.
+	// Batches must not run on Citus. payonce needs the warning that a Citus worker gives when a commit has not reached
+	// its standby. A batch is an explicit transaction, so Citus would run the batch's functions on the coordinator, and
+	// payonce would not get the warning.
 	//
 	// So when openBatchSQL finds Citus, it aborts the batch by setting statement_timeout to the invalid value
 	// noBatches. Every batch makes this check, because Citus may be installed after payonce has started.

@@ -258,8 +258,8 @@ func (p *Provider) paidAlready(ctx context.Context, request psp.ChargeRequest, r
 	return reported
 }
 
-// resolveUsedReference handles a rejection that may mean that an order with this reference already exists. If the
-// rejection is Terminal, it queries that order. The result depends on the query:
+// resolveUsedReference handles a rejected charge whose reference may already belong to an order at WeChat Pay. If the
+// rejection is final (psp.Terminal), it queries that order. The result depends on the query:
 //   - Paid with the requested amount: it returns that payment.
 //   - Unpaid: the charge needs another reference.
 //   - The query fails: the charge is in doubt.
@@ -305,8 +305,8 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 // readOrder classifies an order that WeChat Pay reports.
 //
 // For a payment-code order, NOTPAY and PAYERROR count as pending, because WeChat Pay does not document either state as
-// final. Such an order is due for reversal after earliestReversal. An order whose buyer may still be entering a
-// password gets the longer passwordTime.
+// final. In these two states, the order is due to be reversed (cancelled) once earliestReversal has passed. If the
+// buyer may still be entering a password, the wait is passwordTime, which is longer.
 func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIResult, trade psp.Trade) psp.Result {
 	if text(reported.OutTradeNo) != trade.Number || text(reported.Mchid) != p.config.MchID {
 		return psp.Result{Err: errors.New("wechat: the response is about another order")}

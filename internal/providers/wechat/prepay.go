@@ -169,10 +169,10 @@ func only(name string, value *string, response *core.APIResult) (map[string]stri
 // names holds the field names under which a payment method expects the signature and the signed values.
 type names struct{ timestamp, nonce, signed, signature string }
 
-// signForClient adds a timestamp, a nonce and a signature to next, the parameters that the client passes to WeChat
-// (pages 4012791857 and 4012365339 for JSAPI, 4013070351 and 4012365340 for apps). payonce signs, because the client
-// must not have the merchant's key. The signed text has four lines: the app ID, the timestamp, the nonce, and the
-// parameter that contains the prepay_id.
+// signForClient signs the parameters that the client passes to WeChat, because the client must not have the merchant's
+// key. The map next holds those parameters, and gains a timestamp, a nonce and the signature. The signed text has four
+// lines: the app ID, the timestamp, the nonce, and the parameter that contains the prepay_id (pages 4012791857 and
+// 4012365339 for JSAPI, 4013070351 and 4012365340 for apps).
 //
 // The SDK's own helper is not used, because it panics on a response without a prepay_id.
 func (p *Provider) signForClient(ctx context.Context, appID string, next map[string]string, called names) error {

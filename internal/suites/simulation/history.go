@@ -19,8 +19,9 @@ const stepsPerHistory = 24
 // the step or its faults, so the property-testing library rapid can simplify a failing history by zeroing numbers.
 type dice [stepsPerHistory]struct{ action, faults uint64 }
 
-// rolls generates the dice of a history. rapid simplifies values in the order in which they were drawn, so the actions
-// are drawn from the last step to the first. A late step is then removed before the early steps that it depends on.
+// rolls generates the random numbers (dice) of a history. It draws the actions from the last step to the first, because
+// the library rapid simplifies a failing history in the order of the draws. rapid thus removes a late step before the
+// early steps that it depends on.
 var rolls = rapid.Custom(func(t *rapid.T) (d dice) {
 	for i := len(d) - 1; i >= 0; i-- {
 		d[i].action = rapid.Uint64().Draw(t, "action")

@@ -48,9 +48,9 @@ BEGIN
     IF v_locked AND octet_length(p_target) <= 2048 AND current_setting('transaction_isolation') = 'read committed'
         AND current_setting('transaction_read_only') = 'off'
     THEN
-        -- This lookup needs READ COMMITTED, where it sees whatever the previous lock holder committed. A higher
-        -- isolation level may use a snapshot from before that commit. Those levels use preview_claim instead, because
-        -- its INSERT conflicts even with a row that the snapshot hides.
+        -- This lookup needs READ COMMITTED, so that it sees what the previous holder of the key's lock committed. At a
+        -- higher isolation level, the snapshot may be older than that commit. The function then calls preview_claim
+        -- instead, whose INSERT conflicts even with a row that the snapshot hides.
         SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
         IF NOT FOUND THEN
             outcome := 'claimed';

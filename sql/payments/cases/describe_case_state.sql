@@ -43,9 +43,9 @@ BEGIN
          WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND coalesce(m.retry_of, m.movement_id) = v_refund_id
          ORDER BY m.attempt
          LIMIT 1;
-        -- Another refund may have replaced the failed one. To count as a replacement, it must have been sent at or
-        -- after v_since, which is normally when the failed refund was created. But if the failed refund came from the
-        -- provider's dashboard (external), its row may have been created much later, so no time limit applies.
+        -- Another refund counts as a replacement for the failed one only if it was sent at or after v_since. That is
+        -- normally when the failed refund's row was created. A refund from the provider's dashboard (external) may get
+        -- its row long after it was made, so if the failed refund is external, there is no time limit.
         v_since := CASE WHEN v_failed.origin <> 'external' THEN v_failed.created_at ELSE '-infinity' END;
         -- A retry reuses the row of an older refund and keeps its created_at, so also search the journal for refunds
         -- that were started after v_since.

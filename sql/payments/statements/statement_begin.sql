@@ -1,5 +1,6 @@
--- Starts an import. A file still counts as imported after a later import has replaced it, so that importing a whole
--- folder again does not bring the outdated file back. That rule does not apply to a download (p_download).
+-- Starts the import of a statement file, unless the file has been imported before. A file that a later import has
+-- replaced is skipped too, so that importing a whole folder again does not bring the outdated file back. If p_download
+-- is true, a replaced file is imported again.
 CREATE OR REPLACE FUNCTION payments.statement_begin(p_account text, p_sha256 text, p_complete_days date[], p_download boolean)
 RETURNS TABLE (
     outcome   text,

@@ -1,5 +1,6 @@
--- Queues a provider query for each differing line whose queried_at was just set to p_now. The reconciler makes the
--- queries. A statement line never changes or restores a payment by itself; the provider's response does that.
+-- Queues a provider query for statement lines that differ from payonce's records. The caller selects the lines by
+-- setting their queried_at to p_now. The reconciler makes the queries. Only the provider's response can change or
+-- restore a payment; a statement line alone never does.
 --
 -- Locks: the rows of the attempts that get a status query.
 CREATE OR REPLACE FUNCTION payments.statement_request_queries(p_provider text, p_account text, p_now timestamptz)

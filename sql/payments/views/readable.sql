@@ -1,8 +1,8 @@
--- The views payments.charges and payments.refunds call this function to stop functions of schema version 3 from
--- reading them. Such a function may still be running if the upgrade blocked it in mid-call. It gets a retryable error.
+-- Raises a retryable error if a function of schema version 3 reads the view payments.charges or payments.refunds. Both
+-- views call it. An old function can still be running after an upgrade, if the upgrade blocked it in mid-call.
 --
--- It is recognized by the values that payonce's functions set for search_path and enable_seqscan. The current
--- functions set the same values, but they do not read these views.
+-- The old functions are recognized by the values that they set for search_path and enable_seqscan. The current
+-- functions set the same values, but never read these views.
 CREATE OR REPLACE FUNCTION payments.readable(p_search_path text, p_seqscan text)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -43,8 +43,8 @@ BEGIN
                      WHERE r.detected_at >= v_evidence.paid_at AND r.since - interval '1 minute' <= v_evidence.paid_at AND r.verdict IS DISTINCT FROM 'harmless')
     THEN
         -- This payment carries neither a charge ID (mark) nor our reference prefix, so reconciliation would attribute
-        -- it to another system. But it was made at a time from which commits may be missing, so it may be ours. Record
-        -- it as an unknown payment.
+        -- it to another system. But the database may have lost commits around the time of the payment, so it may be
+        -- ours. Record it as an unknown payment.
         PERFORM 1 FROM payments.cases AS c WHERE c.order_id = v_evidence.number AND c.event_key = v_evidence.trade_no;
         IF NOT FOUND THEN
             PERFORM payments.record_unknown_payment(p_event_key => v_evidence.number, p_event => 'paid', p_evidence => v_evidence, p_prefix => '');

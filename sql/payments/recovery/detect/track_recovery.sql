@@ -3,9 +3,9 @@
 -- for each order that may have a lost payment.
 --
 -- Once the sweep is done and the window's minimum length has passed, one of two things happens:
---   - If all required event lists are read and no look-up is queued, the window ends.
---   - Otherwise the window stays open, but from then on it delays only the requests for the unchecked accounts and
---     orders. Such a window is called narrowed.
+--   - The window ends if no look-up is queued and the providers' event lists named in p_lists have been read.
+--   - Otherwise the window is "narrowed": it stays open, but delays only the requests for accounts and orders that have
+--     not been checked yet.
 CREATE OR REPLACE FUNCTION payments.track_recovery(
     p_length   interval,
     p_lists    text[],

@@ -16,9 +16,10 @@ import java.util.stream.Stream;
  * Wraps the connection that a handler gets, so that the handler cannot commit. The guard "seals" the transaction with a statement that makes a later
  * COMMIT fail. Sealing also begins the transaction and takes its snapshot.
  *
- * <p>By default, the guard seals before the handler starts. Above READ COMMITTED, that would take the snapshot too early. With
- * idle_in_transaction_session_timeout, it could make the transaction time out while the handler calls a provider. In these two cases, if the
- * handler's statements go through this wrapper, the guard seals just before the first one that is not LOCK, SET or SHOW.
+ * <p>By default, the guard seals before the handler starts. That is too early in two cases. At an isolation level above READ COMMITTED, it would fix
+ * the snapshot too soon. If idle_in_transaction_session_timeout is set, the transaction could time out while the handler calls a provider. So in
+ * these cases the guard seals just before the handler's first statement other than LOCK, SET or SHOW, provided that the handler's statements go
+ * through this wrapper.
  */
 final class HandlerConnection {
     /** Reads the transaction's settings with SHOW, which does not take a snapshot. */
@@ -92,8 +93,8 @@ final class HandlerConnection {
     }
 
     /**
-     * Returns the SQL that removes the seal, so that the guard can commit. That SQL fails if the handler has ended the transaction. If sealing was
-     * postponed and never happened, this method returns "" and cancels the pending seal.
+     * Returns the SQL that lets the guard commit, by removing the seal that makes a COMMIT fail. That SQL fails if the handler has ended the
+     * transaction. If sealing was postponed and has not happened yet, this method cancels it and returns "".
      */
     String formatUnseal() {
         String sql = awaitsSeal ? "" : Contract.UNSEAL + "; ";
