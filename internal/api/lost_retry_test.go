@@ -196,9 +196,9 @@ func TestHeldRefundListsOnceAndSaysWhenToRetry(t *testing.T) {
 }
 
 // The buyer pays an order twice, with payments A and B. payonce credits A to the order, and the shop refunds 300 of A.
-// The database then loses all of this, and the recovery credits B to the order instead. When the shop retries its
-// refund, payonce must refund 300 of B. The earlier 300 does not count, because A has become an extra payment, which
-// the buyer must get back in full anyway.
+// The database then loses both payments and the refund, and the recovery credits B to the order instead. A is now an
+// extra payment, which the buyer must get back in full, so the 300 refunded from A no longer counts as the shop's
+// refund. When the shop retries its refund, payonce must therefore refund 300 of B.
 func TestLostRefundOfAnOrderPaidTwiceGoesToTheOtherPayment(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)

@@ -125,9 +125,11 @@ SELECT c.oid::regclass::text
                 OR has_any_column_privilege('payonce_app', c.oid, 'SELECT, INSERT, UPDATE, REFERENCES')
        END`
 
-// wrongRights lists the functions whose EXECUTE privilege is wrong. The role payonce_app must not be able to call
-// internal functions, triggers or the operators' functions that $1 lists. It must be able to call all others. $2 lists
-// the exceptions: internal functions that it must be able to call.
+// wrongRights lists the functions whose EXECUTE privilege is wrong. The role payonce_app must be able to call every
+// function except:
+//   - internal functions, unless $2 lists them;
+//   - trigger functions;
+//   - the functions for operators, which $1 lists.
 const wrongRights = `
 SELECT p.oid::regprocedure::text
   FROM pg_proc AS p

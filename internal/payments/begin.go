@@ -51,8 +51,9 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 	// The first call may have claimed the key although its response was lost. That claim would block the key until its
 	// lease ends, so undo it in the background if the retries failed too.
 	//
-	// Also undo it if a retry found the key held, because the holder may be our first call. SQL recognizes our own
-	// claim by a token in the attempt, but a call that resumes an existing attempt does not store its token there.
+	// Also undo the claim if a retry found the key held, because the holder may be our first call. A retry normally
+	// recognizes the first call's claim by a token stored in the attempt's row. That token is missing if the first
+	// call resumed an existing attempt instead of creating one.
 	if postgres.IsRetryable(err) || err == nil && row.guard.Result().Outcome == guard.Conflict {
 		s.withdrawLater(claim)
 	}

@@ -111,9 +111,9 @@ func (s *Server) SetMerchants(set merchants.Set) {
 // Books returns the statement reconciliation of each provider account.
 func (s *Server) Books() []*reconciliation.Books { return *s.books.Load() }
 
-// OpenBooks creates a reconciliation.Books for each merchant in the set, sorted by name. A merchant in the merchants
-// file has its own prefix for references. All other merchants share the Books with the empty name, which uses the
-// prefix argument.
+// OpenBooks creates a reconciliation.Books for each entry in set, sorted by name. A named entry is a merchant from the
+// merchants file, and has its own prefix for references. The entry with the empty name serves all merchants that are
+// not in the file, and takes its prefix from the prefix argument.
 func OpenBooks(pool *pgxpool.Pool, set merchants.Set, prefix string, fees reconciliation.Terms) []*reconciliation.Books {
 	var all []*reconciliation.Books
 	for _, name := range slices.Sorted(maps.Keys(set)) {
@@ -155,8 +155,9 @@ func (s *Server) Run(ctx context.Context, deliver bool) {
 	}
 }
 
-// recordPolicy stores the server's policy in the database, where the command-line tools read it. It only logs a
-// failure, because a server must be able to start while an unavailable standby blocks all commits. Run retries later.
+// recordPolicy stores the server's policy in the database, where the command-line tools read it. A failure is only
+// logged, because a server must be able to start while an unavailable standby blocks all commits. Server.Run tries
+// again later.
 func (s *Server) recordPolicy(ctx context.Context) {
 	err := payments.RecordPolicy(ctx, s.pool, s.config.Policy)
 	if s.recorded = err == nil; err != nil && ctx.Err() == nil {
@@ -173,8 +174,9 @@ func (s *Server) checkPolicy(ctx context.Context) error {
 	}
 	prefix := s.config.NumberPrefix
 	if !payments.IsValidPrefix(prefix) {
-		// Older releases accepted any prefix, and an installation with orders must keep the one that it has used. So
-		// an invalid prefix is tolerated if there are orders, unless the stored policy has a different prefix.
+		// Older releases accepted any prefix, and an installation cannot change its prefix once it has orders. So an
+		// invalid prefix gets only a warning if orders exist and the database records either this prefix or no policy
+		// at all.
 		if !stored.HasOrders || stored.Recorded && stored.NumberPrefix != prefix {
 			return fmt.Errorf("--number-prefix is %q, but must be at most 10 ASCII letters and digits", prefix)
 		}

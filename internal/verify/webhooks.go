@@ -105,8 +105,8 @@ func (r *run) webhookPath() string {
 	return "/webhooks/" + r.Provider
 }
 
-// awaitMerchantWebhooks checks that the shop accepts the test order's webhooks. The shop did not create this order, so
-// it might reject them. The step fails in that case, because the server would retry those webhooks forever.
+// awaitMerchantWebhooks checks that the shop accepts the test order's webhooks. A shop might reject them because it
+// did not create the order. A rejection fails the step, because the payonce server would retry the webhooks forever.
 func (r *run) awaitMerchantWebhooks(ctx context.Context) Step {
 	var waiting []delivery
 	var attempted bool

@@ -62,8 +62,8 @@ type Series struct {
 	// Load is the offered rate as a percentage of the maximum throughput. It is set only in experiments that vary it.
 	Load int `json:"load_percent,omitempty"`
 	// Rate is the number of calls per second if the experiment prescribes one, such as 200. It is zero if the
-	// experiment derives its rate from the machine's speed. Such a derived rate differs between runs, so Lookup
-	// compares Rate and ignores Offered.
+	// experiment derives its rate from the machine's speed. Lookup matches series by Rate and not by the actual rate
+	// (Offered), because a derived rate differs between runs.
 	Rate int `json:"rate,omitempty"`
 	// Offered is the number of calls scheduled per second. Zero means as fast as possible.
 	Offered     float64      `json:"offered_per_second,omitempty"`

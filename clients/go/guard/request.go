@@ -29,9 +29,9 @@ type request struct {
 	body        []byte
 	// hash identifies the body. It leaves out what may change on a retry, such as a multipart boundary.
 	//
-	// rawHash is a fallback: a retry matches if the stored hash equals either field. Normally rawHash covers the
-	// body's exact bytes. With the Fingerprint option, it is the hash that the route would use without that option, so
-	// that a retry still matches a key that was stored before the option was added.
+	// rawHash is a second hash of the body. A retry matches its key if the stored hash equals hash or rawHash.
+	// Normally rawHash covers the body's exact bytes. On a route with the Fingerprint option, rawHash is instead the
+	// hash computed without that option, so that keys stored before the option was added still match.
 	hash, rawHash [sha256.Size]byte
 }
 

@@ -82,9 +82,9 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		first := cases[slices.IndexFunc(cases, func(other ledger.Case) bool { return other.Kind == c.Kind && other.Detail.TradeNo == c.Detail.TradeNo })]
 		return len(paid) > 0 && w.walletRules.OmitPassback || len(paid) > 1 && w.wasLossPossible(first.OpenedAt)
 	case "refunded_at_provider":
-		// After lost commits, payonce may have no record of its own refund, so that refund justifies this case. At
-		// WeChat Pay, so does a refund that later failed (Bounced), because WeChat Pay reports a payment as refunded
-		// as soon as it accepts the refund.
+		// After lost commits, payonce may mistake its own refund for one made at the provider, so any refund justifies
+		// this case. At WeChat Pay, even a refund that later failed (Bounced) counts, because WeChat Pay reports a
+		// payment as refunded as soon as it accepts the refund.
 		return some(func(t *trade) bool {
 			return t.staffRefunded || t.reversed || (t.Refunded > 0 || t.Bounced && t.Provider == wechat) && !w.lostAt.IsZero()
 		})
@@ -92,9 +92,10 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		if c.Detail.Excess != 0 {
 			return w.isTrueExcess(c)
 		}
-		// The condition with t.Bounced tolerates a false alarm. A refund fails, and payonce is not told. Staff then
-		// repay the buyer, partly by bank transfer and partly in the provider's dashboard. payonce still counts the
-		// failed refund as paid, so its total of repayments exceeds the payment.
+		// t.Bounced means that a refund was accepted and later failed. If payonce is not told, it still counts that
+		// refund as paid. Staff then repay the buyer, partly by bank transfer and partly in the provider's dashboard.
+		// To payonce, the buyer seems to have got back more than the payment. The last condition tolerates this false
+		// alarm.
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
 			some(func(t *trade) bool { return slices.Contains(t.seemRepeated, c.Detail.Amount) }) ||
 			some(func(t *trade) bool { return t.repaidEarly || t.transferred > 0 && t.staffRefunded && t.Bounced })
@@ -128,8 +129,8 @@ func (t *trade) excess() int64 {
 // isTrueExcess reports whether a case states the right excess: the amount that the buyer got back beyond the payment.
 // For example, a payment of 50 is refunded by 20, and a lost dispute then returns all 50. The excess is 20.
 //
-// An open case must state the ledger's current excess. But a case may be out of date if it is closed, or if payonce
-// has missed an event (see isReported). Its excess may then be the sum of any subset of t.repayments.
+// An open case must state the current excess. But a case may be out of date if it is closed, or if payonce has missed
+// an event (see isReported). The stated excess may then be the sum of any of the payment's refunds and bank transfers.
 func (w *world) isTrueExcess(c ledger.Case) bool {
 	t := w.findTrade(c.Detail.TradeNo)
 	if t == nil || !t.everLost {

@@ -18,9 +18,9 @@ var exemptions = []struct {
 }{
 	{"lost commits", notPromisedAfterLoss.MatchString, (*world).hasLostCommits},
 	{"shared Alipay reference without mark", func(signature string) bool { return !promisedUnmarked.MatchString(signature) }, (*world).hasUnmarkedCollision},
-	// Until its QR code is scanned, an Alipay charge can be closed only by its merchant reference. Another payonce
-	// installation may use the same reference while the close request is on its way. Alipay then closes that
-	// installation's trade.
+	// Until its QR code is scanned, an Alipay charge has no trade_no, so payonce must close it by its reference. While
+	// the close request is on its way, another payonce installation may create a trade with the same reference. Alipay
+	// then closes the other installation's trade.
 	{"shared Alipay reference", func(signature string) bool { return signature == "foreign_trade_closed_late/alipay" }, (*world).sharesAlipayReference},
 	{"a late second payout failed", func(signature string) bool { return signature == failedRepeat }, (*world).hasOverdueRefund},
 }

@@ -57,8 +57,8 @@ func checkPromises(t *testing.T, release Release) {
 }
 
 // namesFile lists the public names of all releases. Each line has the schema versions of the releases in which a name
-// was seen, a tab, and the name. Recording only the first release would not do, because some names appear only with
-// the data in one release's dump.
+// was seen, a tab, and the name. A line lists every such release, not just the first, because whether a name is seen
+// can depend on the data in a release's database dump.
 const namesFile = "testdata/names.txt.gz"
 
 func readNames(t *testing.T) map[string][]string {

@@ -13,9 +13,9 @@ DECLARE
     v_evidence payments.evidence := p_evidence;
 BEGIN
     IF p_evidence.result = 'not_applied' AND p_evidence.source = 'query' AND p_attempt.rejection_holds_at <= p_now THEN
-        -- Earlier, the provider responded with an error code that payonce does not know, so the result was unclear. By
-        -- rejection_holds_at, a status query would show the payment if there were one. This "not found" comes after
-        -- that time, so the attempt counts as declined.
+        -- Earlier, the provider responded with an error code that payonce does not know, so the result was unclear.
+        -- rejection_holds_at is the time by which a status query would show the payment if there were one. That time
+        -- has passed and the query found nothing, so the attempt counts as declined.
         v_evidence.result := 'declined';
     ELSIF p_evidence.result IN ('declined', 'not_applied') AND p_evidence.conclusive IS NOT TRUE
         AND p_attempt.request_state = 'in_flight' AND p_attempt.sent_at + p_evidence.in_flight_window > p_now

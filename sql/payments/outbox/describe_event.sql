@@ -28,11 +28,10 @@ BEGIN
                 'state', payments.describe_open_case(p_merchant => p_event.merchant, p_case_id => (v_payload ->> 'case_id')::bigint));
         END IF;
         IF v_payload ->> 'kind' = 'refunded_at_provider' AND v_status = 'paid' THEN
-            -- The case says that the provider refunded the payment, but the event was created before that refund was
-            -- stored and still shows the order as "paid". Before a loss of commits, the shop may already have been
-            -- told "refunded", and this event must not undo that. So backdate its sequence number (as_of) to just
-            -- after the order's previous event, but not before the charge began. The shop then sees "paid" as
-            -- outdated.
+            -- This event announces a case about a refund at the provider. It was created before the refund was stored,
+            -- so it still shows the order as "paid". But the shop may already have been told "refunded", by an event
+            -- that the database has since lost. To make the shop treat "paid" as outdated, backdate this event's
+            -- sequence number (as_of) to just after the order's previous event, but not before the charge began.
             SELECT least(v_as_of, greatest(max(e.created_at) + interval '1 microsecond', (
                        SELECT m.created_at FROM payments.movements AS m WHERE m.merchant = p_event.merchant AND m.movement_id = v_order.paid_charge_id)))
               INTO v_as_of

@@ -1,6 +1,6 @@
--- Records the days for which the active imports have a complete statement. A file for one settlement batch may contain
--- just a few of a day's payments. So if a day has only batch files, it counts as complete once the number of our
--- payments in them is at least half the number that payonce recorded for that day.
+-- Records the days for which a complete statement has been imported, counting only active imports. Some statement
+-- files cover one settlement batch, which may hold just a few of a day's payments. A day with only such files counts
+-- as complete once they list at least half as many of payonce's payments as the database has for that day.
 CREATE OR REPLACE FUNCTION payments.statement_covers(p_provider text, p_account text, p_zone text, p_days date[])
 RETURNS void
 LANGUAGE plpgsql

@@ -3,8 +3,10 @@
 -- No index covers all these rows by time, so they are found in three ways:
 --   - Charges are found by the time in their ID.
 --   - Refunds are found through the index movements_apart.
---   - Orders that have a refunded amount, or whose fast_path is false, are found through the index orders_exceptions.
--- The remaining orders need not be read. Each was created together with its only charge, which has the same metadata.
+--   - Orders are found through the index orders_exceptions, which has only those with a refunded amount or with
+--     fast_path = false.
+-- The other orders need not be read: each was created together with its only charge, and the charge has the order's
+-- metadata.
 CREATE OR REPLACE FUNCTION payments.list_started(p_from timestamptz, p_until timestamptz, p_batch int)
 RETURNS jsonb
 LANGUAGE plpgsql

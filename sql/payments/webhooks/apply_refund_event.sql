@@ -86,10 +86,11 @@ BEGIN
                            OR r.trade_no IS NULL AND r.amount = p_charge.amount AND v_evidence.result = 'succeeded'))
         RETURNING m.* INTO v_refund;
         IF NOT FOUND AND v_evidence.result IN ('pending', 'succeeded') THEN
-            -- A row that was made from the total refunded amount can combine several refunds. Ignore the event if such
-            -- a row already includes this refund, so that the refund does not count twice. That is assumed if:
+            -- When a provider reports only a payment's total refunded amount, payonce stores a row that may combine
+            -- several refunds. If such a row already includes the event's refund, ignore the event, or the refund
+            -- would count twice. The row is assumed to include the refund if:
             --   - the whole payment is recorded as refunded, or
-            --   - the row is larger than this refund, and was stored after the time that the event reports.
+            --   - the row's amount exceeds the refund's, and the row was stored after the time that the event reports.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
                 AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual'

@@ -1,7 +1,9 @@
--- Links a failed refund to its retries whose rows were lost. When the provider reports such a retry, payonce stores it
--- as an external refund (one made outside payonce). This function recognizes the retry by computing the references
--- that the refund's retries would have used. Without the link, the refund would still show as failed, and the merchant
--- would refund again. The provider may report the retry before or after the failure.
+-- Links a failed refund to retries that the database has lost. Without the link, the refund would still show as
+-- failed, and the merchant would refund again.
+--
+-- When the provider reports a lost retry, payonce stores it as an external refund (one made outside payonce). That can
+-- happen before or after payonce learns that p_failed has failed. This function computes the references that retries
+-- of p_failed would have used, and looks for external refunds with those references.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.link_lost_retries(p_failed payments.movements, p_prefix text)
@@ -27,8 +29,8 @@ BEGIN
         UPDATE payments.movements AS m
            SET retry_of = coalesce(p_failed.retry_of, p_failed.movement_id), attempt = p_failed.attempt + v_later
          WHERE m.merchant = v_retry.merchant AND m.movement_id = v_retry.movement_id;
-        -- An operator may have declared that a failover lost nothing (the verdict 'harmless'). But this retry was
-        -- lost, so that verdict cannot be trusted for a failover after the refund began. Change it to 'adopted', which
+        -- An operator may have declared that a failover lost nothing (verdict = 'harmless'). But any failover since
+        -- the refund began could be the one that lost this retry. Mark each such failover as 'adopted' instead, which
         -- means that a lost record was restored from the provider.
         UPDATE payments.recoveries AS r SET verdict = 'adopted' WHERE r.detected_at > p_failed.created_at AND r.verdict = 'harmless';
     END LOOP;

@@ -1,12 +1,11 @@
--- For an order with two payments, reports whether lost commits may include a refund of one of them. Suppose that A
--- (p_paid_by) pays the order, and B (p_charge) looks like the excess payment. The lost commits may have had it the
--- other way around: B paid the order, and A was refunded. If payonce then refunded B, the buyer would get both
--- payments back.
+-- Reports whether the database may have lost the refund of one of an order's two payments. Payment A (p_paid_by) is
+-- credited to the order, so payment B (p_charge) looks like the one to refund. But before the database lost commits,
+-- payonce may have credited B and refunded A. Refunding B would then give the buyer both payments back.
 --
 -- The result is true if all of the following hold:
 --   - A recovery window is open.
---   - Both payments may have been made before the loss.
---   - A was recorded as paid after the loss.
+--   - A and B may both have been paid before the loss of commits was detected.
+--   - payonce recorded A as paid after the loss was detected.
 CREATE OR REPLACE FUNCTION payments.may_both_predate_loss(p_charge payments.movements, p_paid_by payments.movements, p_paid_at timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql
