@@ -26,9 +26,9 @@ const (
 	touchSchema = "GRANT USAGE ON SCHEMA payments TO payonce_app"
 )
 
-// discardPlans makes PostgreSQL analyze the prepared statements of running servers again. An upgrade normally has that
-// effect by itself, but it misses a statement that PostgreSQL was analyzing when the upgrade's locks blocked it. Such
-// a statement may still refer to a function that the upgrade replaced, and would fail until its connection closes.
+// discardPlans makes PostgreSQL analyze the prepared statements of running servers again. An upgrade normally triggers
+// this by itself. But if the upgrade's locks block a statement in the middle of its analysis, that statement can keep
+// referring to a function that the upgrade replaces. It would then fail until its connection closes.
 func discardPlans(ctx context.Context, conn *pgx.Conn) error {
 	var running []string
 	for began := time.Now(); time.Since(began) < longestCall; {

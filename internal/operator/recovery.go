@@ -169,9 +169,10 @@ func (d *Desk) OpenRecovery(ctx context.Context, since time.Time) error {
 	return wrapError("open a recovery window", d.db.QueryRow(ctx, `SELECT true FROM payments.open_recovery(p_since => $1)`, since).Scan(&done))
 }
 
-// EndRecovery records an operator's declaration that nothing was lost, and ends the open window. It does so even if
-// the database has evidence of a loss. The verdict then names that evidence. Without evidence, it is Harmless, or
-// TookOver if the window continued an earlier one. The verdict is empty if no window was open.
+// EndRecovery records an operator's declaration that nothing was lost, and ends the open recovery window. It returns:
+//   - The kind of evidence, if the database has evidence of a loss. The window ends even then.
+//   - Otherwise TookOver if the window continued an earlier one, and Harmless if it did not.
+//   - "" if no window was open.
 func (d *Desk) EndRecovery(ctx context.Context) (verdict LossVerdict, err error) {
 	err = d.db.QueryRow(ctx, `SELECT coalesce(payments.judge_loss(), '')`).Scan(&verdict)
 	return verdict, wrapError("end the recovery window", err)
@@ -239,9 +240,9 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	return report, wrapError("list what was recovered", err)
 }
 
-// FindUnrecorded returns the payment or refund that a provider's event reports. The bool is true if the payment or
-// refund may be ours but is not stored as succeeded. The result's Merchant is empty unless the merchant is known for
-// certain.
+// FindUnrecorded returns the payment or refund that a provider's event reports. The bool is true if the database may
+// be missing it: it may be ours, but is not stored as succeeded. The result's Merchant is set only if the merchant is
+// known for certain.
 func (d *Desk) FindUnrecorded(ctx context.Context, account, provider, prefix string, n psp.Notification) (RecoveredMovement, bool, error) {
 	found := RecoveredMovement{Kind: "charge", Provider: provider, Number: n.Number, Amount: n.Money.Amount, Currency: n.Money.Currency}
 	if (n.Event == psp.EventRefundPartial || n.Event == psp.EventRefundFull) && n.RefundID != "" {

@@ -36,8 +36,8 @@ func (p *backlogPasses) begin(merchant string) bool {
 	return true
 }
 
-// end records that a pass has finished, and sets the pause before the next one. The pause grows with the duration of
-// the pass, so that a huge backlog of rejected events takes little of the database's time.
+// end records that a pass through the merchant's failed events has finished, and sets the pause before the next pass.
+// A slower pass gets a longer pause, so that a huge backlog takes little of the database's time.
 func (p *backlogPasses) end(merchant string, began time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

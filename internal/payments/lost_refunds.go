@@ -18,12 +18,11 @@ const (
 	noList      = "no_list"
 )
 
-// applyListedRefunds runs before a new refund of a payment, when lost commits may have included earlier refunds of
-// that payment. It records the refunds that the provider lists, and returns the value for start_refund's parameter
-// p_listed.
+// applyListedRefunds records the refunds that the provider lists for a payment. It runs before a new refund if the
+// database may have lost earlier ones. The result is passed to start_refund as p_listed.
 //
-// It returns "" if the list may be incomplete. For example, the request for a lost refund may still be on its way to
-// the provider. inFlight is how much longer such a request can take to arrive.
+// The result is "" if the list may be incomplete, for example because the request for a lost refund may still be on
+// its way to the provider. inFlight is how much longer such a request can take to arrive.
 func (s *Service) applyListedRefunds(ctx context.Context, request RefundRequest, charge Movement, inFlight time.Duration) (listed string, err error) {
 	ctx = context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(ctx, min(checkTime, s.config.Deadline))
@@ -96,10 +95,10 @@ func SearchAttempts(
 ) (refunds []psp.Notification, responded bool) {
 	m, charge := refund, refund.Parent
 	m.TradeNo = ""
-	// A reference is spent when the provider no longer accepts it. A refund gets a new attempt only after that, so the
-	// search ends at the first attempt whose reference is not spent.
+	// A refund gets a new attempt only after the previous attempt's reference is spent, which means that the provider
+	// no longer accepts it. So the search can end at the first reference that is not spent.
 	//
-	// The stored attempt's reference, refund.Number, is assumed to be spent, because a status query may not reveal it.
+	// Assume that the stored attempt's reference (refund.Number) is spent: a status query may not show that it is.
 	spent := refund.Number != ""
 	if spent {
 		attempts = append([][]string{{refund.Number}}, attempts...)

@@ -12,8 +12,9 @@ import (
 // lockWait is a little longer than the lock_timeout of the SQL function guard.open_request.
 const lockWait = 400 * time.Millisecond
 
-// claim claims the attempt's key. If the database's response is lost, the claim may have been stored although the
-// request is never forwarded. A retry would later find that key in doubt, so the claim is cancelled in the background.
+// claim claims the attempt's key. If the database's response is lost, the proxy does not forward the request, but the
+// claim may have been stored. The claim is then cancelled in the background. Otherwise the client's retry would find
+// the key in doubt.
 func (p *Proxy) claim(ctx context.Context, attempt *guard.Attempt) (guard.Result, error) {
 	result, err := attempt.Open(ctx, p.claims.For(attempt.Key))
 	// The SQL call times out quickly if it has to wait for a lock, such as a migration's. Retry it while there is time

@@ -19,8 +19,9 @@ func querySQL(tx SQLTransaction) queryFunc {
 	}
 }
 
-// SQLTx is the transaction of a route with JoinDB, or a savepoint in it. It has the methods of *sql.Tx that take a
-// context, so it works with sqlc. After the request has ended, those methods return sql.ErrTxDone.
+// SQLTx is the transaction of a route that uses JoinDB, or a savepoint in that transaction. Like *sql.Tx, it has
+// ExecContext, PrepareContext, QueryContext and QueryRowContext, so it works with sqlc. After the request has ended,
+// these methods return sql.ErrTxDone.
 type SQLTx struct {
 	level *level
 	conn  *sqlConnection

@@ -36,9 +36,9 @@ type Reconciler struct {
 	log     *slog.Logger
 }
 
-// New creates a Reconciler. The argument respond builds the responses that the API would have stored. The argument
-// lost recovers payments after the database has lost commits. CLI commands pass nil for it, which leaves recovery to
-// the servers.
+// New creates a Reconciler. It calls respond to build the API response that is stored under an attempt's idempotency
+// key. The argument "lost" recovers payments after a failover or restore. CLI commands pass nil for "lost", and so
+// leave recovery to the servers.
 func New(service *payments.Service, lost *recovery.Recovery, respond payments.Respond, log *slog.Logger) *Reconciler {
 	return &Reconciler{service: service, lost: lost, respond: respond, log: log}
 }
@@ -79,9 +79,9 @@ func (r *Reconciler) recoverLost(ctx context.Context) {
 	}
 }
 
-// finishLeftovers retries the results that this server could not store during a database outage. It must run before
-// the reconciler claims any attempt. A new claim changes the fencing token, and the database would then refuse those
-// results.
+// finishLeftovers stores the results that this server could not store during a database outage. It must run before the
+// reconciler claims any attempt: claiming an attempt changes its fencing token, so the database would refuse the
+// result that carries the old token.
 func (r *Reconciler) finishLeftovers(ctx context.Context) {
 	if err := r.service.FinishLeftovers(ctx); err != nil && ctx.Err() == nil {
 		r.log.WarnContext(ctx, "could not finish interrupted requests, will retry", "error", err)

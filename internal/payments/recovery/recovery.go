@@ -223,9 +223,11 @@ func (r *Recovery) recoverNode(ctx context.Context, node string) error {
 	return err
 }
 
-// track checks whether a database node has an open recovery window. If so, it queues a look-up for each order that may
-// have a lost payment, and returns the window and the provider accounts whose events recovery must read. If no window
-// is open, or the window has been narrowed (see windowSeenAt), it writes the heartbeat.
+// track checks whether a database node has an open recovery window. If so, it queues a provider look-up for each order
+// that may have a lost payment. It returns the window, and the provider accounts whose events recovery must read.
+//
+// Unless a window is open for all orders, track also writes the heartbeat: the time from which a later recovery would
+// search for lost payments.
 func (r *Recovery) track(ctx context.Context, node string) (lossWindow, []eventList, error) {
 	lists, names := r.listEventLists(), map[bool][]string{true: {}, false: {}}
 	for _, list := range lists {

@@ -85,9 +85,9 @@ func isTransactionID(cell string) bool {
 	return transactionID.MatchString(cell) || statements.IsFormattedNumber(cell)
 }
 
-// findTransactionID returns a row's transaction ID, which is in different columns in the plain layout and the
-// installment layout. schemeColumn tells the layouts apart: it holds a card scheme in the first and a number in the
-// second. The column count cannot tell them apart, because it varies with the report's version.
+// findTransactionID returns a row's transaction ID. Plain rows and installment rows have the ID in different columns.
+// A row is plain if schemeColumn holds a card scheme; an installment row has a number there. Counting the columns
+// would not work, because their number varies with the report's version.
 func findTransactionID(r statements.Row) string {
 	if id := r.Cell(ippTransactionColumn); isTransactionID(id) && !schemeCode.MatchString(r.Cell(schemeColumn)) {
 		return id

@@ -10,9 +10,9 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 )
 
-// These maps hold the SQL statements of an attempt for each pair of functions that begins and ends it. All statements
-// use the same named arguments. @handle identifies the claim: it is the ticket from enter_request for lockPair, and
-// the fencing token for the other pairs.
+// An attempt begins with one SQL function and ends with another, and the guard has several such pairs. These maps hold
+// the statements for each pair. All statements use the same named arguments. @handle identifies the claim. It is the
+// fencing token, except with lockPair, where it is the ticket that enter_request returns.
 var (
 	claimStatements = map[pair]string{
 		rowPair: `SELECT outcome, recovered, status, headers::jsonb, body, fence, downstream_key

@@ -262,8 +262,9 @@ const keyTTL = 23 * time.Hour
 
 // canRetry reports whether the documentation lets the client send the intent again.
 func (i *intent) canRetry() bool {
-	// Do not retry a refund that staff have taken over. If the buyer was repaid by bank transfer, a retry needs the
-	// same key or a refund_id. With neither, payonce would treat it as a new refund and repay the buyer twice.
+	// Do not retry a refund that staff have taken over. If the buyer was repaid by bank transfer, retry only with the
+	// same key or a refund_id. payonce would take any other request for a new refund, and the buyer would be repaid
+	// twice.
 	if i.handedOver || i.transferred && i.body["refund_id"] == nil && !i.last.wantsSameKey() {
 		return false
 	}

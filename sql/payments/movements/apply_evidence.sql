@@ -25,9 +25,10 @@ DECLARE
 BEGIN
     SELECT * INTO STRICT v_old FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id FOR NO KEY UPDATE;
     v_evidence := payments.screen_evidence(p_attempt => v_old, p_evidence => p_evidence);
-    -- The provider has not applied this refund. If no client request is handling it (unattended), or payonce started
-    -- it itself (automatic), check whether the reconciler may resend it. If so, the refund stays unresolved. An
-    -- operator's report never leads to a resend, because the operator may repay the buyer in another way.
+    -- A refund that the provider has not applied stays unresolved if the reconciler may resend it. This is considered
+    -- only if no client request is handling the refund (unattended), or if payonce started the refund itself
+    -- (automatic). An operator's report never leads to a resend, because the operator may repay the buyer in another
+    -- way.
     IF v_old.kind = 'refund' AND v_evidence.result = 'not_applied' AND v_evidence.source <> 'operator'
         AND (v_evidence.unattended OR v_old.origin = 'automatic')
     THEN
@@ -51,16 +52,17 @@ BEGIN
     END IF;
 
     IF v_decision.reschedule THEN
-        -- due_at is when the reconciler next visits the attempt. schedule_query returns null if no further query is
-        -- needed. Even then, keep the old due_at if the attempt had already succeeded and the caller does not hold it
-        -- (p_fence is null). The reconciler may still have to store the response for the attempt's key. If the response
-        -- is already stored, the reconciler just clears due_at.
+        -- due_at is when the reconciler next visits the attempt. It normally becomes null once no further query is
+        -- needed. The exception is an attempt that had already succeeded, when the caller does not hold its lease
+        -- (p_fence is null). That attempt keeps its due_at, because its idempotency key may still lack a response. On
+        -- its visit, the reconciler stores the response if it is missing, and clears due_at.
         v_row.due_at := coalesce(payments.schedule_query(p_attempt => v_row, p_in_flight_window => v_evidence.in_flight_window),
                                  CASE WHEN v_old.status = 'succeeded' AND p_fence IS NULL THEN v_old.due_at END);
     END IF;
     IF v_row.due_at IS NOT NULL THEN
-        -- While status queries are failing, retry sooner than the regular schedule, whose wait can grow to a day.
-        -- Limit the wait to the time for which the queries have been failing. That limit is at least one minute.
+        -- The regular wait between status queries can grow to a day, which is too long after a failed query. If
+        -- queries have been failing for 10 minutes, wait at most 10 minutes, and so on. This cap is never below one
+        -- minute.
         IF v_row.stalled_since IS NOT NULL AND v_evidence.source = 'query' AND v_row.status <> 'in_doubt' THEN
             v_row.due_at := least(v_row.due_at, v_now + greatest(v_now - v_row.stalled_since, interval '1 minute'));
         END IF;

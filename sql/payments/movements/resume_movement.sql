@@ -1,8 +1,9 @@
 -- Hands an attempt to a new lease holder: a client's retry, the reconciler or an operator.
 --
--- The holder may send the same reference again and then crash. An unresolved attempt is therefore marked as in flight
--- before anything is sent: sent_at becomes the current time. If the holder later reports that none of its requests is
--- in flight, decide_attempt sets sent_at back to earlier_sent_at.
+-- An unresolved attempt is marked as in flight right away, because the new holder might resend it and crash before
+-- recording that. sent_at becomes the current time, and earlier_sent_at keeps the time of an earlier request that may
+-- still be in flight. If the holder later reports that none of its own requests is in flight, decide_attempt sets
+-- sent_at back to earlier_sent_at.
 --
 -- The caller holds the key, if there is one, and has locked the order.
 CREATE OR REPLACE FUNCTION payments.resume_movement(

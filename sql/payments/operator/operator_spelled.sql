@@ -1,6 +1,6 @@
--- Finds order, charge and refund IDs regardless of letter case, although their indexes are case-sensitive. It builds
--- the spellings one letter at a time, and keeps those with which some ID starts. For "ab", it tries "a" and "A". If
--- IDs start with "A" but none with "a", it continues with "Ab" and "AB".
+-- Returns the upper- and lower-case spellings of p_text that an order, charge or refund ID may have. A search can then
+-- ignore case and still use the case-sensitive indexes. The spellings grow one letter at a time, and a spelling is
+-- dropped if no ID starts with it. For example, for "ab": if no ID starts with "a", only "Ab" and "AB" are tried.
 CREATE OR REPLACE FUNCTION payments.operator_spelled(p_text text)
 RETURNS text[]
 LANGUAGE plpgsql

@@ -76,7 +76,7 @@ BEGIN
         v_effect := payments.apply_event(p_event_key => v_key, p_event => p_event, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
     END IF;
 
-    -- In two situations, release the key so that the next delivery is not dropped as a duplicate:
+    -- In two situations, release the de-duplication key, so that the next delivery is not dropped as a duplicate:
     --   - The webhook could not be applied yet (conflict).
     --   - The charge is ours, but the database has lost its row, which may still be restored (v_is_early).
     IF v_effect = 'conflict' OR v_is_early THEN

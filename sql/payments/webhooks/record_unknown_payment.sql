@@ -24,9 +24,9 @@ BEGIN
             RETURN 'foreign';
         END IF;
     END IF;
-    -- Ignore a webhook that is not ours. Normally the charge ID that the provider passes back (mark) shows which
-    -- installation made the charge. If the ID is missing or does not show that, v_ours is null. The webhook then counts
-    -- as ours only if it is about a payment whose reference has our prefix.
+    -- Ignore a webhook that is not meant for this payonce installation. Normally v_ours decides, based on the charge
+    -- ID that the provider passes back (mark). v_ours is null if that ID is missing or inconclusive. In that case,
+    -- accept the webhook only if it is about a payment whose reference starts with our prefix.
     IF coalesce(v_ours, starts_with(p_evidence.number, p_prefix) AND p_event IN ('paid', 'finished', 'waiting', 'failed', 'closed')) IS NOT TRUE THEN
         RETURN 'foreign';
     END IF;

@@ -171,8 +171,9 @@ class SessionTransaction(Transaction, Watcher):
 
     def note_end(self, connection: Any, is_commit: bool) -> None:
         self._check_driver(connection)
-        # The guard checks that it still holds the key in session.commit(). A commit directly on the connection would skip that check, so
-        # run SEAL, which makes PostgreSQL refuse the COMMIT. An exception here would also stop the commit, but would not roll back.
+        # In session.commit(), the guard checks that it still holds the key. A commit directly on the connection would skip that check.
+        # The statement SEAL makes PostgreSQL refuse such a COMMIT. Raising an exception here would stop the commit too, but would not
+        # roll back.
         if is_commit and not self._may_commit and connection.dialect.name == "postgresql":
             connection.exec_driver_sql(SEAL)
         self._open.pop(connection, None)
