@@ -402,9 +402,9 @@ func (c providerCase) late(t *testing.T, provider string) {
 	require.Equal(t, 1, h.charges("order1"))
 }
 
-// again calls do until it returns 201. Use it to retry a request that the simulator is delaying. The delayed request
-// is applied after the retry has succeeded, except at Stripe. There it is applied first, because Stripe refuses a
-// retry while the original request is running.
+// again calls do until it returns 201. Use it to retry a request that the simulator is delaying. The simulator applies
+// the delayed request after the retry has succeeded. For Stripe, it applies the delayed request first, because Stripe
+// refuses a retry while the original request is running.
 func (h *harness) again(provider string, do func() answer) {
 	h.t.Helper()
 	if provider == "stripe" {
@@ -503,9 +503,8 @@ func (c providerCase) anotherTab(t *testing.T, provider string) {
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox"))
 }
 
-// anotherTabLater starts a charge, and then sends the same request under two new keys. The first of these is unused.
-// The second was claimed by a server that then died. Both requests must return the original charge, so that the buyer
-// cannot pay twice.
+// anotherTabLater starts a charge under key k1, and then repeats the request under k2 and k3. k2 is unused, and k3 was
+// claimed by a server that then died. Both repeats must return the original charge, so that the buyer cannot pay twice.
 func (c providerCase) anotherTabLater(t *testing.T, provider string) {
 	h := setup(t, func(o *setupOptions) { o.sim.ManualBuyer = true })
 	body := c.body(t, provider, "order1", 1000)

@@ -76,13 +76,13 @@ func isPassingError(problem *sdk.Error) bool {
 	return problem != nil && problem.Type == sdk.ErrorTypeCard && mayPass(string(problem.Code), string(problem.DeclineCode))
 }
 
-// explainRefusal adds Stripe's advice or the invalid request field to the result of a failed confirm call.
+// explainRefusal adds a detail to the result of a failed confirm call: Stripe's advice, or which field was invalid.
 //
 // Stripe rejects some requests as invalid without giving an error code or naming a parameter. Such a rejection is not
 // a decline by a bank. Unless the charge is off-session, explainRefusal then blames one of the request's fields:
-//   - setup_future_usage, if the error message mentions it. This happens when Stripe Elements made the token with a
-//     different setupFutureUsage.
-//   - Otherwise the token, or the payment method if the request has no token.
+//   - setup_future_usage, if the error message mentions it. This happens when Stripe Elements (the card form) tokenized
+//     the card with a different setupFutureUsage.
+//   - Otherwise the field with the card's token, or the payment method field if the request has no token.
 func explainRefusal(result psp.Result, err error, fields map[string]string) psp.Result {
 	var problem *sdk.Error
 	if !errors.As(err, &problem) {
@@ -102,9 +102,9 @@ func explainRefusal(result psp.Result, err error, fields map[string]string) psp.
 
 // addAdvice adds Stripe's advice to a decline (docs.stripe.com/declines/card#retrying-issuer-declines).
 //
-// For an off-session charge, it also sets NeedsBuyer, unless the same card may be retried. A retry is allowed if the
-// decline may be temporary (isPassing) and the advice is empty or try_again_later. An on-session charge never gets
-// NeedsBuyer, because its buyer is present and can enter another card.
+// For an off-session charge, it also sets NeedsBuyer, which means that the card must not be retried without the buyer.
+// NeedsBuyer stays false if the decline may be temporary (isPassing) and the advice is empty or try_again_later. An
+// on-session charge never gets NeedsBuyer, because its buyer is present and can enter another card.
 func addAdvice(result psp.Result, advice string, offSession, isPassing bool) psp.Result {
 	if result.Verdict != psp.Terminal {
 		return result

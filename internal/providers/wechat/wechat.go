@@ -57,9 +57,9 @@ type Config struct {
 	// (PUB_KEY_ID_…).
 	PublicKey   string
 	PublicKeyID string
-	// CertificatesOnly is for a merchant that has no WeChat Pay public key yet. The adapter then verifies signatures
-	// with platform certificates alone. It must not be set together with PublicKey. A merchant with a PublicKey does
-	// not need it, because the adapter then accepts both that key and platform certificates.
+	// CertificatesOnly makes the adapter verify signatures with platform certificates alone. It is for a merchant that
+	// has no WeChat Pay public key yet, and must not be set together with PublicKey. If PublicKey is set, the adapter
+	// accepts platform certificates as well as that key.
 	CertificatesOnly bool
 	// RefundFrom is the account that refunds are paid from. AVAILABLE means the available balance. If RefundFrom is
 	// empty, WeChat Pay chooses.

@@ -37,8 +37,9 @@ type ending struct {
 	transaction string
 }
 
-// prediction is what the model expects when an attempt ends. The outcome field is the SQL function's result. The key
-// field is the key's state afterwards, as describeKey reports it, or "" to skip that check.
+// prediction is what the model expects when an attempt ends:
+//   - outcome is the SQL function's result.
+//   - key is the idempotency key's state afterwards, as describeKey reports it. If it is "", the state is not checked.
 type prediction struct{ outcome, key string }
 
 // predictClaim returns the outcome that the model expects from the function that claims the key.

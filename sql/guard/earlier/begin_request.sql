@@ -27,9 +27,9 @@ DECLARE
     v_path  text := guard.request_path(p_target);
     v_claim guard.result;
 BEGIN
-    -- p_recovers may mean that the route runs in one transaction, because the old packages that call this function set
-    -- it for such routes. A server with a newer package may be running the same request through enter_request. That
-    -- function writes no row for the key, so check its advisory locks.
+    -- If p_recovers is set, the route may run in one transaction: the old packages that call this function set it for
+    -- such routes too. A server with a newer package may be running the same request through enter_request, which takes
+    -- advisory locks instead of writing a row for the key. So check those locks.
     IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
         v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     END IF;

@@ -49,8 +49,8 @@ BEGIN
             -- takeover: end the new lease and restore the previous fencing token. An earlier attempt that was only
             -- paused can then still finish.
             --
-            -- The exception is a key whose TTL had expired, which keeps its new fencing token. Its row may now
-            -- describe a different request, so the earlier attempt must not be able to complete it.
+            -- If the key's TTL had expired, keep the new fencing token. The takeover may have put a different request
+            -- in the row, so the earlier attempt must not be able to complete it.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
@@ -60,9 +60,9 @@ BEGIN
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
-        -- Do not store p_token after taking over a key whose TTL had expired. Such a takeover resets created_at, so
-        -- the row looks like a first claim. If cancel_request found the row by p_token, it would delete it, although
-        -- the earlier attempt is still in doubt.
+        -- Taking over a key whose TTL had expired resets created_at, so the row looks like a first claim.
+        -- cancel_request deletes a first claim, but this row must stay, because the earlier attempt is still in doubt.
+        -- So do not store p_token, by which cancel_request would find the row.
         IF v_row.created_at = v_row.locked_at THEN
             RETURN v_claim;
         END IF;

@@ -37,9 +37,11 @@ BEGIN
         WHEN p_evidence.mark IS NULL AND v_charge.failure_code = 'number_in_use' AND right(v_charge.number, char_length(v_charge.order_id)) = v_charge.order_id THEN 'foreign'
         WHEN (p_evidence.amount, p_evidence.currency) <> (v_charge.amount, v_charge.currency)
             AND (p_evidence.other_amount, p_evidence.other_currency) IS DISTINCT FROM (v_charge.amount, v_charge.currency) THEN 'amount_mismatch'
-        -- The report has no mark, so another system may have made this payment under our reference. Assume so if it
-        -- was paid before our charge was created, or if an earlier report led to the same outcome. Also assume so if
-        -- the response to our first request reports a payment but lacks the mark that we sent (first_request).
+        -- Without a mark, the reported payment may be one that another system made under our reference. Assume so if
+        -- any of these holds:
+        --   - The payment is older than our charge.
+        --   - The report is the response to our first request (first_request), which did send a mark.
+        --   - An earlier report about this charge was already classified as earlier_payment.
         WHEN p_evidence.mark IS NULL AND v_charge.status <> 'succeeded' AND p_evidence.paid_at IS NOT NULL
             AND (p_evidence.paid_at < v_charge.created_at - c_clock_skew OR p_evidence.first_request OR v_charge.failure_code = 'earlier_payment')
             THEN 'earlier_payment'

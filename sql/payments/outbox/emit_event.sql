@@ -34,10 +34,9 @@ BEGIN
 
     IF p_kind IN ('refund_notice', 'refund_failed') THEN
         SELECT * INTO STRICT v_refund FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_reference;
-        -- This failure is about an attempt that a later attempt of the same refund has replaced (superseded). While
-        -- any attempt of the refund has not failed, store the event as withdrawn, because it could make the shop
-        -- refund again. If all have failed, send it: the shop may still believe an earlier event that reported this
-        -- attempt as successful.
+        -- The failed attempt has been superseded by a later attempt of the same refund. Send the event only if every
+        -- attempt of the refund has failed: the shop may still believe an earlier event that reported success.
+        -- Otherwise store the event as withdrawn (not to be sent), because it could make the shop refund again.
         IF p_kind = 'refund_failed' AND v_refund.superseded THEN
             SELECT bool_or(m.status <> 'failed') INTO v_outdated
               FROM payments.movements AS m

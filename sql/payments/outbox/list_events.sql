@@ -43,8 +43,9 @@ BEGIN
 
     SELECT greatest(v_clock, max(e.feed_position)) INTO v_position FROM payments.outbox AS e
      WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant;
-    -- Each pass numbers the new events and then fills the page. An event for which is_event_in_doubt is true is held
-    -- back, which means that it is left out of the page. Another pass then fills its place.
+    -- Each pass gives the new events their feed positions, and then fills the page. An event about a failed refund is
+    -- left out if the database may have lost a retry of that refund (is_event_in_doubt). Another pass then fills the
+    -- gap in the page.
     LOOP
         FOR v_event IN
             SELECT n.* FROM payments.outbox AS n

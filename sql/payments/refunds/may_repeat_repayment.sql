@@ -2,16 +2,16 @@
 -- repayment, which an operator made outside the provider. The provider cannot prevent this, so the caller opens a
 -- case. p_refund may be either the refund or the repayment. Only successful ones are compared.
 --
--- An operator's repayment either replaces a failed or queued refund (retry_of is set), or stands alone. A refund and a
--- repayment may be duplicates in these situations:
---   - p_refund is a refund, and a repayment has the same amount.
---   - p_refund is a refund, and a stand-alone repayment of any amount was recorded after the refund was first
---     requested.
---   - p_refund is a stand-alone repayment, and a refund has the same amount. The refund may have succeeded after the
---     operator sent the money, but before the repayment was recorded.
---   - p_refund is a repayment that replaces refund A, and a refund of the same amount is newer than A.
+-- If p_refund is a refund through the provider, it may duplicate:
+--   - a repayment of the same amount;
+--   - a repayment of any amount that was recorded after p_refund was first requested, unless the operator recorded it
+--     as the replacement of a failed or queued refund (retry_of is set).
 --
--- The CASE below explains one more situation, in which a repayment was reversed.
+-- If p_refund is a repayment, it may duplicate a refund of the same amount. Even a refund that succeeded before the
+-- repayment was recorded counts, because the operator may have sent the money earlier still. But if the repayment
+-- replaces a failed or queued refund, refunds older than the replaced one do not count.
+--
+-- The CASE below also covers a repayment that was reversed and then retried as a refund.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.may_repeat_repayment(p_refund payments.movements)
@@ -40,9 +40,9 @@ BEGIN
         AND (m.kind = 'refund' AND m.status = 'succeeded' AND CASE
                  WHEN p_refund.origin = 'manual' THEN m.origin <> 'manual' AND m.amount = p_refund.amount
                      AND (p_refund.retry_of IS NULL OR m.created_at >= v_requested_at)
-                 -- An operator recorded a repayment while refund A was in progress, so the two may be duplicates. The
-                 -- repayment was then reversed and retried as refund B, so B may duplicate A as well. p_refund is A in
-                 -- the first condition, and B in the second.
+                 -- An operator recorded a repayment while refund A was in progress, so the repayment may duplicate A.
+                 -- The repayment was then reversed and retried as refund B, so B may duplicate A as well. The test
+                 -- before the OR applies if p_refund is A, and the test after it if p_refund is B.
                  WHEN (v_records ->> m.retry_of)::timestamptz BETWEEN v_requested_at AND p_refund.updated_at AND m.retry_of IS DISTINCT FROM p_refund.retry_of
                      OR (v_records ->> p_refund.retry_of)::timestamptz BETWEEN m.created_at AND m.updated_at AND m.origin <> 'manual' THEN true
                  ELSE m.origin = 'manual' AND (m.amount = p_refund.amount OR m.retry_of IS NULL AND m.created_at >= v_requested_at) END) IS TRUE;

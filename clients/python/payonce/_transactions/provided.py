@@ -50,8 +50,9 @@ class _ProvidedLayer(Provided, Watcher):
         watch(self._connection, None)
 
     def note_statement(self, connection: Any, statement: str) -> None:
-        # Opening records the handler's first statements, because a LOCK among them makes it restart the transaction and resend them.
-        # Stop recording once a statement takes a snapshot. Also stop at a "%", which may be a parameter: Opening resends only SQL text.
+        # A LOCK must run before the transaction takes its snapshot, but the guard's own SQL has already taken one. So self._opening records
+        # the handler's first statements, and at a LOCK it restarts the transaction and resends them.
+        # Stop recording once the handler takes a snapshot itself. Also stop at a "%", which may be a parameter: only SQL text is resent.
         if not self._opening or takes_snapshot(statement) or "%" in statement:
             self.recall()
         else:

@@ -26,8 +26,8 @@ public final class Guard {
     static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
     private static final long BUSY_TIMEOUT_MS = 10_000;
     /**
-     * How many {@link #commit} calls are running in this process. The count explains a timeout while waiting for a connection: above zero, the guard
-     * reports a full pool, and at zero, an unreachable database.
+     * How many {@link #commit} calls are running in this process. If waiting for a connection times out while any are running, the guard reports a
+     * full pool. If none is running, it reports an unreachable database.
      */
     private static final AtomicInteger RUNNING = new AtomicInteger();
 
