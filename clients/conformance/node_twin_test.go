@@ -31,9 +31,9 @@ func listNodeDifferences(layer string) map[string]difference {
 		"late-sibling":            {logged: "transactions of a handler overlapped", guarded: refused},
 		"write-beside-rollback":   {logged: "also undid statements", guarded: refused},
 	}
-	// The handler "late-debit" begins transaction B while transaction A is open. An ORM runs each transaction in a
-	// callback, so the guard can see that B began outside A. Plain pg has no such callbacks, so the guard cannot tell
-	// whether B is nested in A or runs in parallel.
+	// The handler "late-debit" begins transaction B while transaction A is open. With an ORM, each transaction runs in
+	// a callback, and B does not begin in A's callback, so the guard knows that B is not nested in A. Plain pg has no
+	// such callbacks, so the guard cannot tell whether B is nested or parallel.
 	if layer == "pg" {
 		differences["late-debit"] = difference{logged: "transactions of a handler overlapped", guarded: "201 2 rows= balance=-60"}
 	}

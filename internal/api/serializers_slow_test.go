@@ -153,9 +153,9 @@ func TestRequestsOfDefaultSerializersAreAccepted(t *testing.T) {
 	for name, test := range map[string]struct {
 		source  string
 		command []string
-		// habits are texts that must appear in the serializer's output, such as PHP's [] for an empty map. undescribed
-		// turns off the validation against openapi.yaml. It is needed for quirks that the API accepts but the
-		// document's schemas do not allow.
+		// habits lists quirks that must appear in the serializer's output, such as PHP's [] for an empty map.
+		// Set undescribed if the API accepts a quirk that openapi.yaml does not allow. The test then skips the
+		// validation against that file.
 		habits      []string
 		undescribed bool
 	}{

@@ -50,9 +50,10 @@ func (a *attempt) finish(ctx context.Context, r *report) Result {
 	a.log.ErrorContext(ctx, "could not store a payment's outcome; will keep trying", "error", err)
 	result = Result{Outcome: LeftInDoubt, Movement: a.movement, RetryAfter: time.Second}
 	if a.movement.Kind == Refund && r != nil && !a.inFlight && (r.Verdict == psp.Transient || r.Verdict == psp.Terminal) {
-		// The refund failed at the provider, and the database may or may not have stored the failure. If it did, it
-		// assumed that our response tells the client, so it opened no case and may send no merchant webhook. After a
-		// 504, the client might wait forever for that webhook. Return an error instead, so that the client retries.
+		// The refund failed at the provider, and the database may or may not have stored the failure. If it is stored,
+		// no case was opened and a merchant webhook may never be sent, because this response was supposed to report the
+		// failure. A 504 could leave the client waiting for a webhook forever, so return an error that makes the client
+		// retry.
 		result.err = err
 	} else {
 		later.unattended = true

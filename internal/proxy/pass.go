@@ -87,8 +87,9 @@ func dropLookalikes(header http.Header) {
 
 // forwardKey passes the idempotency key to the upstream, even if the Connection header lists it as hop-by-hop.
 //
-// It writes the header's name in lower case, which makes no difference to the upstream. If the name were spelled
-// exactly Idempotency-Key or X-Idempotency-Key, net/http could resend the request when a connection breaks.
+// If a connection breaks, net/http may resend a request that has a header spelled exactly Idempotency-Key or
+// X-Idempotency-Key. To prevent that, forwardKey writes the name in lower case, which makes no difference to the
+// upstream.
 func forwardKey(in, out http.Header) {
 	for _, name := range []string{keyHeader, "X-Idempotency-Key"} {
 		out.Del(name)

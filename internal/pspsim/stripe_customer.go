@@ -25,9 +25,9 @@ func (a *stripeAPI) addCustomer(r stripeParams) string {
 // stripeToken is a ConfirmationToken.
 type stripeToken struct {
 	method string
-	// types names the parameter in which the shop's page gave Stripe.js the payment method types. It is
-	// "payment_method_types", "allowed_payment_method_types", or empty if the page gave none. The intent that this
-	// token confirms must use the same parameter.
+	// types says how the shop's page passed the payment method types to Stripe.js: as "payment_method_types", as
+	// "allowed_payment_method_types", or not at all (empty). An intent must list its types in the same way to be
+	// confirmed with this token.
 	types string
 	// usage is the setupFutureUsage option of the Elements. The intent's setup_future_usage must be the same.
 	usage string

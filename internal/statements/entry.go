@@ -32,9 +32,10 @@ type Entry struct {
 	Kind   Kind
 	// At is in the provider's time zone.
 	At time.Time
-	// For some exports, the merchant chooses the time zone. ExportOffset is how far that zone is ahead of the
-	// provider's. It is set if the line has a time column for each of the two zones. ZoneUnknown means that the line
-	// has a single time without a zone, so At may really be in the merchant's zone.
+	// For some exports, the merchant chooses the time zone.
+	//   - If the line gives its time in both the merchant's zone and the provider's, ExportOffset is the merchant's
+	//     time minus the provider's.
+	//   - If the line gives one time without a zone, ZoneUnknown is true, and At may really be in the merchant's zone.
 	ExportOffset time.Duration
 	ZoneUnknown  bool
 	// CardCountry is the ISO 3166 code of the country that issued the card, if the line has it.

@@ -133,10 +133,9 @@ func (a *attempt) openForRole(ctx context.Context, tx *transaction, query statem
 	return a.call(ctx, a.route.guard.limitClaim(), query)
 }
 
-// confirm checks that the synchronous standby has the claim or the stored response. It is for routes whose driver is
-// not pgx. When a commit's wait for the standby is cancelled, PostgreSQL only sends a warning, and the guard cannot
-// see warnings through such a driver. confirm therefore accesses the key again through the guard's own pool, which
-// uses pgx.
+// confirm checks that the claim or the stored response has reached the synchronous standby. If a commit's wait for the
+// standby is cancelled, PostgreSQL reports success with a warning, and the guard can see warnings only through pgx. So
+// for a route with another driver, confirm accesses the key again through the guard's own pgx pool.
 func (a *attempt) confirm(ctx context.Context, got *outcome) (err error) {
 	s, r := a.route, &a.request
 	var again outcome

@@ -15,14 +15,15 @@ const (
 	// limit. For example, a background limit of 30 queries a second gives them 120. At three queries per order, that
 	// is 40 orders a second.
 	requestShare = 4
-	// hangsFor is how long a provider counts as hanging after a call to it has timed out. In that time, a request or
-	// the reconciler skips the provider in an order's first look-up, and leaves that query to the background.
+	// hangsFor is how long a provider counts as hanging after a call to it has timed out. The first search for an
+	// order's lost payments skips a hanging provider if a request or the reconciler is waiting for the result. A later
+	// search queries that provider in the background.
 	hangsFor = 30 * time.Second
 )
 
-// pacer keeps look-ups fast when a client is waiting for them. There is one pacer per provider account. It gives those
-// look-ups their own rate limit, so that they never queue behind background work. It also records when a call to the
-// provider timed out, so that those look-ups can skip the provider for a while.
+// pacer speeds up the look-ups of lost payments that a client is waiting for. They get their own rate limit, so that
+// they never queue behind background work, and can skip a provider whose calls have recently timed out. There is one
+// pacer per provider account.
 type pacer struct {
 	requests *rate.Limiter
 	hungAt   atomic.Pointer[time.Time]

@@ -168,9 +168,9 @@ func lastSentAt(trade psp.Trade) time.Time {
 	return trade.StartedAt
 }
 
-// closePaymentCode is the first step of closing a payment-code debit, which only a reversal can end. It queries the
-// charge, and sets Reversible if the caller may reverse it now. That requires a verdict other than Terminal or
-// InDoubt, and at least earliestReversal since the charge was last sent.
+// closePaymentCode queries a payment-code debit that the caller wants to close. Only a reversal can end such a debit,
+// so the result's Reversible says whether the caller may send one now. It is false if the query's result is Terminal or
+// InDoubt, or if the debit was last sent less than earliestReversal ago.
 func (p *Provider) closePaymentCode(ctx context.Context, trade psp.Trade) psp.Result {
 	status := p.Query(ctx, trade)
 	status.Reversible = status.Verdict != psp.Terminal && status.Verdict != psp.InDoubt && clock.Now().Sub(lastSentAt(trade)) >= earliestReversal
@@ -192,8 +192,8 @@ func (p *Provider) reverse(ctx context.Context, trade psp.Trade) psp.Result {
 		// WeChat Pay says that the payment has failed, and that there is nothing to reverse.
 		result = psp.Result{Verdict: psp.Terminal, Code: result.Code, Message: result.Message, RequestID: result.RequestID}
 	case isRefused && result.Code == stateNotPaid:
-		// WeChat Pay refused to reverse an unpaid order. It may be a QR code order whose row our database lost. Such
-		// an order can be closed but not reversed, and trying a close is safe, because it never moves money.
+		// WeChat Pay refused to reverse an unpaid order. The reference may belong to an earlier QR code order that our
+		// database lost. Such an order can be closed but not reversed, so try to close it. Closing never moves money.
 		result = p.closeOrder(ctx, trade)
 	case failed != nil:
 		result = *failed

@@ -44,8 +44,8 @@ BEGIN
     v_now := clock_timestamp();
     v_is_over := v_order.cancelled_at IS NOT NULL OR (v_order.expires_at <= v_now) IS TRUE;
 
-    -- A retry gets here instead of being replayed if its key has no stored response, or if that response has expired.
-    -- Look for an attempt that this key started earlier and that the retry must continue, instead of starting another.
+    -- This request may be a retry whose response was never stored or has expired. If so, it may have to continue the
+    -- attempt that its key started earlier, instead of starting a new one. Look for that attempt.
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id AND m.kind = 'charge'

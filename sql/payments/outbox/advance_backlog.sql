@@ -2,9 +2,9 @@
 -- reads one page of the backlog. All failed events of an order are handled in the same call, so that they stay in
 -- sequence.
 --
--- An event must wait longer for each early retry: 0, 10, 30, 70 seconds and so on since its last try. After nine early
--- retries, that wait exceeds the longest regular wait of 1 hour. So an event that the endpoint always rejects gets at
--- most nine, however many other events succeed.
+-- An event qualifies for its first early retry at once. For later ones, its last try must be at least 10, 30, 70
+-- seconds ago, and so on. For a tenth, this delay would exceed 1 hour, the longest wait between regular retries. So an
+-- event that the endpoint always rejects gets at most nine early retries, however many other events succeed.
 --
 -- Locks: the events that it reschedules. Events that another transaction has locked are skipped.
 CREATE OR REPLACE FUNCTION payments.advance_backlog(p_merchant text, p_after timestamptz, p_limit int)
@@ -19,9 +19,9 @@ AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
     v_now      timestamptz := clock_timestamp();
-    -- Skip events that are due within c_lease anyway. That includes an event that is being sent for the first time,
-    -- because claim_events makes it due again after c_lease. A healthy endpoint accepts every event on the first try,
-    -- so the query below then reads no rows.
+    -- Skip events that are due within c_lease anyway. This also skips events that are being sent for the first time,
+    -- because claim_events sets their due_at to c_lease after the claim. So if the endpoint accepts every event on the
+    -- first try, the query below reads no rows.
     v_after    timestamptz := greatest(p_after, v_now + c_lease);
     v_orders   text[];
     v_last     timestamptz;

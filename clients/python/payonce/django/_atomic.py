@@ -146,8 +146,8 @@ class AtomicTransaction(Transaction):
         with link.watch_standby() if link else nullcontext(["unknown"]) as warnings, self._block:
             is_failed = transaction.get_rollback(self._using)
             if any(list_django_blocks(self._connection)) and not (is_failed or self._is_key_inside or self._claim._was_held):
-                # This transaction belongs to a TestCase and never commits, but the claim was committed on a connection of the guard's pool.
-                # A retry would not see a response that is stored here. NEEDLESS makes the guard store it through that pool instead.
+                # This transaction belongs to a TestCase and never commits, so a retry would not see a response stored in it. NEEDLESS makes the
+                # guard store the response through its own pool, where it also committed the claim.
                 return Ending.NEEDLESS
             if is_failed:
                 return Ending.FAILED

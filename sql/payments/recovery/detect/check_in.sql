@@ -1,9 +1,9 @@
 -- Records the heartbeat of a payonce server, which calls this about once a second. After a restart of the database, it
 -- also checks that the commits which were confirmed to this server still exist.
 --
--- PostgreSQL can lose only its most recent commits. The server passes the time of its last successful call
--- (p_confirmed_at). If that heartbeat is still stored, so is everything that was committed before it. For each later
--- write, the server keeps a receipt, which has_commits checks.
+-- p_confirmed_at is the time of the server's last successful heartbeat. If that heartbeat is still stored, so is every
+-- earlier commit, because PostgreSQL can lose only its most recent commits. p_receipts identifies the server's writes
+-- since that heartbeat, and has_commits checks that they still exist.
 --
 -- Locks: normally only the server's row in payments.servers. After a crash or a loss of commits, it first locks the
 -- row of guard.continuity and then the recovery windows.

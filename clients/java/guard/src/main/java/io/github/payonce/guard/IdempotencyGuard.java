@@ -108,8 +108,8 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * If the field {@code transaction} is set, checks the guard's SQL through that pool, and logs an error if the SQL is missing or too old. If the
-     * field is null, nothing is checked, because startup should not open a connection in the guard's own pool.
+     * Logs an error if the guard's SQL is missing or too old. The check uses the DataSource in the field {@code transaction}. It is skipped if that
+     * field is null, because startup should not open a connection in the guard's own pool.
      */
     @Override
     public void init(FilterConfig config) throws ServletException {
