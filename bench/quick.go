@@ -23,9 +23,10 @@ func newQuick() *cobra.Command {
 	return cmd
 }
 
-// check runs the experiments, each of which verifies its responses. It also fails if the CPU instructions that
-// PostgreSQL needs for a workload, relative to that workload's floor, have grown by more than a tenth since the newest
-// stored run. It never fails because of a measured duration.
+// check runs the experiments, and fails if one of them gets a wrong response. It also fails if the guard's cost for a
+// workload has grown by more than a tenth since the newest stored run. The cost is a ratio of PostgreSQL's CPU
+// instructions: those for the guard, divided by those for the cheapest SQL that could do the same job. Measured
+// durations never cause a failure.
 func (o *runOptions) check(ctx context.Context, out io.Writer) error {
 	result, err := o.run(ctx, out)
 	if err != nil {

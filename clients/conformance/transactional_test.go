@@ -147,9 +147,10 @@ func checkFrozenHolder(t *testing.T, s, peer *target) {
 		return len(retried) > 0 || s.count(t,
 			"pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid' AND query ILIKE '%users%'") > 0
 	})
-	// Normally the retry wins, because it commits its claim before its handler runs. But a peer that claims with an
-	// advisory lock commits nothing until its handler ends. If such a retry is still blocked on the user's row, the
-	// frozen attempt will commit first, and win.
+	// Only one of the two requests can commit its order. Normally that is the retry, because it commits its claim
+	// before its handler runs. But if the retry's server (peer) claims with an advisory lock, it commits nothing until
+	// its handler ends. If that handler is still waiting for a row that the frozen first request has locked, the first
+	// request wins.
 	winner, loser := retried, first
 	if len(retried) == 0 && peer.claimsWithLock() {
 		winner, loser = first, retried
@@ -267,9 +268,9 @@ func checkUnconfirmedCommit(t *testing.T, s, peer *target) {
 	require.Len(t, s.psp.charges(p.id), 1)
 }
 
-// retryAfterKill retries a request whose process was killed, and checks that its claim survived. If the claim were
-// lost, the key could be reused with a different body. The key sent to the provider depends on the body, so the
-// provider would then charge again.
+// retryAfterKill retries a request whose process was killed, and checks that its claim survived. Without the claim, a
+// client could reuse its key with a different body. The provider would then charge again, because the idempotency key
+// that it receives is derived from the body.
 func (s *target) retryAfterKill(t *testing.T, p purchase) {
 	t.Helper()
 	other := p.withBody(`{"order_id":"other"}`)

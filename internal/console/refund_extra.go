@@ -75,8 +75,8 @@ func (c *Console) refundExtra(v *visit) error {
 	return nil
 }
 
-// warnOfCases returns the warnings to show on the refund form. The form refunds the order's own payment, which may be
-// the wrong response to an open case. For example, the case may be about an extra payment.
+// warnOfCases returns the refund form's warnings about the order's open cases. The form refunds the payment that the
+// order accepted, but a case may need something else, such as the refund of an extra payment.
 func (v *visit) warnOfCases(order operator.Order) []string {
 	var warnings []string
 	for _, one := range order.Cases {

@@ -56,11 +56,11 @@ func (r *Report) readSignOffs(ctx context.Context, b *Books) error {
   FROM payments.statement_list_signoffs(p_month => $1::date, p_account => nullif($2::text, ''))`, r.Period.First, b.Account)
 }
 
-// SignOff locks a reconciled month against changes, and stores its figures. An empty provider means all providers. If
-// any of them is not reconciled, none is locked. It returns the names of the providers that it locked.
+// SignOff locks a provider's reconciled month against changes, and stores its figures. An empty provider means all
+// providers, and none is locked unless all are reconciled. It returns the names of the providers that it locked.
 //
-// An empty b.Account selects only the provider accounts that the environment variables configure. It does not mean
-// "all accounts", as it does for Report.
+// If b.Account is empty, SignOff covers only the provider accounts that the environment variables configure, whereas
+// Report covers all accounts.
 func (b *Books) SignOff(ctx context.Context, provider string, month statements.Period, actor, note string) ([]string, error) {
 	return b.recordSignOff(ctx, month, SignOff{Provider: provider, Actor: actor, Reason: strings.TrimSpace(note), SignedOff: true})
 }

@@ -35,9 +35,8 @@ func watchHandler(claim *guard.Claim, joinsAll bool, run func()) {
 	run()
 }
 
-// findHandler returns the handler that is running on this goroutine with a transaction of db, or nil. If a handler has
-// called guard.Run, findHandler ignores that handler while the job runs, because the job must not use the handler's
-// transaction.
+// findHandler returns the handler that is running on this goroutine with a transaction of db, or nil. A job that runs
+// under guard.Run must not use its caller's transaction, so findHandler ignores any handler that began before the job.
 func findHandler(db *sql.DB) *handler {
 	for _, mark := range goroutine.ListMarks[any]() {
 		if _, isJob := mark.(*goroutine.Job); isJob {

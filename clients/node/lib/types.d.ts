@@ -103,8 +103,8 @@ export interface RouteOptions {
   /** Set this if the handler checks `req.claim.recovered`. The handler may then run again for a key in doubt. */
   recovers?: boolean
   /**
-   * For tests that wrap a request in their own transaction. By default, the claim rolls back with that transaction. Set this option (or
-   * `recovers`) to commit the claim before the handler runs. Outside such tests, the guard always does that, so the option has no effect.
+   * Matters only in tests that wrap a request in their own transaction. In such a test, the claim normally rolls back with the test's
+   * transaction. Set this option (or `recovers`) to commit the claim before the handler runs, as the guard always does outside such tests.
    */
   durableClaim?: boolean
   /**

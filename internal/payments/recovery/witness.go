@@ -25,9 +25,9 @@ const (
 	// before it claims a key. Restoring a database takes longer than overdueAfter, so a check-in always comes between
 	// a restore and the next claim. Requests rarely wait for this, because the server checks in every second.
 	overdueAfter = 3 * time.Second
-	// keptReceipts is the most writes that a server remembers. A crash loses only the newest commits, so only the
-	// latest writes need a check. But concurrent writes may commit in a different order than the server sees. So the
-	// limit is far above the number of writes that can run at the same time.
+	// keptReceipts is how many of its latest writes a server remembers, to check that they survived a crash. A crash
+	// loses only the newest commits, so older writes need no check. The limit is far above the number of concurrent
+	// writes, because those may commit in a different order than the server sees their results.
 	keptReceipts = 8192
 
 	checkInSQL = `SELECT c.state, c.beat_at

@@ -15,20 +15,20 @@ type Numbers struct {
 	// Separator goes between the order ID and the suffix in a derived reference. payonce derives a reference when it
 	// cannot use the plain order ID, for example for an order's second charge.
 	Separator string
-	// DerivedDebits gives every direct debit a derived reference instead of the plain order ID. Set it for a provider
-	// that returns our mark only after payment. Without the mark, payonce could mistake another system's unpaid debit
-	// under the same order ID for its own, and reverse it.
+	// DerivedDebits adds a suffix to the reference of every direct debit, so that it is never the plain order ID. Set
+	// it for a provider that reports our charge ID only after payment. Otherwise, if another system had an unpaid
+	// debit under the same order ID, payonce could not tell whose debit it was, and might reverse it.
 	DerivedDebits bool
 }
 
 // suffixLength is how many characters the SQL function payments.derive_reference appends to make a derived reference.
 const suffixLength = 6
 
-// For returns the two values from which an order's references are made. `first` is the plain reference: the prefix
-// plus the order ID, or "" if the provider would not accept that text. `stem` plus a suffix gives a derived reference.
-// The prefix separates systems that share a provider account.
+// For returns an order's first reference, and the stem to which a suffix is added to derive other references. The
+// first reference is the prefix plus the order ID, or "" if the provider would not accept that text. The prefix
+// separates systems that share a provider account.
 //
-// For the zero Numbers, `first` is the charge ID and `stem` is empty.
+// If the provider uses no references (n is the zero value), For returns the charge ID and an empty stem.
 func (n Numbers) For(prefix, orderID, chargeID string) (first, stem string) {
 	if n.Max == 0 {
 		return chargeID, ""

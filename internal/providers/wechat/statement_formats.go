@@ -103,8 +103,8 @@ func readTradeEntry(r statements.Row, e *statements.Entry, tally *statements.Tal
 	return nil
 }
 
-// fundsKinds maps the line types of the fund flow bill to entry kinds. The type 退款关闭 (refund closed) returns the
-// money of a failed refund. It is left out, because the trade bill has no line that it could be matched with.
+// fundsKinds maps the line types of the fund flow bill to entry kinds. It omits 退款关闭 (refund closed), which credits
+// the money of a failed refund, because the trade bill has no matching line.
 var fundsKinds = map[string]statements.Kind{
 	"交易": statements.Payment, "退款": statements.Refund, "提现": statements.Payout,
 	"扣除交易手续费": statements.Fee, "退还交易手续费": statements.Fee,

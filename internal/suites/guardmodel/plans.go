@@ -33,8 +33,9 @@ func initialStates() []state {
 	}
 }
 
-// basicPrograms returns the programs that consist of a single call. The last two only move the fake clock. They move
-// it to hour 1, when the unexpired leases of initialStates end, and to hour 24, when the unexpired TTLs end.
+// basicPrograms returns the programs (scripts for one session) that consist of a single call. The last two only
+// advance the fake clock: to hour 1, when every lease in initialStates has expired, and to hour 24, when every TTL
+// has.
 func basicPrograms() []program {
 	return []program{
 		{{{do: claim, request: 1}}},

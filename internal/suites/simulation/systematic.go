@@ -117,9 +117,10 @@ func (l *lab) searchFaults(s search, visit func(injection, result) bool) {
 	})
 }
 
-// explore builds paths move by move, shortest first. For each call in a path's last move, it yields the faults that
-// can be injected there. It skips a call that an earlier path made in the same situation (see describeSituation). It
-// adds no moves to a path that ends in the same state as an earlier path.
+// explore yields the faults to test. It builds paths, which are sequences of moves such as a charge or a wait,
+// shortest first. For each call in a path's last move, it yields every fault that can be injected into that call. To
+// avoid repeats, it skips a call that an earlier path made in the same situation (see describeSituation), and does not
+// extend a path that ends in the same state as an earlier one.
 func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
 	var queue []path
 	for _, m := range listCharges(allowed) {

@@ -51,8 +51,8 @@ func TestRecordData(t *testing.T) {
 		SELECT payments.revoke_api_key(left(encode(sha256('sk_revoked'), 'hex'), 16));
 		SELECT payments.set_stock('tea', 100), payments.set_stock('rare', 1)`)
 	runCommand(t, r.db, r.program, "apikey", "create", "--merchant", "other", "--may", "read")
-	// The dump needs a recovery window that ended with the verdict "harmless", meaning that nothing was lost. Create
-	// it first, because the test later loses a charge on purpose, and no window after that would get this verdict.
+	// The database dump must include a recovery window that ended as "harmless", meaning that nothing was lost. Create
+	// that window first: the test later loses a charge on purpose, and after that no window can end as harmless.
 	runCommand(t, r.db, r.program, "recover", "--since", "1h")
 	runCommand(t, r.db, r.program, "recover", "--end", "--yes")
 	server := r.start()

@@ -70,9 +70,9 @@ BEGIN
         -- pending refund. The dispute's case then advises contesting the dispute. If a pending refund succeeds later
         -- and the buyer has received too much, a case opens.
         WHEN p_amount <= v_charge.amount - v_sums.refunded + v_pending THEN 'recorded'
-        -- The repayment exceeds what is left of the payment. After a loss of commits, record it anyway: its first
-        -- record may have been lost, and other refunds may have returned the same money since. A case then opens,
-        -- because the buyer has received too much.
+        -- The repayment exceeds the unrefunded part of the payment. Record it anyway if the database has lost commits:
+        -- the operator may be re-entering a repayment that was lost, and refunds may have returned the same money in
+        -- the meantime. A case then opens, because the buyer has received too much.
         WHEN p_amount <= v_charge.amount AND (payments.weigh_loss(p_charge => v_charge, p_refund => NULL)).in_flight_until IS NOT NULL THEN 'recorded'
         ELSE 'exceeds_payment' END;
     IF v_outcome <> 'recorded' THEN

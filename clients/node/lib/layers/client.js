@@ -147,8 +147,8 @@ function lendClient (transaction, forOrm = false) {
 async function borrowClient (transaction) {
   const client = lendClient(transaction)
   const connecting = /** @type {PgSession} */ (transaction.session).connect()
-  // A handler that cannot connect has written nothing, so its key should be released for a retry. Setting `used` achieves that. If `used`
-  // stayed false, the guard would assume that the failed handler wrote on another connection, and would leave the key in doubt.
+  // If a handler fails without using the transaction, the guard assumes that it wrote on another connection, and leaves the key in doubt.
+  // But a handler that cannot connect has written nothing. So set `used`, which makes the guard release the key for a retry.
   transaction.connecting = connecting.catch(() => { transaction.used = true })
   await connecting
   return client

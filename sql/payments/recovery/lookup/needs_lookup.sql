@@ -24,9 +24,10 @@ BEGIN
     END IF;
     SELECT * INTO v_row FROM payments.order_lookups AS l WHERE l.merchant = p_merchant AND l.order_id = p_order_id;
 
-    -- A narrowed window has passed its minimum length but still has work left. In such a window, an order needs a
-    -- look-up only if it is still queued (due_at), or if a required event list of its provider account is unread.
-    -- max() prefers the merchant's own account to the shared account, whose name is empty.
+    -- narrowed_at is set if the recovery window has passed its minimum length but still has work left. An order then
+    -- needs a look-up in only two cases: it is still queued for one (due_at), or payonce has yet to read a provider's
+    -- list of events that is the only way to find the account's lost payments (required). max() picks the merchant's
+    -- own provider account if there is one, and otherwise '', the account that merchants share.
     IF v_window.narrowed_at IS NOT NULL AND v_row.due_at IS NULL THEN
         SELECT max(l.account) INTO v_account FROM payments.recovery_lists AS l WHERE l.detected_at = v_window.detected_at AND l.account IN ('', p_merchant);
         PERFORM 1 FROM payments.recovery_lists AS l
@@ -45,8 +46,8 @@ BEGIN
         END IF;
         RETURN true;
     ELSIF v_row.unchecked IS NULL OR p_provider = ANY (v_row.unchecked) OR p_provider = '*' AND v_row.unchecked <> '{}' THEN
-        -- The order is still unchecked. The caller will now look it up, but a request's deadline may be too short for
-        -- that. So also raise the order's priority in the background queue, unless its next try is set for later.
+        -- The order still needs a look-up at the providers. The caller will try one, but its request may time out
+        -- first. So also move the order up in the queue of background look-ups, unless it is waiting to retry one.
         v_due_at := payments.rank_lookup(p_reason => CASE WHEN p_provider IS NULL THEN 'named' ELSE 'waiting' END);
         UPDATE payments.order_lookups AS l SET due_at = v_due_at
          WHERE l.merchant = p_merchant AND l.order_id = p_order_id AND l.due_at > v_due_at AND l.due_at <= v_now;
