@@ -177,9 +177,9 @@ func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
 			return fmt.Errorf("%s: %w", part.figure, err)
 		}
 		if part.figure == figureWALTable {
-			// This VACUUM skipped the indexes. One that cleans them passes over the table a second time, and writes a
-			// full-page image to the WAL for each page that the requests filled. Estimate that extra WAL as the number
-			// of bytes by which the table has grown.
+			// This VACUUM skipped the indexes. A VACUUM that cleans the indexes also passes over the table a second
+			// time, and writes a full-page image to the WAL for each table page that the requests filled. Estimate
+			// that extra WAL as the number of bytes by which the table has grown.
 			size, err := queryNumber(ctx, t.db, tableSize)
 			if err != nil {
 				return err

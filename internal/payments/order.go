@@ -23,8 +23,9 @@ type OrderRequest struct {
 	OrderID string
 	Money   money.Money
 	Items   []OrderItem
-	// ExpiresAt is when the order closes unless it is paid. If it is zero, the order has no expiry at first, and every
-	// new charge resets the expiry to the charge's start plus Policy.Checkout, unless Checkout is zero too.
+	// ExpiresAt is when the order closes unless it is paid. If ExpiresAt is zero, the order starts without an expiry.
+	// Every new charge then sets the expiry to the charge's start plus Policy.Checkout. A zero Checkout sets no
+	// expiry.
 	ExpiresAt time.Time
 	Metadata  map[string]string
 }

@@ -60,9 +60,9 @@ func (b *Bounded) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	return nil, fmt.Errorf("%w after %s", ErrBusy, b.wait)
 }
 
-// acquireFirstFree takes the first connection that becomes available. A plain pgxpool.Pool.Acquire that has begun to
-// open a new connection waits for it, even if an existing connection becomes idle. In that situation, acquireFirstFree
-// interrupts Acquire and calls it again to get the idle connection. The new one still joins the pool.
+// acquireFirstFree takes the first connection that becomes available. Once pgxpool.Pool.Acquire has begun to open a
+// new connection, it keeps waiting for that connection even if an existing one becomes idle. acquireFirstFree then
+// interrupts Acquire, and calls Acquire again to get the idle connection. The new connection still joins the pool.
 func (b *Bounded) acquireFirstFree(ctx context.Context) (*pgxpool.Conn, error) {
 	for {
 		attempt, interrupt := context.WithCancel(ctx)

@@ -211,8 +211,8 @@ func (r *Recovery) readList(ctx context.Context, list eventList, since time.Time
 // Suppose that payment A paid an order, and payonce refunded a second payment B. The first payment that is recorded
 // becomes the order's payment, so A must be looked up and recorded before B.
 //
-// B's refund is applied just before B's payment. If the payment came first, it could trigger a merchant webhook that
-// says that the order is paid.
+// B is recorded as refunded before it is recorded as paid. Otherwise B could trigger a merchant webhook that says that
+// the order is paid.
 func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp.Notification) error {
 	installation, err := r.service.InstallationID(ctx)
 	if err != nil {
@@ -251,9 +251,9 @@ func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp
 
 // applyListed applies one event from a provider's list as if it were a webhook, with one exception.
 //
-// The exception is a payment that nothing identifies as ours: it lacks our mark, and the account has no NumberPrefix.
-// It probably belongs to another system. It goes to AdoptPayment, which opens a case only if the payment was made in
-// the period whose commits were lost.
+// The exception is a payment that nothing identifies as ours: it lacks our mark, and the account has no NumberPrefix
+// by which to recognize our references. Such a payment probably belongs to another system. It is passed to
+// AdoptPayment, which opens a case only if the payment was made in the period whose commits were lost.
 func (r *Recovery) applyListed(ctx context.Context, list eventList, n psp.Notification) error {
 	if n.Event != psp.EventPaid || n.Mark.ChargeID != "" || n.More != nil || r.service.NumberPrefixes()[list.account] != "" {
 		return r.applyFound(ctx, list.account, list.provider, n)

@@ -62,9 +62,8 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 		// If a payment is still pending after its page has expired, the buyer chose to pay elsewhere, such as at a
 		// counter. Submitted tells the caller that the money may still arrive.
 		//
-		// On seeing Submitted, the caller clears the charge's ExpiresAt, which can make pageExpired false again. So
-		// report Submitted only once pageExpired is also true without ExpiresAt. Later queries then agree with this
-		// one.
+		// On seeing Submitted, the caller clears the charge's ExpiresAt. The next query could then find pageExpired
+		// false, and stop reporting Submitted. To prevent that, require pageExpired both with and without ExpiresAt.
 		result.Submitted = pageExpired(trade) && pageExpired(psp.Trade{StartedAt: trade.StartedAt, SentAt: trade.SentAt})
 	}
 	return result
@@ -86,9 +85,9 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	return result
 }
 
-// pageExpired reports whether the buyer can no longer start paying on any page of the charge. A page lasts at most
-// tokenTTL after the request that created it. It also ends at ExpiresAt, unless 2C2P rejected that expiry and applied
-// its default. So even after ExpiresAt, the charge must be older than tokenTTL.
+// pageExpired reports whether the buyer can no longer start paying on any payment page of the charge. A page lasts at
+// most tokenTTL after the request that created it. ExpiresAt can end it sooner, but 2C2P may have rejected ExpiresAt
+// and applied its default expiry. So ExpiresAt counts only once the charge is also older than tokenTTL.
 func pageExpired(trade psp.Trade) bool {
 	passed := func(at time.Time) bool { return !clock.Now().Before(at.Add(psp.CloseGrace)) }
 	if !trade.ExpiresAt.IsZero() && passed(trade.ExpiresAt) {

@@ -303,8 +303,8 @@ func TestRejectedKeyHoldsOnlyItsMerchant(t *testing.T) {
 	require.Equal(t, before, w.countQueries())
 	require.Equal(t, "recovery_in_progress", w.sendAs(otherKey, http.MethodPost, "/v1/charges", "k3", card.body("order3")).Code)
 
-	// Lose commits a second time. Recovery normally lists a provider's payments from the last server heartbeat before
-	// the loss. But after the first loss, it could not list the Stripe payments of the merchant "other", whose key has
+	// Lose commits a second time. Recovery normally lists the payments made since the last server heartbeat before the
+	// loss. After the first loss, it could not list the payments of the merchant "other", whose Stripe API key has
 	// expired. That merchant's listing must therefore still reach back to the first loss.
 	w.openOldWindow("1 minute")
 	w.settle()

@@ -1,7 +1,7 @@
 -- Returns the downstream key, which is the idempotency key that the handler sends to its provider. It is derived from
 -- the request's hash, and must be the same for every attempt. An application that has changed how it hashes requests
--- also passes the old hash, as p_previous_hash. If the earlier attempt stored that old hash in the key's row, the
--- retry uses the old hash too.
+-- also passes the old hash, as p_previous_hash. If an earlier attempt stored the old hash in the idempotency key's
+-- row, the downstream key is derived from the old hash.
 -- Locks: none.
 CREATE OR REPLACE FUNCTION guard.find_downstream_key(
     p_scope         text,

@@ -1,5 +1,6 @@
--- Finds the merchants that were removed from the merchants file, but still have a valid API key. They used to have
--- provider accounts of their own, and their new charges would go to the shared accounts.
+-- Finds the merchants that were removed from the merchants file, but still have a valid API key. The file gave them
+-- provider accounts of their own. Their new charges would instead go to the accounts that all unlisted merchants
+-- share.
 CREATE OR REPLACE FUNCTION payments.find_dropped_merchants(p_listed text[], p_listed_before text[])
 RETURNS text[]
 LANGUAGE plpgsql

@@ -1,6 +1,7 @@
--- Reviews a payment's cases after one of its refunds or disputes has changed, and resolves those that no longer apply.
--- A repayment can be undone later: a refund can still fail, and a lost dispute can still be won. If a resolved case
--- then applies again, it is reopened as a new case, with its own merchant webhook.
+-- Reviews a payment's cases after one of its refunds or disputes has changed, and resolves those that no longer apply,
+-- for example because the buyer got the money back. Such a repayment can be undone later: a refund can still fail, and
+-- the shop can still win a lost dispute. If a resolved case then applies again, it is reopened as a new case, with its
+-- own merchant webhook.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.review_cases(p_merchant text, p_charge_id text)
@@ -56,8 +57,9 @@ BEGIN
                 AND (m.kind = 'refund' AND m.origin = 'external') IS TRUE;
             v_is_gone := FOUND;
         ELSIF v_case.kind = 'refunded_at_provider' THEN
-            -- Keep the case open if the shop was told to deliver the order (order_confirmation). Also keep it open if
-            -- commits may have been lost, because that webhook may have been sent and its outbox row lost.
+            -- Keep the case open if an order_confirmation webhook told the shop to deliver the order. Also keep it
+            -- open if commits may have been lost, because the shop may have received such a webhook whose outbox row
+            -- was then lost.
             PERFORM 1 FROM payments.outbox AS e WHERE e.merchant = p_merchant AND e.order_id = v_charge.order_id AND e.kind = 'order_confirmation';
             CONTINUE WHEN FOUND;
             PERFORM 1 FROM payments.recoveries AS r

@@ -27,12 +27,12 @@ BEGIN
             AFTER UPDATE OF metadata ON payments.orders
             FOR EACH ROW WHEN (new.metadata IS NOT NULL) EXECUTE FUNCTION payments.defer_erasure();
     END IF;
-    -- In the first five minutes of an attempt that a client started, writes such as storing the payment link do not
-    -- queue the order. That data is still kept for the whole retention period, because erase_old_orders waits five
-    -- extra minutes before it visits an attempt.
+    -- For an attempt that a client started, the next trigger ignores writes in the first five minutes, such as storing
+    -- the payment link. That data is still kept for the whole retention period, because erase_old_orders waits five
+    -- extra minutes before it erases an attempt's data.
     --
-    -- The column token changes when a new request reopens a failed attempt to send it again. The trigger fires on that
-    -- change too, so that the retention period restarts even if the request stored the same data.
+    -- When a new request reopens a failed attempt to send it again, movements.token changes. The trigger also fires on
+    -- a new token, so that the retention period restarts even if the request stored the same personal data.
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t
                     WHERE t.tgrelid = 'payments.movements'::pg_catalog.regclass AND t.tgname = 'late_data_is_erased') THEN
         CREATE TRIGGER late_data_is_erased

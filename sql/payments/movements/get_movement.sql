@@ -13,9 +13,9 @@ DECLARE
 BEGIN
     SELECT * INTO v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND m.kind = p_kind;
     IF NOT FOUND AND p_kind = 'refund' AND starts_with(p_movement_id, 'rf_') THEN
-        -- When a provider reports a full refund without a reference, add_external_refund gives it an ID made from the
-        -- charge's ID: ch_123 becomes rf_123. adopt_refund may rename the refund later. The merchant may still use the
-        -- first ID, so find the refund through its charge.
+        -- When a provider reports a full refund without a reference, add_external_refund derives the refund's ID from
+        -- the charge's ID: the refund of ch_123 is rf_123. adopt_refund may change the refund's ID later. The merchant
+        -- may still ask for rf_123, so find the refund through its charge.
         SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = 'ch_' || substr(p_movement_id, 4);
         SELECT * INTO v_row
           FROM payments.movements AS m

@@ -25,8 +25,8 @@ DECLARE
 BEGIN
     PERFORM payments.get_recovery();
     -- ask_first: query the provider before each refund, because the charge may have a refund whose record was lost.
-    -- This applies to any charge created before a recovery window ended. The limit is the window's end because a lost
-    -- charge can be stored again during the window.
+    -- This applies to any charge created before a recovery window ended. Charges created during the window count
+    -- because they may be lost charges that payonce has recreated.
     -- Windows that an operator declared harmless count too: the operator may be wrong, and the query is only one call.
     SELECT bool_or(p_charge.created_at < coalesce(r.ended_at, 'infinity')) IS TRUE,
            max(r.detected_at) FILTER (WHERE r.verdict IS DISTINCT FROM 'harmless')

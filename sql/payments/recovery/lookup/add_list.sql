@@ -1,5 +1,5 @@
--- Queues the job of reading a provider account's event list for a recovery window. If an earlier window never finished
--- reading this list, the job also covers that window's period, so that no event is skipped.
+-- Queues the job of reading a provider account's event list for a recovery window. If the same job of an earlier
+-- recovery window never finished, the new job also covers the earlier job's period, so that no event is skipped.
 CREATE OR REPLACE FUNCTION payments.add_list(p_window payments.recovery, p_list text, p_required boolean)
 RETURNS void
 LANGUAGE plpgsql
