@@ -74,9 +74,9 @@ func (c *coverage) findShift(start, end time.Time) time.Duration {
 	return 0
 }
 
-// measureShift detects a file that was exported in another time zone than the provider's; see findShift. Such a
-// file lacks some hours of its first or last day, and the payments of those hours would wrongly count as missing.
-// The check runs only if a person imports the file and says which period it covers, and if its format has no totals.
+// measureShift detects a file that was exported in a time zone other than the provider's; see findShift. Such a file
+// lacks some hours of its first or last day, and the payments of those hours would wrongly count as missing. It checks
+// only files that a person imports with a declared period, and skips formats that include totals.
 func (b *Books) measureShift(ctx context.Context, file File, opened *statements.File, lookedUp identities) (time.Duration, error) {
 	if file.Period.IsZero() || file.downloaded || opened.Format.Totals != nil {
 		return 0, nil

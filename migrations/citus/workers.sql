@@ -25,8 +25,9 @@ BEGIN
             (SELECT string_agg(format('IF to_regclass(%L) IS NULL THEN %s; END IF;', i.indexrelid::regclass, pg_get_indexdef(i.indexrelid)), '')
                FROM pg_index AS i WHERE i.indrelid = v_table));
     END LOOP;
-    -- mark_loss writes the worker's row in guard.continuity. Overwriting an existing row could hide a loss of commits,
-    -- so call it only on a new worker. A worker is new if the INSERT into payments.installation adds a row.
+    -- Each worker detects lost commits through its row in guard.continuity, which mark_loss(NULL) creates or resets. A
+    -- reset could hide a loss, so call mark_loss only on a new worker. A worker is new if the INSERT into
+    -- payments.installation adds a row.
     v_script := format($script$
         BEGIN
             SET LOCAL citus.enable_ddl_propagation = off;

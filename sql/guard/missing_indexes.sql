@@ -4,9 +4,10 @@
 -- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
 -- builds these indexes only if the table is small. For a large table, `payonce migrate` or an operator builds them.
 --
--- The planner must always choose the primary key to look up one key, so the indexes are defined not to match such a
--- lookup. The two partial indexes test response_status, whereas lookups test completed_at. The third index stores the
--- scope in the collation POSIX, which sorts like "C" but is not the collation that lookups use.
+-- A lookup of one key must always use the primary key, so these indexes are defined in ways that the planner cannot use
+-- for such a lookup. The two partial indexes have a condition on response_status, but lookups filter on completed_at.
+-- The third index stores the scope in the collation POSIX. POSIX sorts like the "C" that lookups use, but the planner
+-- treats the two as different.
 --
 -- No index is on an expression, because PostgreSQL would prepare that expression again for every INSERT of a key.
 CREATE OR REPLACE FUNCTION guard.missing_indexes()

@@ -38,9 +38,9 @@ type Route struct {
 // guard share one memory.
 type memory struct {
 	warned, warnedUnused, warnedScope sync.Once
-	// beginsLate caches the latest result of mustBeginLate, to save a rollback. While it is false, a request sends
-	// BEGIN together with its claim, and has to roll back if mustBeginLate turns out to be true. While it is true,
-	// BEGIN is not sent until the handler's first statement.
+	// beginsLate is true if the latest claim found that BEGIN must wait for the handler's first statement (see
+	// mustBeginLate). The next request assumes the same. While the field is false, a request sends BEGIN together with
+	// its claim, and rolls back if that proves too early.
 	beginsLate atomic.Bool
 }
 

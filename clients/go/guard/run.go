@@ -110,8 +110,8 @@ func isStorable(text string) bool {
 	return text != "" && utf8.RuneCountInString(text) <= maxKeyLength && utf8.ValidString(text) && !strings.Contains(text, "\x00")
 }
 
-// performJob calls work and records how it ended. Normally it returns work's value and error. If Run must report
-// something else, such as a replay or a lost lease, performJob returns that in its result `instead`.
+// performJob calls work, records how it ended, and returns work's value and error. The result named `instead` is
+// normally nil. It is set if Run must report a different outcome, such as a replay or a lost lease.
 func performJob[T any](ctx context.Context, a *attempt, work func(context.Context, *Claim) (T, error)) (value T, instead *outcome, err error) {
 	closing, hasSucceeded := context.WithoutCancel(ctx), false
 	defer func() { // This also runs after a panic.

@@ -46,9 +46,9 @@ func (o *orderSearch) run(ctx context.Context, installation string) {
 		lost := lost
 		lost.Provider = name
 		group.Go(func() error {
-			// If a request or the reconciler is waiting, skip a provider whose calls have been timing out, and add it
-			// to Unchecked. Do so only in the order's first search, because later searches exist to query the
-			// unchecked providers.
+			// Skip a provider whose calls have been timing out if a request or the reconciler is waiting for this
+			// search. The provider is added to Unchecked. Only the order's first search skips slow providers, because
+			// the purpose of a later search is to query the ones in Unchecked.
 			skipped := name == o.except || o.isAwaited() && o.plan.Unchecked == nil && o.pacerOf(account, name).isHanging()
 			if skipped || !allHold(func() bool { return o.queryKnown(ctx, name) }, func() bool { return o.searchLost(ctx, installation, lost) }) ||
 				o.mayLag(lost, began) {
@@ -79,9 +79,9 @@ func allHold(checks ...func() bool) bool {
 	return !failed.Load()
 }
 
-// mayLag reports whether the provider must be queried again later, because a payment may not be visible yet. A payment
-// can take psp.Policy.QueryLag to show in status queries. So mayLag is true if the order has no known payment and the
-// search began less than QueryLag after the loss of commits was detected.
+// mayLag reports whether the search came too early to rule out a lost payment, and must be repeated. A payment can take
+// psp.Policy.QueryLag to show in status queries. A search is therefore too early if the order has no known payment and
+// the search began less than QueryLag after payonce detected that the database had lost commits.
 func (o *orderSearch) mayLag(lost payments.Movement, began time.Time) bool {
 	provider, configured := o.service.Provider(lost.Account, lost.Provider)
 	if !configured || o.dryRun || o.plan.Window.DetectedAt == nil {
@@ -184,9 +184,8 @@ func (o *orderSearch) searchLost(ctx context.Context, installation string, lost 
 	}
 }
 
-// referenceForm describes one series of references that an order's charges may have used. The series starts with the
-// plain reference in the field first, if that is set. Each other reference is the field stem plus a suffix (see
-// payments.DeriveReference).
+// referenceForm describes one series of references that an order's charges may have used. payments.DeriveReference
+// builds each reference by adding a suffix to `stem`. If `first` is set, it replaces the first reference of the series.
 type referenceForm struct{ method, first, stem string }
 
 func listReferenceForms(provider psp.Provider, prefix string, lost payments.Movement) (forms []referenceForm) {

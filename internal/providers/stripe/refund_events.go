@@ -98,9 +98,9 @@ func reportRefund(n psp.Notification, refund *sdk.Refund) (psp.Notification, err
 	case sdk.RefundStatusSucceeded:
 		n.Event = psp.EventRefundPartial
 	case sdk.RefundStatusPending, sdk.RefundStatusRequiresAction:
-		// A pending refund gets its own de-duplication key. An earlier version of payonce ignored pending refunds, but
-		// may have recorded their events as seen under the usual key. Reusing the usual key would therefore drop this
-		// event as a duplicate.
+		// Add ":pending" to the de-duplication key. An earlier version of payonce ignored pending refunds, but may have
+		// recorded their events as seen under the key without this suffix. Under that key, this event would be dropped
+		// as a duplicate.
 		n.Event, n.Key = psp.EventRefundPending, "webhook:stripe:"+refund.ID+":pending"
 	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
 		n.Event, n.Code = psp.EventRefundFailed, cmp.Or(string(refund.FailureReason), string(refund.Status))

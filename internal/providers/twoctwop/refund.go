@@ -167,9 +167,9 @@ func classifyRecord(result psp.Result, made record, request psp.RefundRequest) p
 	return classifyRefundStatus(result, made.Status, made.ReferenceNo, request)
 }
 
-// unnamedRefundDoubt limits how long a refund that 2C2P lists without a reference can keep our refund in doubt. Such a
-// refund was probably made in 2C2P's portal, but with the same amount it might be ours. Once it is older than this
-// limit, it is ignored: by then it has appeared in the settlement file, so an operator knows of it.
+// unnamedRefundDoubt is the age after which we ignore a refund that 2C2P lists without a reference. Such a refund was
+// probably made in 2C2P's portal. But if its amount equals ours, it might be our refund, so our result stays in doubt.
+// After this time, the listed refund has appeared in the settlement file, so an operator knows of it.
 const unnamedRefundDoubt = 72 * time.Hour
 
 // couldBe reports whether a listed refund might be the requested one.

@@ -88,9 +88,9 @@ func (w *world) endRecovery() {
 	w.notef("verdict: %s", verdict)
 	w.count("verdict after a harmless failover:", string(verdict))
 	w.failover.ended, w.failover.endedAt, w.failover.harmless = true, clock.Now(), verdict == operator.Harmless
-	// Recovery may mistake a refund that staff made in the provider's dashboard for a lost refund of payonce's own.
-	// Its verdict is then that commits were lost. Tolerate that verdict only if payonce may not have been told about
-	// the payment's events, or got a webhook about the payment during the period that recovery checks.
+	// Recovery may mistake a refund that staff made in the provider's dashboard for one that payonce made and lost. It
+	// then wrongly reports lost commits (operator.Adopted). Tolerate this mistake in two cases: payonce may have missed
+	// an event of the refunded payment, or a webhook about that payment arrived during the period that recovery checks.
 	looksLost := verdict == operator.Adopted && slices.ContainsFunc(w.trades, func(t *trade) bool {
 		return t.staffRefunded && t.order.shop.installation == in && (!w.isReported(t) || !t.reportedAt.Before(since))
 	})

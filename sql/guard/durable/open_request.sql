@@ -42,9 +42,9 @@ BEGIN
         AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
     THEN
-        -- Look the key up before inserting it, because the insert would wait for any transaction that is changing an
-        -- existing key. Skip the lookup under SERIALIZABLE, where it could make requests with unrelated keys fail each
-        -- other; see claim.
+        -- Look the key up before inserting it, because the insert would wait for any transaction that is changing the
+        -- key's row. Skip the lookup under SERIALIZABLE: it could cause serialization failures between requests with
+        -- unrelated keys (see guard.claim).
         IF current_setting('transaction_isolation') <> 'serializable' THEN
             SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
         END IF;
@@ -98,9 +98,9 @@ BEGIN
     END IF;
 
     v_path := guard.request_path(p_target);
-    -- Another server may be running this request through enter_request, which writes no row for the key, so check its
-    -- advisory locks. That is unnecessary if the key has a row with an active lease, because claim_request will refuse
-    -- the request anyway.
+    -- Another server may be running this request through enter_request, which takes advisory locks on the key instead
+    -- of writing a row. Check for those locks, unless the key has a row with an active lease: claim_request then
+    -- refuses the request anyway.
     IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
              THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
     THEN

@@ -1,6 +1,6 @@
--- Decides the outcome for a key whose advisory locks another session holds (see lock_key). The outcome is not always a
--- refusal, because that session might just be replaying a stored response. If the key has an unexpired row, the row
--- decides between replay, conflict and mismatch.
+-- Decides a request's outcome when another session holds the advisory locks on its key (see lock_key). The request is
+-- not always refused, because the other session might just be replaying a stored response. If the key has an unexpired
+-- row, that row determines the outcome: replay, conflict or mismatch.
 -- Locks: the same as lock_key.
 CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
     p_scope         text,

@@ -1,9 +1,9 @@
 -- Computes an attempt's stalled_since and rechecks after payonce has queried its status or tried to close it. This
 -- function reads and writes no table.
 --
--- The attempt is stalled if the query gave no result, or if it is an expired charge that is still open. rechecks
--- counts the status queries still to be made after a final state. A query that leaves the attempt stalled does not
--- count as one of them.
+-- An attempt is stalled if the query gave no result, or if the attempt is an expired charge that is still open. The
+-- column rechecks says how many more times to query an attempt that has reached a final state. A query that leaves the
+-- attempt stalled does not lower that count.
 CREATE OR REPLACE FUNCTION payments.decide_check(
     p_attempt   payments.movements,
     p_evidence  payments.evidence,

@@ -1,10 +1,9 @@
 -- Decides whether a new refund must wait for an earlier refund of the same payment that has no result yet. Normally it
 -- must, because the new request may be the same refund under another key.
 --
--- If the earlier refund cannot be sent again under its reference (spent), it blocks only new refunds of the same
--- amount. No retry can resolve it, so it would otherwise block all refunds for as long as a day. This happens, for
--- example, when Stripe has stored a 500 for the reference and keeps replaying it. sum_repayments still reserves the
--- earlier refund's amount.
+-- The exception is an earlier refund that cannot be sent again under its reference (the column spent), for example
+-- because Stripe keeps replaying a stored 500. No retry can resolve such a refund, so waiting for it could block all
+-- refunds for a day. It therefore blocks only new refunds of the same amount. sum_repayments still reserves its amount.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.awaits_other_refund(p_charge payments.movements, p_amount bigint)

@@ -56,9 +56,9 @@ BEGIN
         ELSE
             -- Compare the payments report with the funds report only if both are complete for the day. Two kinds of
             -- import do not count as a complete funds report:
-            --   - An import from schema version 7 (source upgrade). That version stored no funds lines for payments.
-            --   - An operator's declaration that the day was empty. It counts only once the account has a funds report
-            --     that is not empty.
+            --   - An import made under schema version 7 (source = 'upgrade'), which stored no funds lines for payments.
+            --   - An operator's declaration that the day was empty, as long as the account has no funds report with
+            --     any lines.
             v_matched := v_lines.incomparable IS NOT TRUE
                 AND EXISTS (SELECT 1 FROM payments.statements AS t
                              WHERE t.provider = p_provider AND t.account = p_account AND t.day = v_day AND NOT t.funds)
@@ -81,8 +81,8 @@ BEGIN
          WHERE t.provider = p_provider AND t.account = p_account AND t.day = v_day AND t.funds;
     END LOOP;
 
-    -- A day's opening balance must equal the previous closing balance. The check does not reach across a day whose
-    -- payments report and funds report have not been compared, because money may have moved on that day.
+    -- A day's opening balance must equal the previous closing balance. Check this only within a run of consecutive days
+    -- whose payments report and funds report have been compared. On any other day, money may have moved unseen.
     DELETE FROM payments.statement_leftovers AS o WHERE o.provider = p_provider AND o.account = p_account AND o.state = 'opening_gap';
     INSERT INTO payments.statement_leftovers (day, provider, account, line_id, state, item, funds, kind, at, currency, amount)
     SELECT g.day, p_provider, p_account, md5('opening ' || g.currency)::uuid, 'opening_gap', 'opening ' || to_char(g.day, 'YYYY-MM-DD'),

@@ -1,5 +1,5 @@
--- Matches each statement line of an account that is new or differs from payonce's records. A line's result can depend
--- on another line of the same attempt, such as its reversal, which may be matched later in the pass. So the lines that
+-- Matches an account's statement lines against payonce's records. It takes only the lines that are new or have a
+-- difference. A line's result can depend on a later line of the same attempt, such as its reversal, so the lines that
 -- still differ get a second pass.
 CREATE OR REPLACE FUNCTION payments.statement_settle(p_provider text, p_account text, p_zone text, p_now timestamptz)
 RETURNS date[]

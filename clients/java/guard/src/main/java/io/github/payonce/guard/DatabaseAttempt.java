@@ -48,16 +48,16 @@ final class DatabaseAttempt extends Attempt {
     private static final SecureRandom RANDOM = new SecureRandom();
     private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
     /**
-     * Predicts whether the next request must postpone the seal, the statement that makes a handler's COMMIT fail (see {@link HandlerConnection}). It
-     * is true if the previous request had to. If it is false, the guard sends the seal together with the claim. A wrong prediction costs only a round
-     * trip.
+     * Whether the previous request had to postpone the seal, a statement that makes any COMMIT by the handler fail (see {@link HandlerConnection}).
+     * The guard assumes that the next request will be alike: while this field is false, it sends the seal together with the claim. A wrong guess
+     * costs only a round trip.
      */
     private static volatile boolean sealedLate;
 
     static {
         TIMERS.setRemoveOnCancelPolicy(true);
-        // An optimization. Scheduling a task wakes a thread of the executor only if that task is due before all others. This empty task is always
-        // due within 5 seconds, and a lease extension is typically due in 20 seconds. Scheduling an extension therefore wakes no thread.
+        // This empty task saves a thread wake-up whenever a lease extension is scheduled. The executor wakes a thread only if a new task is due
+        // before all others. An extension is typically due in 20 seconds, and the empty task is always due within 5.
         TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
     }
 
@@ -215,9 +215,9 @@ final class DatabaseAttempt extends Attempt {
     }
 
     /**
-     * Reads the transaction's settings and schema. If no statement has run in the transaction yet, it also claims the key on the same connection, and
-     * the returned row includes the claim's outcome. Otherwise the caller must claim elsewhere, because committing the claim here would also commit
-     * the earlier statements.
+     * Reads the transaction's settings and schema. If no statement has run in the transaction yet, this method also claims the key on the
+     * transaction's connection, and the returned row includes the claim's outcome. Otherwise the caller must make the claim, because committing it on
+     * this connection would also commit the earlier statements.
      */
     private Row claimIfIdle(AtomicInteger sent, Object... arguments) throws SQLException {
         claimedHere = !transaction.hasEarlierWork(connection);
