@@ -9,10 +9,10 @@
 --   1. The charge has a final state. Nothing is sent.
 --   2. The query shows a payment, and no earlier reversal can still arrive. Nothing is sent, and the payment can be
 --      credited.
---   3. The database has lost recent commits, and one of them may have credited a payment and notified the shop. Nothing
---      is sent yet. This rule applies if:
---      - the query shows a payment, and an earlier reversal began before the commits were lost; or
---      - the query shows no payment, but may describe the charge as it was before the commits were lost.
+--   3. The database may have lost commits that credited a payment and notified the shop. Nothing is sent yet.
+--      This rule applies if:
+--      - the query shows a payment, and an earlier reversal began before that loss; or
+--      - the query shows no payment, but may describe the charge as it was before that loss.
 --   4. Otherwise the reversal is sent. If the query shows a payment here, an earlier reversal can still arrive, so the
 --      payment cannot be credited. A new reversal resolves the charge sooner than waiting for the earlier reversal's
 --      in-flight window to end.

@@ -60,9 +60,9 @@ BEGIN
                                  CASE WHEN v_old.status = 'succeeded' AND p_fence IS NULL THEN v_old.due_at END);
     END IF;
     IF v_row.due_at IS NOT NULL THEN
-        -- The regular wait between status queries can grow to a day, which is too long after a failed query. If
-        -- queries have been failing for 10 minutes, wait at most 10 minutes, and so on. This cap is never below one
-        -- minute.
+        -- The regular wait between status queries can grow to a day, which is too long after a failed query. So
+        -- cap the wait at the time for which queries have been failing: after 10 minutes of failures, wait at most 10
+        -- minutes. This cap is never below one minute.
         IF v_row.stalled_since IS NOT NULL AND v_evidence.source = 'query' AND v_row.status <> 'in_doubt' THEN
             v_row.due_at := least(v_row.due_at, v_now + greatest(v_now - v_row.stalled_since, interval '1 minute'));
         END IF;
