@@ -16,9 +16,9 @@ type Policy struct {
 	// ChargeWindow and RefundWindow are the in-flight windows. During this time, a direct debit or a refund with an
 	// unknown result may still take effect, and "not found" proves nothing.
 	ChargeWindow, RefundWindow time.Duration
-	// LostRefundWait is how long a refund request may take to reach the provider. It matters if the database has lost
-	// the refund's row. RefundWindow may be longer, because it also covers a provider that responds with an error and
-	// completes the refund later.
+	// LostRefundWait is how long a refund request may take to reach the provider. If the database loses a refund's
+	// row, the request may still be on its way for this long. RefundWindow may be longer, because it also covers a
+	// provider that responds with an error and completes the refund later.
 	LostRefundWait time.Duration
 	// ResendCharge and ResendRefund say that the provider de-duplicates charges or refunds by their reference. payonce
 	// may then resend such a request during its in-flight window.

@@ -167,8 +167,8 @@ const (
 // takes a separate update call, because Query must be able to repeat the create call exactly without knowing the
 // details.
 //
-// If the details include a customer, receipt email or shipping address, describe returns a failure of the update, and
-// the charge stops before any money moves. Otherwise a failure is ignored, and the payment goes ahead.
+// If an update with a customer, receipt email or shipping address fails, describe returns the failure, and the charge
+// stops before any money moves. Any other failed update is ignored, and the payment goes ahead.
 func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRequest) *psp.Result {
 	params := sdk.PaymentIntentUpdateParams{
 		Description: optional(cut(request.Subject, maxDescription)), ReceiptEmail: receiptEmail(request.Fields),

@@ -130,7 +130,8 @@ func (t *trade) excess() int64 {
 // For example, a payment of 50 is refunded by 20, and a lost dispute then returns all 50. The excess is 20.
 //
 // An open case must state the current excess. But a case may be out of date if it is closed, or if payonce has missed
-// an event (see isReported). The stated excess may then be the sum of any of the payment's refunds and bank transfers.
+// an event (see isReported). The stated excess may then be the sum of any subset of the payment's refunds and bank
+// transfers.
 func (w *world) isTrueExcess(c ledger.Case) bool {
 	t := w.findTrade(c.Detail.TradeNo)
 	if t == nil || !t.everLost {

@@ -1,9 +1,9 @@
--- Handles an excess payment: one whose order is already paid or closed. It emits the event payment_not_taken, and then
--- applies the first rule that fits:
+-- Handles an excess payment: one that its order cannot take because the order is already paid, cancelled or closed. It
+-- emits the event payment_not_taken, and then applies the first rule that fits:
 --   1. Open an unverified_payment case if a refund is unsafe. It is unsafe if this payment, or the one that paid the
 --      order, is not provably ours or may have a refund whose record was lost.
 --   2. Store an automatic refund if p_auto_refund is true and the charge has a reference (number is not null).
---   3. Open a case: second_payment if the order is paid, or paid_after_close if it is closed.
+--   3. Open a case: second_payment if the order is paid, or paid_after_close if it is not.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.handle_excess_payment(

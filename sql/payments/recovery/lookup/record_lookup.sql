@@ -23,8 +23,8 @@ BEGIN
     IF (payments.get_recovery()).detected_at IS DISTINCT FROM p_detected_at THEN
         RETURN false;
     END IF;
-    -- If a provider did not respond, queue the order for a background look-up. If the order is already queued for a
-    -- retry of such a look-up (tries > 0), keep the time of that retry.
+    -- If a provider did not respond, queue the order for a background look-up with the priority 'named' (v_due_at).
+    -- If the order is already queued for a retry of such a look-up (tries > 0), keep the time of that retry.
     INSERT INTO payments.order_lookups AS l (order_id, merchant, detected_at, unchecked, error, due_at)
     VALUES (p_order_id, p_merchant, coalesce(p_detected_at, '-infinity'), p_unchecked, left(p_error, 300), v_due_at)
     ON CONFLICT (order_id, merchant) DO UPDATE
