@@ -11,7 +11,7 @@ const (
 	maxBacklog = 250 * time.Millisecond
 	// firstStepsInBacklog is how many requests that start a sequence, such as creating an order before charging it,
 	// may run at once while the database is falling behind. With zero, clients that create an order first would be
-	// starved by clients that charge in a single request.
+	// starved by clients that charge in a single request. See AdmitFirstStep.
 	firstStepsInBacklog = 16
 )
 

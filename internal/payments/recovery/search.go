@@ -46,9 +46,9 @@ func (o *orderSearch) run(ctx context.Context, installation string) {
 		lost := lost
 		lost.Provider = name
 		group.Go(func() error {
-			// Skip a provider whose calls have been timing out if a request or the reconciler is waiting for this
-			// search. The provider is added to Unchecked. Only the order's first search skips slow providers, because
-			// the purpose of a later search is to query the ones in Unchecked.
+			// If a request or the reconciler is waiting for this search, skip a provider whose calls have been timing
+			// out, and add it to Unchecked. Only the order's first search skips such providers, because the purpose
+			// of a later search is to query the ones in Unchecked.
 			skipped := name == o.except || o.isAwaited() && o.plan.Unchecked == nil && o.pacerOf(account, name).isHanging()
 			if skipped || !allHold(func() bool { return o.queryKnown(ctx, name) }, func() bool { return o.searchLost(ctx, installation, lost) }) ||
 				o.mayLag(lost, began) {

@@ -92,7 +92,7 @@ func (w *world) checkResponse(i *intent) {
 
 // mayMeetBankDebit reports whether payonce was right to block direct debit i because of an earlier Stripe payment
 // page. While that page is open, the buyer could start a bank debit on it and pay twice, so payonce must close it
-// first. The page may still be open if i's last request made no provider call, or if a provider call for i failed.
+// first. The page may still be open if i's last request made no provider call, or if one of its calls failed.
 func (w *world) mayMeetBankDebit(i *intent) bool {
 	return i.method.direct && (i.requests[len(i.requests)-1].calls == 0 || w.metFault(i)) &&
 		slices.ContainsFunc(i.order.trades, func(t *trade) bool { return t.Provider == stripe && t.debit == nil })

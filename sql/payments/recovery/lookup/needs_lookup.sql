@@ -25,9 +25,9 @@ BEGIN
     SELECT * INTO v_row FROM payments.order_lookups AS l WHERE l.merchant = p_merchant AND l.order_id = p_order_id;
 
     -- narrowed_at is set if the recovery window has passed its minimum length but still has work left. An order then
-    -- needs a look-up in only two cases: it is still queued for one (due_at), or payonce has yet to read a provider's
-    -- list of events that is the only way to find the account's lost payments (required). max() picks the merchant's
-    -- own provider account if there is one, and otherwise '', the account that merchants share.
+    -- needs a look-up in only two cases: it is still queued for one (due_at), or a required event list of its provider
+    -- account is unread. A list is required if it is the only way to find the account's lost payments. max() picks the
+    -- merchant's own provider account if there is one, and otherwise '', the account that merchants share.
     IF v_window.narrowed_at IS NOT NULL AND v_row.due_at IS NULL THEN
         SELECT max(l.account) INTO v_account FROM payments.recovery_lists AS l WHERE l.detected_at = v_window.detected_at AND l.account IN ('', p_merchant);
         PERFORM 1 FROM payments.recovery_lists AS l
