@@ -183,8 +183,8 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * If the field {@code transaction} is set, checks the guard's SQL through that pool, and logs an error if the SQL is missing or too old. If the
-     * field is null, nothing is checked, because startup should not open a connection in the guard's own pool.
+     * Logs an error if the guard's SQL is missing or too old. The check uses the DataSource in the field {@code transaction}. It is skipped if that
+     * field is null, because startup should not open a connection in the guard's own pool.
      */
     @Override
     public void init(FilterConfig config) throws ServletException {
@@ -1161,16 +1161,16 @@ public class IdempotencyGuard implements Filter {
         private static final SecureRandom RANDOM = new SecureRandom();
         private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
         /**
-         * Predicts whether the next request must postpone the seal, the statement that makes a handler's COMMIT fail (see {@link HandlerConnection}). It
-         * is true if the previous request had to. If it is false, the guard sends the seal together with the claim. A wrong prediction costs only a round
-         * trip.
+         * Whether the previous request had to postpone the seal, a statement that makes any COMMIT by the handler fail (see {@link HandlerConnection}).
+         * The guard assumes that the next request will be alike: while this field is false, it sends the seal together with the claim. A wrong guess
+         * costs only a round trip.
          */
         private static volatile boolean sealedLate;
 
         static {
             TIMERS.setRemoveOnCancelPolicy(true);
-            // An optimization. Scheduling a task wakes a thread of the executor only if that task is due before all others. This empty task is always
-            // due within 5 seconds, and a lease extension is typically due in 20 seconds. Scheduling an extension therefore wakes no thread.
+            // This empty task saves a thread wake-up whenever a lease extension is scheduled. The executor wakes a thread only if a new task is due
+            // before all others. An extension is typically due in 20 seconds, and the empty task is always due within 5.
             TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
         }
 
@@ -1328,9 +1328,9 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Reads the transaction's settings and schema. If no statement has run in the transaction yet, it also claims the key on the same connection, and
-         * the returned row includes the claim's outcome. Otherwise the caller must claim elsewhere, because committing the claim here would also commit
-         * the earlier statements.
+         * Reads the transaction's settings and schema. If no statement has run in the transaction yet, this method also claims the key on the
+         * transaction's connection, and the returned row includes the claim's outcome. Otherwise the caller must make the claim, because committing it on
+         * this connection would also commit the earlier statements.
          */
         private Row claimIfIdle(AtomicInteger sent, Object... arguments) throws SQLException {
             claimedHere = !transaction.hasEarlierWork(connection);
@@ -1716,8 +1716,8 @@ public class IdempotencyGuard implements Filter {
         static final Logger LOG = Logger.getLogger(Guard.class.getName().replaceFirst("(IdempotencyGuard\\$)?Guard$", "IdempotencyGuard"));
         private static final long BUSY_TIMEOUT_MS = 10_000;
         /**
-         * How many {@link #commit} calls are running in this process. The count explains a timeout while waiting for a connection: above zero, the guard
-         * reports a full pool, and at zero, an unreachable database.
+         * How many {@link #commit} calls are running in this process. If waiting for a connection times out while any are running, the guard reports a
+         * full pool. If none is running, it reports an unreachable database.
          */
         private static final AtomicInteger RUNNING = new AtomicInteger();
 
@@ -2150,9 +2150,10 @@ public class IdempotencyGuard implements Filter {
      * Wraps the connection that a handler gets, so that the handler cannot commit. The guard "seals" the transaction with a statement that makes a later
      * COMMIT fail. Sealing also begins the transaction and takes its snapshot.
      *
-     * <p>By default, the guard seals before the handler starts. Above READ COMMITTED, that would take the snapshot too early. With
-     * idle_in_transaction_session_timeout, it could make the transaction time out while the handler calls a provider. In these two cases, if the
-     * handler's statements go through this wrapper, the guard seals just before the first one that is not LOCK, SET or SHOW.
+     * <p>By default, the guard seals before the handler starts. That is too early in two cases. At an isolation level above READ COMMITTED, it would fix
+     * the snapshot too soon. If idle_in_transaction_session_timeout is set, the transaction could time out while the handler calls a provider. So in
+     * these cases the guard seals just before the handler's first statement other than LOCK, SET or SHOW, provided that the handler's statements go
+     * through this wrapper.
      */
     private static final class HandlerConnection {
         /** Reads the transaction's settings with SHOW, which does not take a snapshot. */
@@ -2226,8 +2227,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Returns the SQL that removes the seal, so that the guard can commit. That SQL fails if the handler has ended the transaction. If sealing was
-         * postponed and never happened, this method returns "" and cancels the pending seal.
+         * Returns the SQL that lets the guard commit, by removing the seal that makes a COMMIT fail. That SQL fails if the handler has ended the
+         * transaction. If sealing was postponed and has not happened yet, this method cancels it and returns "".
          */
         String formatUnseal() {
             String sql = awaitsSeal ? "" : Contract.UNSEAL + "; ";

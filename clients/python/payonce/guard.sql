@@ -1196,9 +1196,9 @@ BEGIN
         AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
     THEN
-        -- Look the key up before inserting it, because the insert would wait for any transaction that is changing an
-        -- existing key. Skip the lookup under SERIALIZABLE, where it could make requests with unrelated keys fail each
-        -- other; see claim.
+        -- Look the key up before inserting it, because the insert would wait for any transaction that is changing the
+        -- key's row. Skip the lookup under SERIALIZABLE: it could cause serialization failures between requests with
+        -- unrelated keys (see guard.claim).
         IF current_setting('transaction_isolation') <> 'serializable' THEN
             SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
         END IF;
@@ -1252,9 +1252,9 @@ BEGIN
     END IF;
 
     v_path := guard.request_path(p_target);
-    -- Another server may be running this request through enter_request, which writes no row for the key, so check its
-    -- advisory locks. That is unnecessary if the key has a row with an active lease, because claim_request will refuse
-    -- the request anyway.
+    -- Another server may be running this request through enter_request, which takes advisory locks on the key instead
+    -- of writing a row. Check for those locks, unless the key has a row with an active lease: claim_request then
+    -- refuses the request anyway.
     IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
              THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
     THEN
@@ -1499,9 +1499,9 @@ DECLARE
     v_path  text := guard.request_path(p_target);
     v_claim guard.result;
 BEGIN
-    -- p_recovers may mean that the route runs in one transaction, because the old packages that call this function set
-    -- it for such routes. A server with a newer package may be running the same request through enter_request. That
-    -- function writes no row for the key, so check its advisory locks.
+    -- If p_recovers is set, the route may run in one transaction: the old packages that call this function set it for
+    -- such routes too. A server with a newer package may be running the same request through enter_request, which takes
+    -- advisory locks instead of writing a row for the key. So check those locks.
     IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
         v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     END IF;
@@ -1849,9 +1849,10 @@ COMMENT ON FUNCTION guard.mark_loss(timestamptz) IS
 -- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
 -- builds these indexes only if the table is small. For a large table, `payonce migrate` or an operator builds them.
 --
--- The planner must always choose the primary key to look up one key, so the indexes are defined not to match such a
--- lookup. The two partial indexes test response_status, whereas lookups test completed_at. The third index stores the
--- scope in the collation POSIX, which sorts like "C" but is not the collation that lookups use.
+-- A lookup of one key must always use the primary key, so these indexes are defined in ways that the planner cannot use
+-- for such a lookup. The two partial indexes have a condition on response_status, but lookups filter on completed_at.
+-- The third index stores the scope in the collation POSIX. POSIX sorts like the "C" that lookups use, but the planner
+-- treats the two as different.
 --
 -- No index is on an expression, because PostgreSQL would prepare that expression again for every INSERT of a key.
 CREATE OR REPLACE FUNCTION guard.missing_indexes()
@@ -2574,8 +2575,8 @@ BEGIN
             -- takeover: end the new lease and restore the previous fencing token. An earlier attempt that was only
             -- paused can then still finish.
             --
-            -- The exception is a key whose TTL had expired, which keeps its new fencing token. Its row may now
-            -- describe a different request, so the earlier attempt must not be able to complete it.
+            -- If the key's TTL had expired, keep the new fencing token. The takeover may have put a different request
+            -- in the row, so the earlier attempt must not be able to complete it.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
@@ -2585,9 +2586,9 @@ BEGIN
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
-        -- Do not store p_token after taking over a key whose TTL had expired. Such a takeover resets created_at, so
-        -- the row looks like a first claim. If cancel_request found the row by p_token, it would delete it, although
-        -- the earlier attempt is still in doubt.
+        -- Taking over a key whose TTL had expired resets created_at, so the row looks like a first claim.
+        -- cancel_request deletes a first claim, but this row must stay, because the earlier attempt is still in doubt.
+        -- So do not store p_token, by which cancel_request would find the row.
         IF v_row.created_at = v_row.locked_at THEN
             RETURN v_claim;
         END IF;
@@ -2850,8 +2851,8 @@ COMMENT ON FUNCTION guard.end_request(text, text, bigint, boolean, text, bytea, 
 
 -- Returns the downstream key, which is the idempotency key that the handler sends to its provider. It is derived from
 -- the request's hash, and must be the same for every attempt. An application that has changed how it hashes requests
--- also passes the old hash, as p_previous_hash. If the earlier attempt stored that old hash in the key's row, the
--- retry uses the old hash too.
+-- also passes the old hash, as p_previous_hash. If an earlier attempt stored the old hash in the idempotency key's
+-- row, the downstream key is derived from the old hash.
 -- Locks: none.
 CREATE OR REPLACE FUNCTION guard.find_downstream_key(
     p_scope         text,
@@ -2986,7 +2987,7 @@ COMMENT ON FUNCTION guard.lock_key(text, text, text, bytea, double precision, ti
 session and back. Each returns false if another session has the key. compare returns false if that session runs another request.';
 
 -- Makes a dry run of a claim: it calls claim_request and rolls back the writes. The rollback also releases the lock on
--- the key's row. Otherwise a frozen handler would keep that lock, and block the key forever.
+-- the key's row. If the handler's transaction kept that lock, a handler that hangs would block the key forever.
 -- Locks: the same as guard.claim, but they are released before this function returns.
 CREATE OR REPLACE FUNCTION guard.preview_claim(
     p_scope         text,
@@ -3051,9 +3052,9 @@ $function$;
 COMMENT ON FUNCTION guard.read_ticket(text) IS
 'Internal: returns the time at which a ticket was issued. Raises IK017.';
 
--- Decides the outcome for a key whose advisory locks another session holds (see lock_key). The outcome is not always a
--- refusal, because that session might just be replaying a stored response. If the key has an unexpired row, the row
--- decides between replay, conflict and mismatch.
+-- Decides a request's outcome when another session holds the advisory locks on its key (see lock_key). The request is
+-- not always refused, because the other session might just be replaying a stored response. If the key has an unexpired
+-- row, that row determines the outcome: replay, conflict or mismatch.
 -- Locks: the same as lock_key.
 CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
     p_scope         text,
@@ -3425,9 +3426,9 @@ BEGIN
     IF v_locked AND octet_length(p_target) <= 2048 AND current_setting('transaction_isolation') = 'read committed'
         AND current_setting('transaction_read_only') = 'off'
     THEN
-        -- This lookup needs READ COMMITTED, where it sees whatever the previous lock holder committed. A higher
-        -- isolation level may use a snapshot from before that commit. Those levels use preview_claim instead, because
-        -- its INSERT conflicts even with a row that the snapshot hides.
+        -- This lookup needs READ COMMITTED, so that it sees what the previous holder of the key's lock committed. At a
+        -- higher isolation level, the snapshot may be older than that commit. The function then calls preview_claim
+        -- instead, whose INSERT conflicts even with a row that the snapshot hides.
         SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
         IF NOT FOUND THEN
             outcome := 'claimed';
