@@ -43,98 +43,74 @@ func Page(page, dir string) (string, error) {
 	return before + figuresBegin + "\n" + figures(reports) + "\n" + figuresEnd + after, nil
 }
 
-// figures renders the page's tables, with a column for each run.
+// figures renders the page's tables.
 func figures(reports []Report) string {
+	return renderRuns(reports) + "\n" + renderFaults(reports) + "\n" + renderInvariants(reports)
+}
+
+// renderRuns renders a table with a column for each run.
+func renderRuns(reports []Report) string {
 	var out strings.Builder
-	row := func(name string, cell func(Report) string) {
+	row := func(name string, cell func(Report) any) {
 		out.WriteString("| " + name)
 		for _, r := range reports {
-			out.WriteString(" | " + cell(r))
+			fmt.Fprintf(&out, " | %v", cell(r))
 		}
 		out.WriteString(" |\n")
 	}
-	head := func(title string) {
-		row(title, func(r Report) string {
-			return map[Failover]string{
-				NoFailover: "no failover", Synchronous: "synchronous standby", Asynchronous: "asynchronous standby",
-			}[r.Failover]
-		})
-		out.WriteString("| ---" + strings.Repeat(" | ---:", len(reports)) + " |\n")
-	}
-	count := func(name string, n func(Report) int) {
-		row(name, func(r Report) string { return fmt.Sprint(n(r)) })
-	}
-
-	head("run")
-	row("repeat it with", func(r Report) string {
+	row("run", func(r Report) any {
+		return map[Failover]string{
+			NoFailover: "no failover", Synchronous: "synchronous standby", Asynchronous: "asynchronous standby",
+		}[r.Failover]
+	})
+	out.WriteString("| ---" + strings.Repeat(" | ---:", len(reports)) + " |\n")
+	row("arguments", func(r Report) any {
 		return fmt.Sprintf("`--seed %d --duration %gs --failover %s`", r.Seed, r.Seconds, r.Failover)
 	})
-	row("servers, clients", func(r Report) string { return fmt.Sprintf("%d, %d", r.Servers, r.Clients) })
-	count("requests checked", func(r Report) int { return r.Requests })
-	count("idempotency keys", func(r Report) int { return r.Keys })
-	count("replays", func(r Report) int { return r.Replays })
-	for _, status := range union(reports, func(r Report) map[string]int { return r.Statuses }) {
-		count("response: "+status, func(r Report) int { return r.Statuses[status] })
-	}
-	count("orders", func(r Report) int { return r.Orders })
-	count("charges in the ledger", func(r Report) int { return r.Charges })
-	count("refunds in the ledger", func(r Report) int { return r.Refunds })
-	count("merchant webhooks", func(r Report) int { return r.Mails })
-	row("exemptions used", Report.summarizeExemptions)
+	row("concurrent clients", func(r Report) any { return r.Clients })
+	row("requests checked", func(r Report) any { return r.Requests })
+	row("orders", func(r Report) any { return r.Orders })
+	row("faults injected", func(r Report) any { return r.FaultCount() })
+	row("[tolerated deviations](../reliability.md#exemptions)", func(r Report) any { return len(r.Exemptions) })
+	return out.String()
+}
 
-	out.WriteString("\n")
-	head("faults injected")
-	for _, kind := range union(reports, Report.groupFaults) {
-		count(kind, func(r Report) int { return r.groupFaults()[kind] })
-	}
-	count("**all**", Report.FaultCount)
-
-	out.WriteString("\n")
-	head("invariant: checks, violations")
-	var promises []string
+// renderFaults renders how often the runs injected each kind of fault. All faults of provider calls count as one kind.
+func renderFaults(reports []Report) string {
+	totals := map[string]int{}
 	for _, r := range reports {
-		for _, v := range r.Verdicts {
-			if !slices.Contains(promises, v.Invariant) {
-				promises = append(promises, v.Invariant)
+		for kind, n := range r.Faults {
+			if strings.HasPrefix(kind, "provider: ") {
+				kind = "provider: error, delay, decline or lost response"
 			}
+			totals[kind] += n
 		}
 	}
-	for _, promise := range promises {
-		row(promise, func(r Report) string { return r.formatVerdict(promise) })
+	var out strings.Builder
+	out.WriteString("| fault | times injected, in all runs |\n| --- | ---: |\n")
+	for _, kind := range slices.Sorted(maps.Keys(totals)) {
+		fmt.Fprintf(&out, "| %s | %d |\n", kind, totals[kind])
 	}
 	return out.String()
 }
 
-// groupFaults returns the number of faults of each kind, with all faults of provider calls as one kind.
-func (r Report) groupFaults() map[string]int {
-	groups := map[string]int{}
-	for kind, n := range r.Faults {
-		if strings.HasPrefix(kind, "provider: ") {
-			kind = "provider: error, delay, decline or lost response"
-		}
-		groups[kind] += n
-	}
-	return groups
-}
-
-func (r Report) formatVerdict(promise string) string {
-	for _, v := range r.Verdicts {
-		switch {
-		case v.Invariant != promise:
-		case len(v.Violations) > 0:
-			return fmt.Sprintf("%d, **%d**", v.Checks, len(v.Violations))
-		default:
-			return fmt.Sprintf("%d, 0", v.Checks)
-		}
-	}
-	return ""
-}
-
-// union returns the sorted names that occur in any of the reports.
-func union(reports []Report, of func(Report) map[string]int) []string {
-	all := map[string]int{}
+// renderInvariants renders how often the runs checked each invariant, and how often it was violated.
+func renderInvariants(reports []Report) string {
+	var invariants []string
+	checks, violations := map[string]int{}, map[string]int{}
 	for _, r := range reports {
-		maps.Copy(all, of(r))
+		for _, v := range r.Verdicts {
+			if !slices.Contains(invariants, v.Invariant) {
+				invariants = append(invariants, v.Invariant)
+			}
+			checks[v.Invariant] += v.Checks
+			violations[v.Invariant] += len(v.Violations)
+		}
 	}
-	return slices.Sorted(maps.Keys(all))
+	var out strings.Builder
+	out.WriteString("| invariant | checks, in all runs | violations |\n| --- | ---: | ---: |\n")
+	for _, invariant := range invariants {
+		fmt.Fprintf(&out, "| %s | %d | %d |\n", invariant, checks[invariant], violations[invariant])
+	}
+	return out.String()
 }
