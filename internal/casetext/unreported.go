@@ -15,9 +15,9 @@ type UnreportedChange struct {
 
 // UnreportedChanges lists every UnreportedChange, in the order in which a person should repeat them.
 var UnreportedChanges = []UnreportedChange{
-	{What: "Repeat API key revocations, because those keys work again. Replace lost new keys (see payonce apikey list)."},
+	{What: "Redo your API key revocations, because the revoked keys work again. Replace any API key that is missing from payonce apikey list."},
 	{
-		What: "Before you refund anything, record repayments and their reversals again. Use your bank's records.",
+		What: "Before any refund, record repayments again (money returned outside the provider), and their reversals. Use your bank's records.",
 		check: i18n.Text{
 			"Check your own bank transfers and tickets first: the database may have lost the record of a repayment, which no provider can show. " +
 				"If the buyer has been repaid, pay nothing more. Record that repayment again if it was recorded before, and otherwise close this case.",
@@ -34,7 +34,7 @@ var UnreportedChanges = []UnreportedChange{
 	{What: "Repeat POST /v1/orders to restore the items and metadata of recovered orders."},
 	{What: "Repeat erasures, because the erased personal data is back."},
 	{What: "Repeat stock changes."},
-	{What: "Repeat statement work: importing, undoing imports, declaring days empty, signing off and reopening months."},
+	{What: "Redo your work on provider statements: imports, undone imports, days marked as empty, and months signed off or reopened."},
 }
 
 // addLossChecks prepends steps to a case's advice, for use after the database has lost commits. The steps tell the
