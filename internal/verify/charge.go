@@ -50,9 +50,9 @@ func (r *run) openCharge(ctx context.Context, how psp.ChargeRequest, subject str
 	return charge, got, nil
 }
 
-// compareListing fails if the merchant is in the server's merchants file but not in this command's, or the reverse.
-// The server would then charge through a provider account that this command has not checked. That account could be
-// live even if the checked one is a sandbox.
+// The server and this command can each read a merchants file. compareListing fails if only one of the two lists the
+// merchant. The server would then charge through a provider account that this command has not checked. That account
+// could be live even if the checked one is a sandbox.
 func (r *run) compareListing(ctx context.Context, orderID string) *Step {
 	switch h, err := r.records.readHistory(ctx, orderID); {
 	case err != nil:

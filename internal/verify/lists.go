@@ -45,9 +45,10 @@ func (r *run) checkDebitList(ctx context.Context) *Step {
 }
 
 // listEvents checks that the test order appears in the list that payonce reads to recover from lost commits. That is
-// the provider's event list or, if it has none, its refund list. The step waits up to ListLag for an event, because
-// recovery assumes that events are listed within that time. It waits up to stepTimeout for a refund. It stores
-// nothing.
+// the provider's event list, or its refund list if there is no event list. listEvents stores nothing.
+//
+// It waits up to ListLag for an event to appear in the event list, because recovery assumes that events are listed
+// within that time. It waits up to stepTimeout for the refund to appear in the refund list.
 func (r *run) listEvents(ctx context.Context) Step {
 	if r.debitListFailure != nil {
 		return *r.debitListFailure

@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// directDebits are the methods with which the shop's request itself debits the buyer: Stripe renewals and WeChat Pay's
+// directDebits are the payment methods that charge the buyer without a payment page: Stripe renewals and WeChat Pay's
 // payment code. A renewal's payment_method names a test card. A renewal needs a saved card, so chargeBy first saves
 // that card for a new Stripe customer.
 var directDebits = []method{

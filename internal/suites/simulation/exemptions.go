@@ -47,8 +47,10 @@ func (w *world) hasOverdueRefund(o *order) bool {
 var notPromisedAfterLoss = regexp.MustCompile(
 	`^(confirmed_after_cancel|double_debit/(payment_code|bank_debit)|false_denial/charge|shop_state|refund_lost|false_case/(unknown_|paid_after_close))`)
 
-// promisedUnmarked matches the violations that are not excused by an unmarked collision (see hasUnmarkedCollision):
-// recording or refunding someone else's payment, and any violation that names a provider other than Alipay.
+// Two installations may use the same Alipay reference while Alipay's status queries omit the mark (see
+// hasUnmarkedCollision). payonce then cannot tell whose payment it is, so most violations are excused. promisedUnmarked
+// matches those that still count: recording or refunding someone else's payment, and any violation that names a
+// provider other than Alipay.
 var promisedUnmarked = regexp.MustCompile(`^foreign_payment_|/(wechat|stripe|2c2p)`)
 
 // touch notes that something happened to an order.

@@ -88,9 +88,11 @@ func (w *world) endRecovery() {
 	w.notef("verdict: %s", verdict)
 	w.count("verdict after a harmless failover:", string(verdict))
 	w.failover.ended, w.failover.endedAt, w.failover.harmless = true, clock.Now(), verdict == operator.Harmless
-	// Recovery may mistake a refund that staff made in the provider's dashboard for one that payonce made and lost. It
-	// then wrongly reports lost commits (operator.Adopted). Tolerate this mistake in two cases: payonce may have missed
-	// an event of the refunded payment, or a webhook about that payment arrived during the period that recovery checks.
+	// A refund that staff made in the provider's dashboard looks like one that payonce made and lost. If payonce first
+	// records such a refund during the period that recovery checks, it wrongly reports lost commits (operator.Adopted).
+	// Tolerate that verdict in the two situations where this can happen:
+	//   - payonce may not have been told of the refund, so recovery may be the first to find it.
+	//   - A webhook about the refunded payment arrived during that period.
 	looksLost := verdict == operator.Adopted && slices.ContainsFunc(w.trades, func(t *trade) bool {
 		return t.staffRefunded && t.order.shop.installation == in && (!w.isReported(t) || !t.reportedAt.Before(since))
 	})

@@ -49,8 +49,8 @@ type trouble struct {
 	aimed bool
 	// holds is true if the simulated network may delay webhooks during this step.
 	holds bool
-	// lateness is the delay with which the provider applies a request that a *_then_apply fault hits. It is a multiple
-	// of the request's in-flight window: 0.5 is halfway through the window, and 2 is long after its end.
+	// Under a *_then_apply fault, the provider applies the request late. lateness is that delay, as a multiple of the
+	// request's in-flight window: 0.5 is halfway through the window, and 2 is long after its end.
 	lateness float64
 	// window is that request's in-flight window. Observe sets it, and Schedule uses it to compute the delay.
 	window time.Duration

@@ -19,9 +19,9 @@ const stepsPerHistory = 24
 // the step or its faults, so the property-testing library rapid can simplify a failing history by zeroing numbers.
 type dice [stepsPerHistory]struct{ action, faults uint64 }
 
-// rolls generates the random numbers (dice) of a history. It draws the actions from the last step to the first, because
-// the library rapid simplifies a failing history in the order of the draws. rapid thus removes a late step before the
-// early steps that it depends on.
+// rolls generates the random numbers (dice) of a history. To simplify a failing history, the library rapid should
+// remove late steps first, because they depend on earlier ones. The library simplifies numbers in the order in which
+// they were drawn, so rolls draws the last step's action first.
 var rolls = rapid.Custom(func(t *rapid.T) (d dice) {
 	for i := len(d) - 1; i >= 0; i-- {
 		d[i].action = rapid.Uint64().Draw(t, "action")
@@ -51,8 +51,9 @@ type history struct {
 	// stopAt is the signature of a violation, such as "double_refund/stripe". If that violation occurs, the history
 	// ends.
 	stopAt string
-	// ending is what the clients do after the faults stop. The endings clientsRetry and clientsGiveUp also turn on
-	// database faults and gateway 503s during the steps, and checkProgress after the last step.
+	// ending chooses what the clients do after the faults stop. The choice also affects the rest of the run. With
+	// clientsRetry or clientsGiveUp, the faults include database faults and gateway 503s, and checkProgress runs after
+	// the last step.
 	ending ending
 	theme  theme
 }

@@ -140,9 +140,8 @@ func (d *database) hasWork(sql string) bool {
 
 // reconcile runs one round of the reconciler and returns the number of provider calls.
 func (w *world) reconcile(in *installation) int {
-	// To save eight database calls, skip the round if no work is due. Such rounds are common while the simulation
-	// waits for the final state. Do not skip it if the history allows lost commits, or has had a failover or a
-	// database fault.
+	// To save eight database calls, skip the round if no work is due. Such rounds are common while the simulation waits
+	// for the final state. Never skip a round if this run may lose commits, or has had a failover or a database fault.
 	if w.aborted || w.losses == 0 && !w.hasRecovered() && !w.databaseFailed && !in.db.hasWork(dueWorkSQL) {
 		return 0
 	}

@@ -37,11 +37,12 @@ func (w *world) checkDebit(t *trade) {
 func (w *world) checkMovement(t *trade, i *intent, by *request, overdue bool) {
 	isOtherPayment := !slices.Contains(i.movedOn, t)
 	i.movedOn = append(i.movedOn, t)
-	// After lost commits, a refund may be paid out a second time from a different payment. For example:
+	// After lost commits, a retried refund may take money from a different payment without overpaying the buyer:
 	//  1. Payment A pays the order, and 20 of it is refunded.
 	//  2. The database loses these records, and payment B pays the order.
 	//  3. The shop retries the refund, and 20 of B is refunded.
-	// This is not a double refund. A is now an extra payment, so the buyer is owed all of A, including the first 20.
+	// A has become an extra payment, which must be returned in full. The first 20 counts toward returning A, so only
+	// the second 20 counts as the shop's refund.
 	if i.op == opRefund && i.moved > 0 && isOtherPayment && !w.lostAt.IsZero() {
 		return
 	}
@@ -63,8 +64,9 @@ func (w *world) checkResponse(i *intent) {
 		for _, sent := range i.requests {
 			sent.denied = true
 		}
-		// An operator's bank transfer to the buyer does not contradict a response that says "no money moved". That
-		// response describes only the request's own attempts, and may have been stored before the transfer was made.
+		// An operator may repay a refund by bank transfer, which i.moved counts as money moved. The response "no money
+		// moved" is still correct then. It describes only the request's own attempts, and may have been stored before
+		// the transfer was made.
 		onlyTransferred := i.transferred && i.moved == i.overdue+1
 		if i.moved > i.overdue && !onlyTransferred && !w.refundedOnlyExtraPayment(i) {
 			w.violateOrderf(i.order, "false_denial/"+i.op+"/"+i.provider(), "%s got %s after its money had moved", i.name, i.last)
@@ -90,9 +92,9 @@ func (w *world) checkResponse(i *intent) {
 	}
 }
 
-// mayMeetBankDebit reports whether payonce was right to block direct debit i because of an earlier Stripe payment
-// page. While that page is open, the buyer could start a bank debit on it and pay twice, so payonce must close it
-// first. The page may still be open if i's last request made no provider call, or if one of its calls failed.
+// mayMeetBankDebit reports whether the buyer might still pay from a bank account on an earlier Stripe payment page,
+// while i charges a card or payment code. The buyer would then pay twice, so payonce is right to block i until it has
+// closed the page. The page may still be open if i's last request made no provider call, or if one of its calls failed.
 func (w *world) mayMeetBankDebit(i *intent) bool {
 	return i.method.direct && (i.requests[len(i.requests)-1].calls == 0 || w.metFault(i)) &&
 		slices.ContainsFunc(i.order.trades, func(t *trade) bool { return t.Provider == stripe && t.debit == nil })
@@ -169,10 +171,12 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	if t != nil {
 		final.Paying = &t.Payment
 		final.SucceededRefunds = queryAll[int64](o.shop.installation.db, succeededRefundsSQL, recorded.PaidChargeID)[0]
-		// Subtract bank transfers from payonce's refund total, because the provider's total does not include them.
-		// payonce caps its total at the price, so the subtraction can leave too little. With a price of 50, refunds of
-		// 40 and a transfer of 20, the total is capped at 50, and 50 - 20 is 30 instead of 40. So if the total equals
-		// the price, use at least the sum of the successful refunds.
+		// payonce's refund total is provider refunds plus bank transfers, capped at the price. Subtract the transfers
+		// to compare it with the provider's total.
+		//
+		// The cap can make the result too low. With a price of 50, provider refunds of 40 and a transfer of 20,
+		// payonce's total is 50, and 50 - 20 is 30 instead of 40. So if the total has reached the cap, use at least the
+		// sum of the provider refunds that payonce recorded as succeeded.
 		if final.Refunded -= t.transferred; t.transferred > 0 && recorded.Refunded == price {
 			final.Refunded = max(final.Refunded, final.SucceededRefunds)
 		}
@@ -182,20 +186,22 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 		return found
 	}
 	returnedByStaff := t.Bounced && t.staffRefunded // after payonce's own refund had failed
-	// If payonce reversed the payment that pays the order, an open case must report that. The case is normally
-	// refunded_at_provider. After lost commits it can be unverified_payment, if recovery first found another payment
-	// of the same order.
+	// If payonce reversed the payment that is credited to the order, an open case must report that. The case's kind is
+	// normally refunded_at_provider. After lost commits the kind can be unverified_payment, if recovery first found
+	// another payment of the same order.
 	reported := final.HasOpenCase("refunded_at_provider") || !w.lostAt.IsZero() && final.HasOpenCase("unverified_payment")
-	// For a WeChat Pay payment code, an open case is not enough. In addition, either WeChat Pay must have applied the
-	// reversal after the in-flight window, or commits of this order must have been lost.
+	// If the reversed payment was made by WeChat Pay payment code, an open case excuses the reversal only in two
+	// situations: WeChat Pay applied it after the in-flight window, or commits of this order were lost.
 	reported = reported && (t.Provider != wechat || t.debit == nil || t.reversedLate || w.hasLostCommits(o))
 	if t.reversed && t.Refunded == t.Paid && o.view.confirmed && !returnedByStaff && !reported {
 		add("payment_returned/"+t.Provider, "payonce returned %s, which pays the order", t.name)
 	}
 	// A failed refund needs an open refund_failed case, except after these steps:
-	//  1. The merchant loses a dispute. The buyer has the money back, so the refund_failed case is resolved.
-	//  2. The bank reverses its decision. payonce learns of that only from the provider's statement.
-	//  3. An open "disputed" case then tells the operator to repay the buyer.
+	//  1. A refund fails, which opens the refund_failed case.
+	//  2. The merchant loses a dispute over the payment. The buyer has the money back, so the case is resolved.
+	//  3. The bank reverses its decision and takes the money from the buyer, who is owed the refund again.
+	//  4. payonce learns of that only from the provider's statement. An open "disputed" case then tells the operator to
+	//     repay the buyer.
 	wonUnreported := t.everLost && !t.disputeLost && recorded.Disputed > 0 && final.HasOpenCase("disputed")
 	for _, i := range w.intents {
 		lacksCase := func(kinds ...string) bool {
@@ -219,9 +225,11 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 
 // checkFinalState runs after the faults have stopped and all deadlines have passed.
 func (w *world) checkFinalState(in *installation) {
-	// Import the statements if there is a discrepancy for them to explain. Also import them if the refunds that a shop
-	// has recorded exceed an order's price, because findUnexplained can then miss a failed refund: payonce caps the
-	// order's refund total at the price, so the failure may not change that total.
+	// Import the statements if there is a discrepancy for them to explain.
+	//
+	// payonce caps an order's refund total at the price. If the refunds add up to more, one of them can fail without
+	// changing that total, and findUnexplained may miss the failure. So also import the statements if a shop has
+	// recorded refunds that exceed the price.
 	overbooked := slices.ContainsFunc(w.orders, func(o *order) bool { return sum(o.view.refunds) > price })
 	imports := w.readStatements || overbooked || len(w.findUnexplained(in)) > 0
 	if imports {
@@ -307,9 +315,9 @@ func (w *world) checkBackoff() {
 		}
 		return false
 	}
-	// The check passes as soon as one 10-second round has no provider call. But after lost commits, payonce may retry
-	// every 15 seconds to read a provider's list of payments. With two or more unread lists, those retries can fall
-	// into every round, so repeat the check with rounds short enough to fit between the retries.
+	// The check passes as soon as 10 seconds go by without a provider call. But after lost commits, recovery must read
+	// the providers' lists of payments, and may retry each unread list every 15 seconds. With two or more such lists,
+	// there may never be 10 quiet seconds. In that case, look for a shorter quiet period that fits between the retries.
 	unread := queryAll[int](w.installations[0].db, "SELECT count(*) FROM payments.recovery_lists WHERE required AND NOT is_read")[0]
 	if !rests(10*time.Second) && (unread < 2 || !rests(15*time.Second/time.Duration(unread+2))) {
 		w.violatef("unbounded_calls/no_backoff", "provider calls in each of %d rounds", rounds)

@@ -69,8 +69,10 @@ type trade struct {
 	// repaidEarly means that a bank transfer was recorded when payonce could not link it to a refund, because the
 	// refund was still pending or commits had been lost.
 	repaidEarly bool
-	// seemRepeated has the amounts of the bank transfers that replaced a failed refund before payonce learned of the
-	// failure. payonce still counts that refund as paid, so it may report that the buyer was repaid twice.
+	// seemRepeated lists the amounts of the bank transfers that look like a second refund to payonce:
+	//  1. A refund succeeds and later fails, but payonce has not yet learned of the failure.
+	//  2. The operator repays the buyer by bank transfer.
+	//  3. payonce counts both the refund and the transfer, so it may report that the buyer was repaid twice.
 	seemRepeated []int64
 	// reportedAt is when payonce last received a new webhook about the trade.
 	reportedAt time.Time
@@ -85,9 +87,11 @@ type trade struct {
 	staffRefunded bool
 	// reversedLate means that the provider applied payonce's reversal only after its in-flight window.
 	reversedLate bool
-	// returnedByOperator means that the operator refunded this payment because a case called it an extra payment. The
-	// simulation normally reports a violation if a payment is refunded although the buyer submitted it before the
-	// order was cancelled. It allows the operator's refund, because payonce may not know when the buyer paid.
+	// returnedByOperator means that the operator refunded this payment because a case called it an extra payment.
+	//
+	// If a buyer submits a payment and the order is cancelled afterwards, payonce must keep the payment. The simulation
+	// reports a violation if it is returned. The operator's refund is exempt from this rule, because payonce may not
+	// know when the buyer paid.
 	returnedByOperator bool
 }
 

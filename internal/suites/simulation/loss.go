@@ -89,9 +89,10 @@ func (w *world) countWindows(in *installation) int {
 // produces.
 func (w *world) crashHarmlessly(r *rand.Rand) {
 	in := pick(r, w.installations...)
-	// After a crash, every server that is listed as running must confirm that no commits were lost. A dead server
-	// cannot confirm, so payonce would be right to open a recovery window. A dead server may still be listed in the
-	// minute after a server restart, a loss of commits or a failover, so do not crash in that minute.
+	// Do not crash the database within a minute of a server restart, a loss of commits or a failover. During that
+	// minute, a payonce server that has stopped may still be listed as running. After a database crash, every listed
+	// server must confirm that no commits were lost. The stopped server cannot, so payonce would be right to open a
+	// recovery window.
 	if !chance(r, 0.08) || clock.Now().Sub(in.restartedAt) < time.Minute || clock.Now().Sub(w.lostAt) < time.Minute || clock.Now().Sub(w.failover.at) < time.Minute {
 		return
 	}
@@ -107,8 +108,9 @@ func (w *world) crashHarmlessly(r *rand.Rand) {
 }
 
 // importAfterLoss imports the statements on day 34 after a loss of commits, because payonce searches statements for
-// lost payments only for 35 days. Call it before the simulated clock jumps forward by wait. If the jump would reach
-// day 34, it advances the clock to that day and imports. It returns how far it has advanced the clock.
+// lost payments only for 35 days. The argument `wait` is how far the caller is about to advance the simulated clock. If
+// that would reach day 34, importAfterLoss advances the clock to that day and imports. It returns how far it has
+// advanced the clock.
 func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	start, in := clock.Now(), w.installations[0]
 	for _, p := range w.lost {
@@ -127,9 +129,12 @@ func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	return min(clock.Now().Sub(start), wait)
 }
 
-// refundedOnlyExtraPayment reports whether refund i returned money only from a payment that, after a loss of commits,
-// no longer pays the order. For example, payment A is partly refunded, and the database loses A and its refund.
-// Payment B then pays the order. B has no refund, so payonce may correctly respond that the order was not refunded.
+// refundedOnlyExtraPayment reports whether refund i is in this situation:
+//  1. The refund returns money from payment A.
+//  2. The database loses A and the refund.
+//  3. payonce credits the order with payment B instead, and the refund has returned nothing from B.
+//
+// payonce may then correctly respond that the order was not refunded.
 func (w *world) refundedOnlyExtraPayment(i *intent) bool {
 	if i.op != opRefund || w.lostAt.IsZero() || !w.hasLostCommits(i.order) {
 		return false

@@ -183,8 +183,8 @@ func (w *world) perform(kind string) {
 	}
 }
 
-// needsBackup reports whether a backup must be taken before move n. loseAll restores a backup from before the first
-// move. loseLast restores one from before the move that precedes it.
+// needsBackup reports whether a backup must be taken before move n. loseAll undoes all earlier moves, so it needs a
+// backup before move 0. loseLast undoes one move, so move n needs a backup if move n+1 is loseLast.
 func (p path) needsBackup(n int) bool {
 	return n == 0 && p.count(loseAll) > 0 || n+1 < len(p.moves) && p.moves[n+1].kind == loseLast
 }

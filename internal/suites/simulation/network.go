@@ -46,8 +46,9 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 		in.stop()
 		in.halt()
 	}
-	// The provider and the operation are not known yet, so record placeholders. If the operation supports injected
-	// faults, pspsim calls Observe, which replaces them. Any other call stays recorded as "list".
+	// The provider and the operation are not known yet, so record the placeholders "provider" and "list". If the
+	// operation supports injected faults, pspsim calls Observe, which fills in the real names. Other calls, such as
+	// reading a list of payments, keep the placeholders.
 	w.recordCall(call{provider: "provider", name: "list", isAboutOrder: true})
 	w.calling = r.URL.Path
 	defer func() { w.calling = "" }()
@@ -68,7 +69,8 @@ func (w *world) callProvider(s *shop, r *http.Request) (response *http.Response,
 	disarm()
 	w.checkRetryAfter(s, r, response)
 	// WeChat Pay responds 429 if two refunds of one payment come too close together. payonce normally spaces them out,
-	// but not in a recovery window. Setting leased makes checkProgress allow for the resulting delay.
+	// but not in a recovery window. A 429 delays the refund, so set w.leased, the flag that tells checkProgress to let
+	// clients wait longer.
 	w.leased = w.leased || w.hasRecovered() && response != nil && response.StatusCode == http.StatusTooManyRequests
 	if canCrash && w.strikes(crashAfter) {
 		w.crash()

@@ -51,7 +51,7 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 			k.trade = o.view.payment
 		}
 	}
-	// The simulated operator handles two kinds of advice like RefundAgain, because they too ask to repay a failed
+	// The simulated operator treats two other kinds of advice as RefundAgain, because they too ask to repay a failed
 	// refund:
 	//   - RepayOutside, if the case is refund_failed and no amount is disputed.
 	//   - CheckTransfers, unless the database has lost the record of a bank transfer for this payment.
@@ -141,13 +141,12 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 	}
 }
 
-// isSeparateRefund reports whether the shop must stop retrying refund i after the operator has repaid it by bank
-// transfer. payonce normally links the transfer to the refund that it replaces (replacedID), and does not pay that
-// refund again. The shop must stop if payonce could not link the transfer to i, for example because the shop has
-// resent i as a new refund.
+// isSeparateRefund reports whether payonce may treat refund i as separate from the refund that a bank transfer replaced
+// (replacedID). That happens, for example, if the shop has resent i as a new refund. payonce could then pay i on top of
+// the transfer, so the simulated shop stops retrying i.
 //
-// If i was not resent as a new refund and is stored as failed, payonce must make the link. The shop then keeps
-// retrying, so that a missing link shows up as a second payout.
+// The result is false if i was not resent as a new refund and is stored as failed. payonce is then expected to link the
+// transfer to i and never pay i again. The shop keeps retrying, so that a missing link shows up as a second payout.
 func (w *world) isSeparateRefund(i *intent, replacedID string) bool {
 	id, hasID := i.body["refund_id"].(string)
 	return i.startedOver || hasID && id != replacedID && w.get(i.order.shop, "refunds", id).Status != "failed"

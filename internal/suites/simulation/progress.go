@@ -72,9 +72,11 @@ func (w *world) noteFault(fault string) {
 	if sent != nil && sent.intent.method.direct && (!inDatabase || isCrash(fault)) && fault != responseLost {
 		sent.intent.order.debitUnknown = true
 	}
-	// An unpaid charge by WeChat Pay payment code blocks its order until the reconciler reverses the charge. Two
-	// faults can delay the reversal, so allow the buyer a longer wait after either: a fault in a call whose URL names
-	// the charge, and a WeChat Pay rate limit, which also pauses the calls for other charges.
+	// An unpaid charge by WeChat Pay payment code blocks its order until the reconciler reverses the charge. Two faults
+	// can delay the reversal:
+	//   - A provider call about this charge fails. Such a call has the charge's reference in its URL.
+	//   - WeChat Pay rate-limits a call about any charge, which pauses the calls for this one too.
+	// In both cases, set debitUnknown, which lets the buyer wait longer.
 	isPaused := fault == "rate_limit" && strings.Contains(w.calling, "/v3/")
 	for _, t := range w.trades {
 		if sent == nil && t.Provider == wechat && t.debit != nil && t.Paid == 0 && (isPaused || strings.Contains(w.calling, t.OutTradeNo)) {
@@ -83,9 +85,11 @@ func (w *world) noteFault(fault string) {
 	}
 }
 
-// endLeftovers notes that a server no longer holds unstored results. A server keeps a result in memory if a database
-// fault prevents storing it. The next reconciler round without such a fault stores the result. If the server restarts
-// first (died), the result is lost, so clients may have to wait longer.
+// If a database fault keeps a server from storing a result, the server holds the result in memory. endLeftovers records
+// that the server holds no such results any more, for one of two reasons:
+//   - If died is false, a reconciler round without a database fault has stored them.
+//   - If died is true, the server has restarted and lost them. Clients may then have to wait until the lease expires
+//     or, after a direct debit, until the in-flight window ends.
 func (w *world) endLeftovers(in *installation, died bool) {
 	for _, o := range w.orders {
 		if o.shop.installation == in && o.claimUnwritten {
@@ -258,9 +262,10 @@ func (w *world) watchReservation(i *intent) (check func()) {
 		shown.intent.method.provider == i.method.provider && shown.intent.method.name == i.method.name {
 		return func() {}
 	}
-	// The request is a change of payment method only if the earlier QR code or page can still be paid. 2C2P trades
-	// cannot be closed, so Payable stays true after their page has expired. Such a trade can really be paid only if
-	// the buyer got a voucher before the expiry.
+	// The request is a change of payment method only if the earlier QR code or page can still be paid. For 2C2P,
+	// t.Payable is misleading: it stays true after the page expires, because 2C2P trades cannot be closed. After the
+	// expiry, the buyer can pay only with payment instructions that the page has already issued, such as a cash
+	// voucher.
 	t := cmp.Or(shown.opened, w.tradeBehind(shown.next))
 	if t == nil || !t.Payable || t.Provider == twoctwop && t.LinkExpired && !t.awaitsFunds() {
 		return func() {}

@@ -25,7 +25,8 @@ var renewalCards = []method{
 }
 
 // withRenewals changes a setup to simulate a subscription whose price or card changes. The shop follows the
-// instructions in every error response. The buyer also has one method for paying on-session.
+// instructions in every error response. Besides the saved cards that renewals charge, the buyer has one payment method
+// for paying the order themselves.
 func (s setup) withRenewals(seed uint64) setup {
 	r := newRandom(seed, "renewal setup")
 	own := pick(r, methods...)

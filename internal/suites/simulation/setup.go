@@ -90,8 +90,8 @@ type setup struct {
 	// backOffice means that staff also move money, by dashboard refund or bank transfer. See withBackOffice.
 	backOffice bool
 	// If obeys is set, the shop follows the instructions in error messages (see withRenewals).
-	// If transfersFreely is set, staff make bank transfers even while a refund is pending, and even if losses > 0 (see
-	// withTransfers).
+	// If transfersFreely is set, staff make bank transfers even while a refund is pending, and even in runs where the
+	// database may lose commits (see withTransfers).
 	obeys, transfersFreely bool
 	// singleRefund lets a shop refund an order only once, so that a case's advice can only be about that refund.
 	singleRefund bool

@@ -247,8 +247,9 @@ func (w *world) checkShop(o *order, recorded response) {
 	}
 }
 
-// sumFailedRepeats adds up the duplicate payouts of refunds that later failed. It considers only the duplicates that
-// the shop knows of: reported holds their amounts, taken from refunded_twice cases.
+// A provider may pay one refund out twice, and one of the two payouts may fail later. sumFailedRepeats adds up those
+// failed payouts. It considers only the duplicates that the shop knows of from refunded_twice cases. The argument
+// `reported` lists their amounts.
 func (t *trade) sumFailedRepeats(reported []int64) (total int64) {
 	cases, payouts, failures := map[int64]int64{}, map[int64]int64{}, map[int64]int64{}
 	for _, amount := range reported {

@@ -16,8 +16,9 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// These are the faults that can hit a database call. In a stall, that call and all later ones fail until the server
-// gives up. A crash is a stall after which the payonce server restarts.
+// These are the faults that can hit a database call. In a stall, the database becomes unreachable: that call and all
+// later ones fail until payonce's current request or reconciler round ends. A crash is a stall after which the payonce
+// server restarts.
 const (
 	commitUnconfirmed = "database_response_lost"
 	stallBefore       = "database_stall_before_commit"

@@ -78,8 +78,8 @@ func (l *lab) walk(p path, last trouble, before func(*world)) *world {
 	return w
 }
 
-// inject runs i's path, injects i's fault, and checks the invariants. unfinished is true if commits were lost, or if a
-// client's last response calls for a retry with the same key.
+// inject runs the injection's sequence of moves with its fault, and checks the invariants. The result `unfinished` is
+// true if commits were lost, or if a client's last response calls for a retry with the same key.
 func (l *lab) inject(i injection, e ending) (got result, unfinished bool) {
 	w := l.walk(i.path, i.trouble, func(*world) {})
 	defer w.close()
@@ -117,10 +117,13 @@ func (l *lab) searchFaults(s search, visit func(injection, result) bool) {
 	})
 }
 
-// explore yields the faults to test. It builds paths, which are sequences of moves such as a charge or a wait,
-// shortest first. For each call in a path's last move, it yields every fault that can be injected into that call. To
-// avoid repeats, it skips a call that an earlier path made in the same situation (see describeSituation), and does not
-// extend a path that ends in the same state as an earlier one.
+// explore yields the faults to test. A path is a sequence of moves, such as a charge and then a wait. explore runs
+// paths, shortest first, and records the database and provider calls of each path's last move. For each call, it yields
+// every fault that can be injected there.
+//
+// Two rules avoid repeats:
+//   - Skip a call if an earlier path made it in the same situation (see describeSituation).
+//   - Add no moves to a path that ends in the same state as an earlier path (see describeState).
 func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
 	var queue []path
 	for _, m := range listCharges(allowed) {
@@ -150,8 +153,8 @@ func (l *lab) explore(allowed *regexp.Regexp, yield func(injection) bool) {
 				}
 			}
 		}
-		// To save time, add no moves after a second charge if all its calls were skipped above as already seen. Most
-		// pairs of payment methods behave alike from then on.
+		// To save time, do not extend a path that ends in a second charge if that charge gave no new fault to inject.
+		// The two charges can use many pairs of payment methods, and most pairs behave alike from then on.
 		isWorthExtending := p.count(opCharge) == 1 || len(injections) > 0 || !p.endsWith(opCharge)
 		if isWorthExtending && isNew(w.describeState(), p.losesWebhooks, p.count(waitDay), p.count(loseAll, loseLast), p.count(failOver)) {
 			for _, m := range w.listMoves(p, allowed) {
@@ -176,8 +179,12 @@ func countCalls(calls []call, matches func(call) bool) (n int) {
 	return n
 }
 
-// fact describes the state of one order, movement or trade. provider is empty for an order. text matters to both
-// database calls and provider calls, but detail matters only to provider calls (see describeSituation).
+// fact describes the state of one order, movement or trade. describeSituation uses facts to decide whether two calls
+// are made in the same situation.
+//   - The field provider is empty for an order.
+//   - The field text holds the status in payonce's database. It is compared for both database and provider calls.
+//   - The field detail holds a movement's payment method, or a trade's state at the provider. It is compared only for
+//     provider calls.
 type fact struct{ provider, text, detail string }
 
 const factsSQL = `

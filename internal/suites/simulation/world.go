@@ -208,7 +208,8 @@ func (w *world) sleep(d time.Duration) {
 	}
 }
 
-// wait lets time pass and then runs all background work. It returns the number of provider calls.
+// wait lets time pass, runs one round of each installation's reconciler, and delivers provider and merchant webhooks.
+// It returns the number of provider calls in those rounds.
 func (w *world) wait(d time.Duration) (calls int) {
 	w.advance(d - w.importAfterLoss(d))
 	w.flushWebhooks()

@@ -27,9 +27,9 @@ func TestWorkInDoubt(t *testing.T) {
 		failed := map[string]call{}
 		want, refundIDs := map[string]int64{}, map[string]string{}
 		for provider := range currencies {
-			// Releases before schema 12 can record a refund as failed although the provider applies it late. Later
-			// releases keep it in doubt. Skip 2C2P with schema 3: that release cannot query 2C2P's refunds, so it
-			// never records one as failed.
+			// A release with a schema version below 12 can mark a refund as failed, and the provider may still pay it
+			// afterwards. Later releases leave such a refund's outcome open instead. Skip 2C2P for the release with
+			// schema version 3: it cannot query 2C2P's refunds, so it never marks one as failed.
 			if late := "late" + provider; release.Schema < 12 && (provider != "2c2p" || release.Schema > 3) {
 				failed[late] = s.leaveFailedRefund(provider)
 				if provider == "2c2p" { // 2C2P learns the refund's reference only from the request, so resend the request

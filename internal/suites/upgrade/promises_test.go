@@ -56,9 +56,13 @@ func checkPromises(t *testing.T, release Release) {
 	require.Empty(t, broken, "programs that know the released version depend on these, which are gone or changed:\n%s", strings.Join(broken, "\n"))
 }
 
-// namesFile lists the public names of all releases. Each line has the schema versions of the releases in which a name
-// was seen, a tab, and the name. A line lists every such release, not just the first, because whether a name is seen
-// can depend on the data in a release's database dump.
+// namesFile lists the commands, flags, JSON fields and other public names that payonce's releases have had. Each line
+// has a list of releases (as schema versions), a tab, and a name that was seen in those releases:
+//
+//	3,7,12,18,26	command payonce apikey
+//
+// A line lists every such release, not just the first, because whether a name is seen can depend on the data in a
+// release's database dump.
 const namesFile = "testdata/names.txt.gz"
 
 func readNames(t *testing.T) map[string][]string {

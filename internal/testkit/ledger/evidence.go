@@ -72,9 +72,9 @@ type storedOrder struct {
 	}
 }
 
-// databaseSQL selects the fields of a Database. It expects an order_closed webhook for every order that was ever
-// closed, even if the order is paid in the end. That happens when payonce learns late of a payment that was made
-// before the order was cancelled.
+// databaseSQL selects the fields of a Database, including the list of expected merchant webhooks. That list has
+// order_closed for every order that was ever closed, even if the order is paid in the end. A closed order becomes paid
+// if the buyer paid before it was closed, and payonce learns of the payment only afterwards.
 const databaseSQL = `
 WITH succeeded AS (
     SELECT order_id, m.kind, m.amount, m.trade_no, coalesce(m.retry_of, m.movement_id) AS id,

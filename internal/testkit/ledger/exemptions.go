@@ -30,11 +30,14 @@ const (
 	// ruleOutage accepts an unverified_payment case if the database crashed or failed over during the charge. payonce
 	// may then have refunded the payment and lost the record of that refund, so it is right to ask an operator.
 	ruleOutage = "charge across a database outage"
-	// ruleRefundFailed accepts the refund_failed webhooks of a refund in two situations:
-	//   - An attempt is recorded as failed, or the provider declined a refund of the order. There may then be one
-	//     webhook per attempt.
-	//   - Each webhook is matched by a refund_failed case and by a refund request that got no final response. This
-	//     covers an attempt that failed and was then reopened by a retry.
+	// ruleRefundFailed accepts a limited number of refund_failed webhooks for one refund.
+	//
+	// It allows one webhook per attempt if the database records any attempt of this refund as failed. It allows the
+	// same if the provider declined any refund of the order.
+	//
+	// A retry can also reopen a failed attempt, so that the database no longer records it as failed. To cover that, the
+	// rule also accepts the webhooks if each has its own console case of kind refund_failed, and its own refund request
+	// that got no final response.
 	ruleRefundFailed = "webhook about a failed refund"
 	// rulePendingFailed accepts a refund that got 201 with the status pending, but was never paid. The merchant must
 	// have received its refund_failed webhook, and the failure must have one of these causes:
@@ -54,9 +57,10 @@ func (p Period) overlaps(from, until time.Time) bool {
 	return !from.After(p.Until) && !until.Before(p.From)
 }
 
-// FindExposed fills Exposed with the orders that lost commits may have affected. Each of losses is a period whose
-// commits were lost. An order is exposed if one of its requests, ledger entries or merchant webhooks may have involved
-// a commit in such a period. payonce's own report of the loss is not used. calls must include the cancel requests.
+// FindExposed fills Exposed with the orders that may have been affected by a loss of commits. The losses argument lists
+// the periods whose commits were lost. An order is exposed if one of its requests, ledger entries or merchant webhooks
+// may have involved a commit in such a period. payonce's own report of the loss is not used. The calls argument must
+// include the cancel requests.
 func (e *Evidence) FindExposed(losses []Period, calls []*apiclient.Call, lease time.Duration) {
 	e.Exposed = map[string]bool{}
 	for _, loss := range losses {

@@ -21,8 +21,9 @@ type Case struct {
 		TradeNo  string `json:"trade_no"`
 		Amount   int64  `json:"amount"`
 		Excess   int64  `json:"excess"`
-		// Announced is set only in a refunded_twice case. It says whether the shop's refund webhooks show both
-		// payouts. It is false if both have the same refund_id, because a shop records one amount per refund_id.
+		// Announced is set only in a refunded_twice case, which reports that the buyer was refunded twice. It says
+		// whether the shop can see both refunds in its refund webhooks. It is false if both have the same refund_id,
+		// because a shop records one amount per refund_id.
 		Announced *bool `json:"announced"`
 	} `json:"detail"`
 	// Charge is the attempt that the case refers to, if any.
