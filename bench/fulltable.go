@@ -177,9 +177,9 @@ func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
 			return fmt.Errorf("%s: %w", part.figure, err)
 		}
 		if part.figure == figureWALTable {
-			// This VACUUM skipped the indexes. A VACUUM that cleans the indexes also passes over the table a second
-			// time, and writes a full-page image to the WAL for each table page that the requests filled. Estimate
-			// that extra WAL as the number of bytes by which the table has grown.
+			// The measured VACUUM skipped the indexes, so add an estimate of the extra WAL that cleaning them would
+			// cause. VACUUM would pass over the table a second time, and would write a full-page image for each table
+			// page that the requests filled. Those images are about as large as the table's growth.
 			size, err := queryNumber(ctx, t.db, tableSize)
 			if err != nil {
 				return err

@@ -92,8 +92,8 @@ func (p page) findAdded(w way, s statistic, rate int) (report.Figure, bool) {
 	return report.EstimateTypicalTail(of, to), true
 }
 
-// formatAdded formats an added latency. It reports "inconclusive" if the confidence interval is so wide that it starts
-// below zero and reaches the latency goal (the constant budget).
+// formatAdded formats an added latency. It reports "inconclusive" if the confidence interval is so wide that it
+// includes both negative values and the latency goal, `budget`.
 func formatAdded(f report.Figure, measured bool) string {
 	switch {
 	case !measured:

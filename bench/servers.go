@@ -12,8 +12,9 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// measureServers runs the real serve and proxy commands. It measures one client's latency with and without batching,
-// and then compares the maximum throughput with the last release that had no batching. A quick run skips that release.
+// measureServers runs the real serve and proxy commands. It measures one client's latency with and without batching. It
+// then compares their maximum throughput with that of the last release that had no batching. In quick mode, the old
+// release is not measured.
 func measureServers(ctx context.Context, s *suite.Suite) error {
 	keys, err := pspsim.NewKeys()
 	if err != nil {

@@ -35,8 +35,10 @@ type usage struct {
 	// Goal is the limit for a ratio: the p50 latency that this usage adds, divided by the p50 latency that routeFloor
 	// adds. Zero means no goal.
 	Goal float64
-	// Some usages do not serve routeFloor or routeUnguarded, and are compared with another usage's measurements.
-	// floorOf names the usage that supplies routeFloor. baselineOf names the usage that supplies routeUnguarded.
+	// Each usage (SQL functions, proxy or payment API) is compared with two reference routes. routeUnguarded has no
+	// guard, and routeFloor does only the minimum database work of a guard. A usage that lacks one of these routes
+	// borrows another usage's measurements. floorOf names that other usage for routeFloor, and baselineOf names it for
+	// routeUnguarded.
 	floorOf, baselineOf string
 }
 

@@ -31,9 +31,9 @@ func listNodeDifferences(layer string) map[string]difference {
 		"late-sibling":            {logged: "transactions of a handler overlapped", guarded: refused},
 		"write-beside-rollback":   {logged: "also undid statements", guarded: refused},
 	}
-	// The handler "late-debit" begins transaction B while transaction A is open. With an ORM, each transaction runs in
-	// a callback, and B does not begin in A's callback, so the guard knows that B is not nested in A. Plain pg has no
-	// such callbacks, so the guard cannot tell whether B is nested or parallel.
+	// The handler "late-debit" runs two transactions in parallel. With an ORM, the guard can tell parallel transactions
+	// from nested ones, because a nested transaction begins inside the outer one's callback. Plain pg has no such
+	// callbacks, so the guard cannot tell them apart, and the result differs.
 	if layer == "pg" {
 		differences["late-debit"] = difference{logged: "transactions of a handler overlapped", guarded: "201 2 rows= balance=-60"}
 	}

@@ -147,10 +147,11 @@ func checkFrozenHolder(t *testing.T, s, peer *target) {
 		return len(retried) > 0 || s.count(t,
 			"pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid' AND query ILIKE '%users%'") > 0
 	})
-	// Only one of the two requests can commit its order. Normally that is the retry, because it commits its claim
-	// before its handler runs. But if the retry's server (peer) claims with an advisory lock, it commits nothing until
-	// its handler ends. If that handler is still waiting for a row that the frozen first request has locked, the first
-	// request wins.
+	// Only the request that holds the key can commit its order. Normally the retry wins: it commits a claim before its
+	// handler runs, and that takes the key over from the frozen first request.
+	//
+	// The exception is a retry whose server (peer) claims with an advisory lock. Such a retry takes the key over only
+	// when its handler ends. So the first request wins if the retry's handler is still waiting for the locked row.
 	winner, loser := retried, first
 	if len(retried) == 0 && peer.claimsWithLock() {
 		winner, loser = first, retried

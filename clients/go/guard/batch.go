@@ -15,8 +15,9 @@ type statement struct {
 	args, into []any
 }
 
-// sendBatch runs statements in order until one fails. With pgx, that takes one round trip. With another driver, each
-// query takes its own round trip, and only adjacent commands share one.
+// sendBatch runs statements in order until one fails. With pgx, the whole batch is sent in one round trip. The first
+// use of a statement on a connection may add a round trip to prepare it. With another driver, each query takes its own
+// round trip, and only adjacent commands share one.
 func sendBatch(ctx context.Context, conn connection, batch ...statement) error {
 	err := conn.withPgx(func(conn *pgx.Conn) error { return sendPipeline(ctx, conn, batch) })
 	if !errors.Is(err, errOtherDriver) {

@@ -68,8 +68,8 @@ func (a *attempt) closeTransaction(ctx context.Context, response record, result 
 		}
 		err := a.tx.commit(ctx, last...)
 		// errUnconfirmed means that the transaction committed, but the synchronous standby did not confirm it. This
-		// counts as success for a request without a key on the application's own pool, because the application would
-		// see the same commit succeed without the guard.
+		// counts as success if the request has no key and uses the application's pool. Without the guard, the
+		// application would see the same commit succeed.
 		if err == nil || errors.Is(err, errUnconfirmed) && !hasKey && !a.route.ownsPool {
 			return !a.usesGuardPool || a.server != nil
 		}

@@ -32,11 +32,13 @@ type Guard struct {
 	claimTimeout atomic.Int64
 	schema       string
 	statements   map[string]string
-	// openHere is the SQL that claims a key on the connection that the handler will use. It wraps
-	// statements["open_here"], and adds a column that says whether to postpone BEGIN (see mustBeginLate).
+	// openHere is the SQL that claims a key on the connection that the handler will use. It returns the columns of
+	// statements["open_here"] plus one more, which says whether BEGIN must wait until the handler's first statement
+	// (see mustBeginLate).
 	openHere string
-	// joined is the configuration of the application's pool, or nil (see followPool). The guard's own pools call its
-	// BeforeConnect hook for each new connection, for example to get a password.
+	// joined is the configuration of the pool that the application passed to the guard. That pool's BeforeConnect hook
+	// may supply a password, for example, so the guard calls the hook for its own new connections too. joined is nil
+	// unless the application passed a pool that has such a hook and uses the guard's database and user.
 	joined  atomic.Pointer[pgxpool.Config]
 	waiters waiters
 	jobs    memory
@@ -119,8 +121,8 @@ func NewWithConfig(ctx context.Context, config *pgxpool.Config, schema string) (
 	return g, nil
 }
 
-// turnOffPings stops pgx from pinging a connection that was idle for a second, which saves a round trip. It uses reflection
-// because pgx has the setting only since 5.7.6.
+// turnOffPings saves a round trip: by default, pgx pings a connection before reusing it if it was idle for a second.
+// The setting is changed through reflection, so that this code also compiles with pgx before 5.7.6, which lacks it.
 func turnOffPings(config *pgxpool.Config) {
 	if field := reflect.ValueOf(config).Elem().FieldByName("ShouldPing"); field.IsValid() && field.IsNil() {
 		field.Set(reflect.MakeFunc(field.Type(), func([]reflect.Value) []reflect.Value { return []reflect.Value{reflect.ValueOf(false)} }))

@@ -36,11 +36,13 @@ type level struct {
 	// savepoint is the name of a nested transaction's savepoint. It is empty if this level began before the handler's
 	// first statement. There is then no earlier work to keep, so a rollback simply restarts the whole transaction.
 	savepoint string
-	// restarts is the value that tx.restarts had when this level began. A nested level without a savepoint ends when
-	// the whole transaction restarts, and isOver detects that by comparing the two counts.
+	// tx.restarts counts how often the whole transaction was rolled back to start again. This field is a copy of that
+	// count from when this level began. If the count has grown since, a nested level without a savepoint has ended (see
+	// isOver).
 	restarts int
-	// wasSealed records whether COMMIT was already blocked (tx.isSealed) when the savepoint was set. A rollback to the
-	// savepoint removes a block that was added later, so undoWrites restores tx.isSealed from this field.
+	// wasSealed is the value of tx.isSealed when the savepoint was set. The seal is a cursor that makes the handler's
+	// COMMIT fail. Rolling back to the savepoint removes a seal that was set after the savepoint, so undoWrites
+	// restores tx.isSealed from this field.
 	wasSealed bool
 	// root is the outermost nested transaction that contains this level. It may be this level itself.
 	root *level

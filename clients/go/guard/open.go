@@ -133,9 +133,12 @@ func (a *attempt) openForRole(ctx context.Context, tx *transaction, query statem
 	return a.call(ctx, a.route.guard.limitClaim(), query)
 }
 
-// confirm checks that the claim or the stored response has reached the synchronous standby. If a commit's wait for the
-// standby is cancelled, PostgreSQL reports success with a warning, and the guard can see warnings only through pgx. So
-// for a route with another driver, confirm accesses the key again through the guard's own pgx pool.
+// confirm checks that the claim or the stored response has reached the synchronous standby. It is needed for a route
+// whose driver is not pgx. If a commit's wait for the standby is cancelled, PostgreSQL reports success with a warning,
+// and the guard can see that warning only through pgx.
+//
+// So confirm extends the claim, or repeats the replay, on the guard's own pgx pool. That call waits for the standby
+// again, and this time the guard would see the warning.
 func (a *attempt) confirm(ctx context.Context, got *outcome) (err error) {
 	s, r := a.route, &a.request
 	var again outcome

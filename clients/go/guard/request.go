@@ -29,9 +29,9 @@ type request struct {
 	body        []byte
 	// hash identifies the body. It leaves out what may change on a retry, such as a multipart boundary.
 	//
-	// rawHash is a second hash of the body. A retry matches its key if the stored hash equals hash or rawHash.
-	// Normally rawHash covers the body's exact bytes. On a route with the Fingerprint option, rawHash is instead the
-	// hash computed without that option, so that keys stored before the option was added still match.
+	// rawHash is a fallback, so that a retry still matches a key that was stored under another hashing rule. The stored
+	// hash may equal either hash or rawHash. Normally rawHash is the hash of the body's exact bytes. On a route with
+	// the Fingerprint option, it is the hash that the route used before that option was added.
 	hash, rawHash [sha256.Size]byte
 }
 

@@ -38,9 +38,10 @@ type Route struct {
 // guard share one memory.
 type memory struct {
 	warned, warnedUnused, warnedScope sync.Once
-	// beginsLate is true if the latest claim found that BEGIN must wait for the handler's first statement (see
-	// mustBeginLate). The next request assumes the same. While the field is false, a request sends BEGIN together with
-	// its claim, and rolls back if that proves too early.
+	// beginsLate remembers whether the last request that claimed a key had to delay BEGIN until its handler's first
+	// statement (see mustBeginLate). If so, the next request delays BEGIN too. If not, the next request sends BEGIN
+	// together with its claim. Should the claim's result show that a delay was needed, the guard rolls back the empty
+	// transaction and begins again later.
 	beginsLate atomic.Bool
 }
 

@@ -60,8 +60,9 @@ type transaction struct {
 	// method.
 	used, isUndone, rolledBack, detached bool
 	savepoints, restarts                 int
-	// openLevels holds the open transactions that are nested directly in the route's transaction. Each one makes the
-	// handler's other goroutines wait (see turns). Its value in the map is the function that ends that wait.
+	// While a nested transaction is open, the handler's other goroutines must wait (see turns). openLevels maps each
+	// open nested transaction to the function that lets those goroutines continue. It includes only transactions that
+	// are nested directly in the route's transaction.
 	openLevels map[*level]func()
 	// closers close the handler's open rows and prepared statements, which would otherwise block the release of the
 	// connection.

@@ -34,9 +34,9 @@ func (t *turns) take(ctx context.Context) (end func()) {
 	return t.newEnd(own)
 }
 
-// takeLast gives this goroutine exclusive use of the transaction, like take. It is faster, because it does not look up
-// and record the goroutine's ID if the transaction is free. As a result, it is not reentrant: if this goroutine called
-// take before end, it would wait for itself.
+// takeLast gives this goroutine exclusive use of the transaction, like the take method. It is faster, because it does
+// not look up and record the goroutine's ID if the transaction is free. As a result, it is not reentrant. The goroutine
+// must call the returned end function before it calls take, or it would wait for itself.
 func (t *turns) takeLast(ctx context.Context) (end func()) {
 	if own := (&turn{ended: make(chan struct{})}); t.current.CompareAndSwap(nil, own) {
 		return t.newEnd(own)

@@ -94,9 +94,9 @@ func findTransaction(tx *gorm.DB) (guard.SQLTransaction, error) {
 	return nil, errors.Join(tx.Error, errors.New("this call needs a transaction: use it inside db.Transaction"))
 }
 
-// findPool returns the gorm.ConnPool on which a statement should run. Normally a session's ConnPool is the router,
-// which forwards statements to the route's transaction. Two kinds of session would miss that transaction, so findPool
-// replaces their ConnPool:
+// findPool returns the gorm.ConnPool on which a statement should run. Normally a session's ConnPool is this package's
+// router plugin, which forwards statements to the current request's transaction. Two kinds of session would bypass that
+// transaction. For them, findPool returns the router instead, or the savepoint of their nested transaction:
 //   - A session that was created before Join.
 //   - A session with PrepareStmt, whose cached statements are tied to the underlying pool.
 func findPool(db *gorm.DB) gorm.ConnPool {

@@ -197,9 +197,9 @@ class Attempt {
     const { transaction } = this
     const succeeded = ending.result === 'by_status' ? isSuccessStatus(ending.status) : ending.result === 'success'
     const stored = this.#describe(ending)
-    // Ending the transaction normally stores the response too. If there is no transaction, or #endTransaction returns null, #store stores
-    // it separately. That is safe even if a COMMIT succeeded but reported an error: #store then finds the response already stored, and
-    // waits until the standby has it.
+    // Normally #endTransaction stores the response too. If there is no transaction, or #endTransaction returns null (for example, because
+    // COMMIT reported an error), #store stores the response separately. That is safe even if the COMMIT did succeed. #store then finds the
+    // response already stored, and only waits until the synchronous standby, if any, has it too.
     const row = (transaction && await this.#endTransaction(transaction, stored, succeeded)) ?? await this.#store(stored, this.#state, succeeded)
     if (transaction && !transaction.used && row.outcome === 'abandoned') {
       console.warn("payonce: a handler failed without using the guard's transaction. It may have written elsewhere, so its key is in doubt")
@@ -238,9 +238,9 @@ class Attempt {
   }
 
   /**
-   * When a response is stored without committing the handler's writes, this tells the guard's SQL what became of those writes.
-   * - 'ended': the handler used the guard's transaction, so its writes roll back. An attempt that has lost its key also reports 'ended'.
-   * - 'none': the handler did not use the guard's transaction, so it may have committed writes on another connection.
+   * The state of the guard's transaction, as reported to the guard's SQL when a response is stored without committing that transaction.
+   * - 'ended': the handler used the transaction, so its writes roll back. An attempt that has lost its key also reports 'ended'.
+   * - 'none': the handler used no transaction of the guard. It may have committed writes on another connection instead.
    */
   get #state () {
     return this.transaction?.used || this.#lost ? 'ended' : 'none'

@@ -16,8 +16,9 @@ import (
 
 const selfWaitMessage = "waits for a lock of its own request"
 
-// listOutsideCalls returns several ways to run a statement outside the route's transaction. The first word of each
-// name in calls, "pgx" or "GORM", is a key of layers. A route that makes the call must use that layer.
+// listOutsideCalls returns several ways to run a statement outside the route's transaction. Each key of the calls map
+// starts with the word "pgx" or "GORM". Look that word up in the layers map to get the database layer that the route
+// must use for that call.
 func listOutsideCalls(f *fixture) (calls map[string]func(context.Context, string) error, layers map[string]layer) {
 	pool := f.openPool("2")
 	store, joined := guard.WrapPool(pool), newPgxLayer(pool)

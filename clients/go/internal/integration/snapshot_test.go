@@ -89,9 +89,9 @@ func TestLockComesBeforeTheSnapshot(t *testing.T) {
 // whose snapshot is older than the previous request's commit would get a serialization failure, so the guard must not
 // take the snapshot before the handler's UPDATE.
 //
-// The test covers both ways of postponing BEGIN. The very first request sends BEGIN together with its claim, learns
-// the isolation level, and rolls back. The guard remembers this (beginsLate), so later requests, including the whole
-// second round, send no BEGIN until the handler's UPDATE.
+// The test runs two rounds of eight requests. The very first request sends BEGIN together with its claim, learns the
+// isolation level, and rolls back to begin again at the UPDATE. The guard remembers the need for this delay
+// (beginsLate), so all later requests send no BEGIN until the UPDATE. The test thus covers both cases.
 func TestEightBuyersPayOnce(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		db, stock := open(8, isolation, "repeatable read"), f.addLedger("public", "16")

@@ -108,9 +108,9 @@ func TestPoolThatSelectsTheTenant(t *testing.T) {
 	f.checkTenants(func(string) []guard.Option { return []guard.Option{guard.JoinPool(pool)} })
 }
 
-// Before a replay, the guard must know that the standby has the stored response. This test's driver hides PostgreSQL's
-// warning about an unconfirmed commit, so the guard looks the key up again through its own pool. That second lookup
-// must use the tenant's schema too.
+// Before a replay, the guard must know that the standby has the stored response. Normally the guard relies on a warning
+// that PostgreSQL sends if the standby did not confirm a commit. This test's driver hides warnings, so the guard
+// repeats the key's lookup on its own pool, where it can see them. That second lookup must use the tenant's schema too.
 func TestTenantsWithAStandby(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	var names string

@@ -147,8 +147,9 @@ function lendClient (transaction, forOrm = false) {
 async function borrowClient (transaction) {
   const client = lendClient(transaction)
   const connecting = /** @type {PgSession} */ (transaction.session).connect()
-  // If a handler fails without using the transaction, the guard assumes that it wrote on another connection, and leaves the key in doubt.
-  // But a handler that cannot connect has written nothing. So set `used`, which makes the guard release the key for a retry.
+  // If connecting fails, pretend that the handler used the transaction. The guard then treats the handler's work as rolled back, and
+  // releases the key for a retry. That is safe, because a handler that cannot connect has written nothing. Without `used`, the guard would
+  // assume that the handler wrote on another connection, and would leave the key in doubt.
   transaction.connecting = connecting.catch(() => { transaction.used = true })
   await connecting
   return client

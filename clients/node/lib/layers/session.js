@@ -29,9 +29,9 @@ const LOWER_LEVEL = /^\s*set\s+transaction\b[^;]*\b(?:(repeatable)|(?:un)?commit
 // How long a running handler waits for a free connection, in milliseconds. It is long, because the handler may already have
 // called a provider, so a delay is better than a failure.
 const HANDLER_PATIENCE = 60000
-// Claiming the key also begins the handler's transaction. If the handler then sends no statement within this many
-// milliseconds, it may be in a slow call to a provider. The guard therefore rolls the unused transaction back and
-// frees the connection.
+// How long a transaction that was begun together with the claim may stay unused, in milliseconds. A handler that has sent no statement by
+// then may be starting with a slow call to a provider. So the guard rolls the empty transaction back and frees the connection. The
+// handler's first statement then begins a new transaction.
 const EARLY_BEGIN = 5
 
 const isUnderTest = () => process.env.NODE_ENV === 'test' || Boolean(process.env.NODE_TEST_CONTEXT)

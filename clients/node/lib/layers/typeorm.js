@@ -93,9 +93,9 @@ function joinTypeOrm (dataSource) {
     open: (timeout) => PgSession.open(source, timeout, begin),
     async join (session) {
       const transaction = new Transaction(session, findMaster(dataSource))
-      // If a test has opened a transaction on this query runner, the handler's statements bypass the pool, and the guard never sees them.
-      // Mark the transaction as used anyway. If a handler fails without using its transaction, the guard assumes that the handler wrote on
-      // another connection, and leaves the key in doubt.
+      // If a test has opened its own transaction on this query runner, the handler's statements bypass the pool, and the guard never sees
+      // them. In that case, mark the guard's transaction as used. Otherwise, if the handler failed, the guard would assume that it wrote on
+      // another connection, and would leave the key in doubt.
       transaction.used = runners.get(/** @type {any} */ (session).client).isTransactionActive
       transaction.tx = createManager(dataSource, transaction)
       return transaction

@@ -52,10 +52,11 @@ class WaitTest {
     }
 
     /**
-     * With open-in-view, a duplicate request keeps its connection while it waits. Waiting requests may hold a quarter
-     * of the pool, which is one connection here. So one duplicate waits, and the other gets 409.
-     * The waiting duplicate has already loaded an entity. When the first request releases the key, the duplicate runs,
-     * and its change to that entity must be saved.
+     * A duplicate request loads an entity, and then waits for the key. When the first request releases the key, the duplicate runs. Checks that its
+     * change to the entity is saved.
+     *
+     * <p>The test sends two duplicates, but only one may wait, and the other gets 409. That is because a waiting request keeps its connection under
+     * open-in-view, and waiting requests may hold only a quarter of the pool's four connections.
      */
     @Test
     void keepsTheEntitiesOfAWaiterInView() {

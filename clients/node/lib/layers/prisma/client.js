@@ -69,8 +69,8 @@ function intercept (base) {
       return outsideTransaction(() => transact.call(this, work, options))
     }
     const [nested, begun] = markCall(() => transaction.beginNested(findOwner(context.nested, this === transaction.tx), describeIsolation(options)))
-    // Choose the callback's argument. It is normally claim.tx. But $transaction may have been called on a different client than the
-    // route's, such as one from $extends. claim.tx lacks that client's extensions, so the callback gets that client itself.
+    // If $transaction was called on the route's own Prisma client, pass claim.tx to the callback. If it was called on another client, such
+    // as an extended client from $extends, pass the other client, because claim.tx lacks its extensions.
     const tx = this === holds.get(transaction)?.prisma ? transaction.tx : this
     if (typeof work === 'function' && tx === transaction.tx) exclusive.add(nested)
     await begun

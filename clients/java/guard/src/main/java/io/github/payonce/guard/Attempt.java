@@ -165,8 +165,8 @@ abstract class Attempt {
     }
 
     /**
-     * Remembers whether the handler has used the transaction. Call it before a rollback, which erases that information. A {@link StandInAttempt} does
-     * not need the answer, and is skipped because its {@code route} is null.
+     * Remembers whether the handler has used the transaction. Call this method before a rollback, because the rollback erases that information. Does
+     * nothing for a {@link StandInAttempt} (the fake for tests), whose {@code route} is null.
      */
     final void noteUse() {
         if (connection != null && route != null) {

@@ -83,8 +83,8 @@ public class Claim {
     }
 
     /**
-     * Call this before committing work outside the request's transaction. From then on, a failure or a crash leaves
-     * the key in doubt instead of running the handler again. It throws if another attempt has taken over.
+     * Call this method before committing work outside the request's transaction. From then on, a failure or a crash leaves the key in doubt, so a
+     * retry does not run the handler again. This method throws if another attempt has taken the key over.
      */
     public void recordEffects() throws SQLException {
         if (key != null) {

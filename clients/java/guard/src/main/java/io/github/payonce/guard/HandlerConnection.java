@@ -61,12 +61,17 @@ final class HandlerConnection {
     }
 
     /**
-     * Seals the transaction, so that the handler cannot commit. Above READ COMMITTED or with an idle timeout, sealing is postponed until the
-     * handler's first statement, provided that the handler's statements go through this wrapper.
+     * Sends the seal, a statement that makes the handler's COMMIT fail.
+     *
+     * <p>An early seal is harmful in two cases. Above READ COMMITTED, it would fix the transaction's snapshot. With an idle timeout, it would start
+     * the idle timer. In these cases, the seal is postponed until the handler's first statement. If the caller has already sent the seal, this method
+     * rolls the transaction back to remove it.
+     *
+     * <p>The seal can be postponed only if the handler's statements go through this wrapper.
      *
      * @param settings the transaction's isolation level and idle timeout
      * @param wasIdle whether only the guard has used the transaction so far
-     * @param isSealed whether the caller has already sent the seal; if sealing must be postponed, this method rolls that seal back
+     * @param isSealed whether the caller has already sent the seal
      * @return whether sealing was postponed
      */
     boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {

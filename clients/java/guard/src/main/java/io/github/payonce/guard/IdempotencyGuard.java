@@ -108,8 +108,8 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * Logs an error if the guard's SQL is missing or too old. The check uses the DataSource in the field {@code transaction}. It is skipped if that
-     * field is null, because startup should not open a connection in the guard's own pool.
+     * Logs an error if the guard's SQL is missing or too old. The check runs only if the application has supplied its own DataSource, in the field
+     * {@link #transaction}. Without one, the check would have to use the guard's own pool, which should open no connection at startup.
      */
     @Override
     public void init(FilterConfig config) throws ServletException {

@@ -30,11 +30,12 @@ final class PgDriver {
     }
 
     /**
-     * Tells the driver to use a server-side prepared statement from the first execution, but only on a direct connection. A connection pooler may run
-     * the next execution on another backend.
+     * Tells the driver to prepare the statement on the server, starting with its first execution. Behind a connection pooler, it turns server-side
+     * preparing off instead, because the pooler may run the next execution on another backend.
      *
-     * <p>The first call for a connection runs a query to detect a pooler. That query takes the transaction's snapshot, so pass false for mayQuery if
-     * it is too early for the snapshot. This call then assumes a pooler, unless an earlier call has checked the connection.
+     * <p>To detect a pooler, this method runs one query per connection and remembers the result. That query fixes the transaction's snapshot. Pass
+     * false for mayQuery if that must not happen yet, for example because the handler may still set the isolation level. With false, the method
+     * assumes a pooler unless it has already checked the connection.
      */
     static void prepareIfDirect(Connection db, Statement statement, boolean mayQuery) throws SQLException {
         requireDriver();

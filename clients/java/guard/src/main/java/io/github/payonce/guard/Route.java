@@ -7,8 +7,8 @@ import java.util.List;
 public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
         Classifier classify, boolean store408, boolean durableClaim) {
     /**
-     * Creates a route with durableClaim set to true. For such a route, the default methods of {@link Transaction} are enough, so an adapter need not
-     * override them.
+     * Creates a route with durableClaim set to true: the guard commits the claim on its own pool before the handler's transaction begins. An adapter
+     * that uses such a route need not override the default methods of {@link Transaction}.
      */
     public Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store, Classifier classify, boolean store408) {
         this(recovers, optional, lease, ttl, limit, store, classify, store408, true);

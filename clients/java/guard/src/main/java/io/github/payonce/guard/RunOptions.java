@@ -34,9 +34,10 @@ public final class RunOptions {
     }
 
     /**
-     * Affects only a job with a transaction. By default, the guard usually commits the claim on the transaction's connection. In rare cases it
-     * commits no claim, and only locks the key while the job runs. Set this option to always commit the claim on the guard's own pool, before the
-     * transaction begins.
+     * Makes the guard always commit the claim on its own pool, before the job's transaction begins. Has no effect on a job without a transaction.
+     *
+     * <p>Without this option, the guard normally commits the claim in a separate transaction on the job's connection. In rare cases it only locks the
+     * key while the job runs. Unlike a committed claim, that lock does not survive a crash.
      */
     public RunOptions durableClaim(boolean value) {
         return change(copy -> copy.durableClaim = value);

@@ -6,8 +6,8 @@ import java.sql.SQLException;
 /** The application's transaction, in which the guard stores the response. Adapters implement it for one request. */
 public interface Transaction {
     /**
-     * Begins the transaction and returns its connection. If it throws, nothing is left to roll back. It may be called again after {@link #close}. If
-     * the key has not been claimed yet, claim is null, and {@link #attach} supplies it later.
+     * Begins the transaction and returns its connection. If this method throws, it must leave no transaction open. The guard may call this method
+     * again after {@link #close}. If the key has not been claimed yet, claim is null, and {@link #attach} supplies it later.
      */
     Connection begin(Claim claim) throws SQLException;
 
@@ -44,8 +44,11 @@ public interface Transaction {
     }
 
     /**
-     * Makes the handler use {@code view}, the guard's wrapper of the connection. Returns false if that is not possible. The wrapper tells the guard
-     * when the handler sends its first statement, so the guard can avoid taking the transaction's snapshot before then.
+     * Makes the handler use {@code view}, the guard's wrapper of the connection. Returns false if that is not possible.
+     *
+     * <p>The wrapper tells the guard when the handler sends its first statement, so the guard can hold back its own SQL until then. This matters
+     * above READ COMMITTED, where the first query fixes the transaction's snapshot. If the guard's SQL ran earlier, the handler could read stale
+     * rows.
      */
     default boolean lend(Connection view) {
         return false;

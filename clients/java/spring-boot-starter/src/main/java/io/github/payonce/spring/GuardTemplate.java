@@ -52,9 +52,10 @@ public class GuardTemplate implements DisposableBean {
     }
 
     /**
-     * Runs a job once per key, or returns its stored result, as {@link Jobs#run(Object, String, Object, Class, RunOptions, Job)} describes. If the
-     * option {@code transaction} is set, the job runs in a new Spring transaction that commits with its result. Calling this method inside an open
-     * transaction requires that option, and throws without it.
+     * Runs a job once per key, or returns its stored result, as {@link Jobs#run(Object, String, Object, Class, RunOptions, Job)} describes.
+     *
+     * <p>With the option {@code transaction}, the job runs in a new Spring transaction that commits with its result. If the caller already has a
+     * transaction open, Spring suspends that one until the job ends. Without the option, this method throws if the caller has a transaction open.
      */
     public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Job<T, E> job)
             throws E {

@@ -49,9 +49,11 @@ public @interface Idempotent {
     Isolation isolation() default Isolation.DEFAULT;
 
     /**
-     * Affects only a method with a transaction. By default, the guard usually commits the claim on the transaction's connection. In rare cases it
-     * commits no claim, and only locks the key while the method runs. Set this option to always commit the claim on the guard's own pool, before the
-     * transaction begins.
+     * Makes the guard always commit the claim on its own pool, before the method's transaction begins. Has no effect on a method without a
+     * transaction.
+     *
+     * <p>Without this option, the guard normally commits the claim in a separate transaction on the method's connection. In rare cases it only locks
+     * the key while the method runs. Unlike a committed claim, that lock does not survive a crash.
      */
     boolean durableClaim() default false;
 

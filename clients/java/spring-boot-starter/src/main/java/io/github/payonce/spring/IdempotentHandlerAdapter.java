@@ -93,8 +93,8 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
     }
 
     /**
-     * Runs the handler, and normally returns null. If an exception handler chooses a view, that view is returned. The guard cannot store it, because
-     * Spring renders it after this adapter has returned.
+     * Runs the controller method, and normally returns null. If that method throws and Spring's exception handling chooses an error view, returns
+     * that view. The guard cannot store the rendered page, because Spring renders the view after this adapter has returned.
      */
     private ModelAndView runHandler(GuardedRoute route, Exchange exchange, HttpServletRequest original, Object handler) throws Exception {
         exchange.requireBody();

@@ -240,8 +240,10 @@ class SpringTransaction implements Transaction {
     }
 
     /**
-     * Returns whether the handler locked a table after the transaction's snapshot was taken, so that its reads may be stale despite the lock. The
-     * check is skipped if {@link #lend} has succeeded: the guard then sees the handler's statements, and lets LOCK run before the snapshot is taken.
+     * Returns whether the handler locked a table after the transaction's snapshot was taken. In that case, its reads may be stale despite the lock.
+     *
+     * <p>The check is skipped if {@link #lend} has given the handler the guard's wrapper of the connection. The wrapper delays the guard's own SQL,
+     * which would take the snapshot, until the handler's initial LOCK statements have run.
      */
     boolean hasLockedAfterSnapshot() throws SQLException {
         return lent == null && ask(HAS_LATE_LOCK);

@@ -45,8 +45,8 @@ final class WorkSetup {
      *
      * <p>In a test that runs in a transaction, the claim must come before the call's savepoint, so that it survives a rollback to that savepoint.
      *
-     * <p>A request that uses open-in-view may already have loaded JPA entities, and a rollback detaches them. If the transaction begins first and the
-     * key cannot be claimed, the guard rolls back. So the claim must come first if the request would continue after a failed claim.
+     * <p>With open-in-view, the claim must come before the transaction if the request continues after a failed claim. Otherwise the failed claim
+     * would make the guard roll the transaction back. That rollback would detach the JPA entities that the request has already loaded.
      *
      * @param goesOn whether the request continues when the key cannot be claimed: true for a route with waitFor, and for every job
      */
