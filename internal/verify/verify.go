@@ -221,12 +221,13 @@ func prepare(ctx context.Context, options Options) (*run, error) {
 	return r, nil
 }
 
-// takeStep runs a step. A step may use one feature of the provider account, such as refunds. If the account check
-// found problems with that feature, takeStep adds them to the result. If one of them is a missing permission, a result
-// of "not checked" becomes a failure.
+// takeStep runs a step. A step may use one feature of the provider account, such as refunds, and the account check may
+// have found problems with that feature. If one problem is a missing permission, a result of "not checked" becomes a
+// failure.
 //
-// The first step that uses a feature shows its problems even if it passes, because one payment does not test
-// everything. For example, a webhook endpoint may receive payment events but not dispute events.
+// takeStep adds the feature's problems to the result of every step that fails. It also adds them to the first step
+// that uses the feature, even if that step passes, because one payment does not test everything. For example, a
+// webhook endpoint may receive payment events but not dispute events.
 func (r *run) takeStep(ctx context.Context, plan stepPlan) Step {
 	step := dependsOnEarlier
 	if plan.needs == nil || *plan.needs {

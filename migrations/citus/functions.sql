@@ -1,6 +1,8 @@
 -- Runs after each install of the functions, and tells Citus which of them to delegate. A delegated call runs entirely
--- on one worker, which Citus chooses by one argument. That argument is p_node if the function has it, p_scope in
--- apply_webhook, and otherwise the first argument if it names the merchant.
+-- on one worker. Citus chooses that worker by the value of one argument:
+--   - If the function has an argument p_node, Citus uses p_node.
+--   - If the function is apply_webhook, Citus uses p_scope.
+--   - Otherwise, if the first argument names the merchant, Citus uses the first argument.
 --
 -- Citus crashes if the argument is null, so operator functions whose merchant is optional are not delegated.
 DO $do$

@@ -4,10 +4,12 @@
 -- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
 -- builds these indexes only if the table is small. For a large table, `payonce migrate` or an operator builds them.
 --
--- A lookup of one key must always use the primary key, so these indexes are defined in ways that the planner cannot use
--- for such a lookup. The two partial indexes have a condition on response_status, but lookups filter on completed_at.
--- The third index stores the scope in the collation POSIX. POSIX sorts like the "C" that lookups use, but the planner
--- treats the two as different.
+-- A lookup of one key must always use the primary key, so these indexes are defined in ways that the planner cannot
+-- use for such a lookup:
+--   - The two partial indexes have a condition on response_status. Lookups filter on completed_at instead, so the
+--     planner cannot prove that the index condition holds.
+--   - The third index stores the scope in the POSIX collation, and lookups use the C collation. Both sort alike, but
+--     the planner uses an index only if its collation is the same as the query's.
 --
 -- No index is on an expression, because PostgreSQL would prepare that expression again for every INSERT of a key.
 CREATE OR REPLACE FUNCTION guard.missing_indexes()

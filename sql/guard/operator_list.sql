@@ -62,8 +62,10 @@ BEGIN
         v_where := v_where || format($$ AND starts_with(k.key || '', %L)$$, p_prefix);
     END IF;
     IF guard.is_distributed() THEN
-        -- Skip the recursive query below, which Citus cannot run across shards. If a scope is given, repeat its
-        -- condition without COLLATE, so that Citus reads only that scope's shard.
+        -- Skip the recursive query below, which Citus cannot run across shards.
+        --
+        -- The scope filter above uses COLLATE, which keeps Citus from picking a single shard. So if a scope is given,
+        -- add a plain k.scope = ... too. Citus then reads only that scope's shard.
         v_where := v_where || coalesce(' AND k.scope = ' || quote_literal(p_scope), '');
     ELSIF p_scope IS NOT NULL OR p_prefix <> '' THEN
         -- The primary key is (scope, key), so keys with the same prefix are adjacent only within a scope. Search the

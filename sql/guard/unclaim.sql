@@ -1,4 +1,5 @@
--- Undoes a claim whose result was lost. It is kept for earlier releases of the packages and the proxy.
+-- Undoes a claim that committed although its caller got no reply. This function exists only for earlier releases of
+-- the packages and the proxy.
 -- Locks: the key's row. If another transaction is still committing a claim of the key, this call waits for it.
 CREATE OR REPLACE FUNCTION guard.unclaim(p_scope text, p_key text, p_ttl interval)
 RETURNS boolean

@@ -1,5 +1,8 @@
--- Undoes a claim whose caller never received the fencing token. cancel_request identifies the claim by its random
--- claim token (p_token) instead, and the older function unclaim identifies it by its exact TTL (p_ttl).
+-- Undoes a claim whose caller never received the fencing token, so the claim must be identified in another way. Two
+-- functions call undo_claim:
+--   - cancel_request passes the claim's random token (p_token).
+--   - The older unclaim passes the claim's exact TTL (p_ttl). Its callers add random microseconds to each TTL, so that
+--     the TTL identifies one claim.
 --
 -- Locks: the key's row. If another transaction is still committing a claim of the key, this call waits for it.
 CREATE OR REPLACE FUNCTION guard.undo_claim(p_scope text, p_key text, p_token bytea, p_ttl interval)

@@ -1,5 +1,6 @@
--- Locks: the same as guard.claim. With p_transactional, it may first take some of the advisory locks that lock_key
--- describes. The short lock_timeout keeps a blocked call from claiming the key long after its caller gave up.
+-- Locks: the same as guard.claim. With p_transactional, open_request may first take advisory locks on the key, to
+-- detect a duplicate that is running through enter_request (see lock_key). The short lock_timeout keeps a blocked call
+-- from claiming the key long after its caller gave up.
 CREATE OR REPLACE FUNCTION guard.open_request(
     p_scope            text,
     p_key              text,
@@ -66,7 +67,7 @@ BEGIN
                 RETURN;
             END IF;
         -- With p_transactional, another session may be running this request through enter_request. That session would
-        -- hold the advisory lock that lock_key calls "presence", so insert the row only if that lock is free.
+        -- hold the key's "presence" advisory lock (see lock_key), so insert the row only if that lock is free.
         ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
             v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (

@@ -27,9 +27,10 @@ DECLARE
     v_path  text := guard.request_path(p_target);
     v_claim guard.result;
 BEGIN
-    -- If p_recovers is set, the route may run in one transaction: the old packages that call this function set it for
-    -- such routes too. A server with a newer package may be running the same request through enter_request, which takes
-    -- advisory locks instead of writing a row for the key. So check those locks.
+    -- The old packages that call this function set p_recovers for two kinds of route: those that can recover an
+    -- unfinished attempt, and those that run in one transaction. A server with a newer package runs the second kind
+    -- through enter_request, which takes advisory locks instead of writing a row for the key. Such a server may be
+    -- running this same request, so check those locks.
     IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
         v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     END IF;

@@ -24,8 +24,9 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 BEGIN
-    -- Callers of finish_request expect the lease to end after a timeout status (408, 503 or 504). With p_recovers,
-    -- end_request would leave the lease running, so pass it the result 'unknown', which ends the lease.
+    -- Callers of finish_request expect the lease to end after a timeout status (408, 503 or 504). But if p_recovers is
+    -- true (the route can recover an unfinished attempt), end_request keeps the lease for these statuses. Passing
+    -- 'unknown' as p_result makes end_request end the lease.
     RETURN guard.end_request(
         p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
         p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,

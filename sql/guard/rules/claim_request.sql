@@ -39,18 +39,19 @@ BEGIN
     END IF;
 
     IF v_claim.recovered THEN
-        -- An attempt that commits work sets has_effects on the key's row (see record_commit). The takeover has locked
-        -- that row, so the value read here is up to date.
+        -- Unless p_recovers is set, a transactional request may run again only if the earlier attempt committed no
+        -- work. An attempt that commits work sets has_effects on the key's row (see record_commit). The takeover has
+        -- locked that row, so the value read here is up to date.
         SELECT * INTO v_row
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key;
         IF v_row.app_schema <> p_schema OR (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
-            -- guard.claim has already taken the key over, but this request is not allowed to run. So undo the
-            -- takeover: end the new lease and restore the previous fencing token. An earlier attempt that was only
-            -- paused can then still finish.
+            -- guard.claim has already taken the key over, but this request is not allowed to run. So end the new
+            -- lease. Also restore the previous fencing token, so that an earlier attempt that was only paused can
+            -- still finish.
             --
-            -- If the key's TTL had expired, keep the new fencing token. The takeover may have put a different request
-            -- in the row, so the earlier attempt must not be able to complete it.
+            -- Exception: keep the new fencing token if the key's TTL had expired. An expired key can be reused for a
+            -- different request, so the row may describe a request that the earlier attempt must not complete.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
@@ -60,9 +61,10 @@ BEGIN
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
-        -- Taking over a key whose TTL had expired resets created_at, so the row looks like a first claim.
-        -- cancel_request deletes a first claim, but this row must stay, because the earlier attempt is still in doubt.
-        -- So do not store p_token, by which cancel_request would find the row.
+        -- If the key's TTL had expired, return without storing p_token, or cancel_request could find this row by that
+        -- token and delete it. The row must stay: the earlier attempt never finished, so it is still in doubt.
+        -- cancel_request cannot see that, because taking over an expired key resets created_at, which makes the row
+        -- look like a first claim.
         IF v_row.created_at = v_row.locked_at THEN
             RETURN v_claim;
         END IF;

@@ -55,8 +55,9 @@ BEGIN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- Call claim_request only if the dry run above succeeded. The row may hold another attempt's claim token, and
-    -- claim_request erases that token even when its outcome is in_doubt.
+    -- Call claim_request only if the dry run above succeeded. The row may hold another attempt's claim token.
+    -- claim_request would erase that token even if it then returned in_doubt, and the other attempt could no longer
+    -- recognize the row as its own.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,

@@ -1,18 +1,21 @@
--- enter_request writes no row for its key, so it keeps duplicates out with the advisory locks that this function
--- manages. If two attempts run despite these locks, the primary key lets only one of them commit.
+-- Takes and checks the advisory locks that keep duplicates of a request from running together. enter_request needs
+-- these locks because it writes no row for its key. If two attempts run despite the locks, the primary key lets only
+-- one of them commit.
 --
--- The session that holds a key (the holder) has four kinds of lock:
+-- The session that holds a key (the holder) has four kinds of advisory lock. Each lock is identified by a numeric ID.
 --
---   period    Keeps duplicates out. Time is divided into periods, each one lease long, and the key has a lock for each
---             period. The holder locks the period that contains p_at and the next one. Concurrent duplicates with the
---             same lease length compete for at least one of these locks, so only one of them gets both. Later requests
---             lock later periods, so a frozen holder stops blocking them after one to two leases.
---   presence  Shows that a session is using the key. It is a shared lock that depends only on the key, so attempts see
---             each other even if their leases or clocks differ. open_request may take it exclusively to insert a row.
---   deadline  Shows when the holder's lease ends. It is a shared lock, and the lower 32 bits of its number are that
---             time in hundredths of a second. Other sessions read the number from pg_locks.
+--   period    Keeps duplicates out, but only for a limited time, like a lease. Time is divided into periods, each one
+--             lease long, and the key has a separate lock for each period. The holder locks the period that contains
+--             p_at and the next one. For example, a holder that starts in period 7 locks 7 and 8. A duplicate with the
+--             same lease length is refused in period 8 too, because it needs 8 and 9. In period 9 it needs 9 and 10,
+--             which are free. So a frozen holder stops blocking duplicates after one to two leases.
+--   presence  Shows that a session is using the key. It is a shared lock whose ID depends only on the key, so attempts
+--             see each other even if their leases or clocks differ. open_request may take it exclusively to insert a
+--             row.
+--   deadline  Shows when the holder's lease ends. It is a shared lock, and the lower 32 bits of its ID are that time
+--             in hundredths of a second. Other sessions read the ID from pg_locks.
 --   marker    Shows which request the holder is running, to tell a duplicate from a different request with the same
---             key. Its two numbers are hashes of the key and of the request.
+--             key. Its ID has two parts: a hash of the key and a hash of the request.
 CREATE OR REPLACE FUNCTION guard.lock_key(
     p_scope         text,
     p_key           text,
@@ -65,9 +68,10 @@ BEGIN
         IF NOT pg_try_advisory_xact_lock_shared(v_key, v_request) THEN
             RETURN true;
         END IF;
-        -- No session holds the marker lock for this request. That does not prove a mismatch, because the holder takes
-        -- and releases its locks one by one. So return false (a mismatch) only if pg_locks shows a marker lock for
-        -- this key and a different request. A false mismatch would tell the client to pay under a new key.
+        -- A marker lock shows which request the key's holder is running, and no session has the one for this request.
+        -- That does not prove that the holder is running a different request, because the holder takes and releases
+        -- its locks one by one. So report a mismatch (return false) only if pg_locks shows a marker lock for this key
+        -- and a different request. A wrongly reported mismatch would tell the client to pay under a new key.
         RETURN NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
              WHERE l.locktype = 'advisory' AND l.mode = 'ExclusiveLock' AND l.objsubid = 2
@@ -79,10 +83,12 @@ BEGIN
     -- Usually no other session holds the presence lock. To check that without reading pg_locks, try to take the lock
     -- exclusively. The same expression releases it again, so that a cancelled query cannot leave it held.
     ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
-        -- Look at the other sessions that have the presence lock. There are two kinds:
-        --   - A session that also has a deadline lock holds the key. Return false unless its lease has expired.
-        --   - A session without a deadline lock is writing the key's row. It blocks only the action 'take', whose
-        --     caller (enter_request) would not see the uncommitted row.
+        -- Another session may be using the key. Every such session has the key's presence lock, so look for that lock
+        -- in pg_locks. Return false (the key is busy) in either of these situations:
+        --   - The other session is running a request, and its lease has not expired. Such a session also has a
+        --     deadline lock, whose ID says when the lease ends.
+        --   - The other session has no deadline lock, which means that it is only writing the key's row, and p_action
+        --     is 'take'. The caller of 'take' (enter_request) would not see the uncommitted row.
         v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
         v_locked := NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database

@@ -61,9 +61,10 @@ BEGIN
     IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN
-        -- This attempt has failed, but a retry holds the key's advisory locks and may still succeed. Claiming the key
-        -- to store the failure would shut that retry out. So store the failure only if this attempt has already
-        -- written the key's row, in which case the row has this attempt's claim token.
+        -- This attempt has failed, and its advisory locks on the key have been released or have lapsed. A retry has
+        -- locked the key since, and may still succeed. Claiming the key to store the failure would shut that retry
+        -- out. So store the failure only if no new claim is needed, because this attempt has already written the key's
+        -- row. The row then has this attempt's claim token.
         v_token := decode(left(p_ticket, 32), 'hex');
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k

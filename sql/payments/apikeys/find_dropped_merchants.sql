@@ -1,6 +1,6 @@
--- Finds the merchants that were removed from the merchants file, but still have a valid API key. The file gave them
--- provider accounts of their own. Their new charges would instead go to the accounts that all unlisted merchants
--- share.
+-- Finds the merchants that were removed from the merchants file, but still have a valid API key. Such a merchant can
+-- still create charges. But without its entry in the file, the money would go to the provider accounts that all
+-- unlisted merchants share, instead of the merchant's own.
 CREATE OR REPLACE FUNCTION payments.find_dropped_merchants(p_listed text[], p_listed_before text[])
 RETURNS text[]
 LANGUAGE plpgsql

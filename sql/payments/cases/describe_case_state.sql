@@ -43,9 +43,11 @@ BEGIN
          WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND coalesce(m.retry_of, m.movement_id) = v_refund_id
          ORDER BY m.attempt
          LIMIT 1;
-        -- Another refund counts as a replacement for the failed one only if it was sent at or after v_since. That is
-        -- normally when the failed refund's row was created. A refund from the provider's dashboard (external) may get
-        -- its row long after it was made, so if the failed refund is external, there is no time limit.
+        -- Another refund counts as a replacement for the failed one only if it was sent at or after v_since, which is
+        -- the failed refund's created_at.
+        --
+        -- Exception: if the failed refund was made in the provider's dashboard (external), its row may have been
+        -- created long after the refund itself. A refund sent at any time then counts.
         v_since := CASE WHEN v_failed.origin <> 'external' THEN v_failed.created_at ELSE '-infinity' END;
         -- A retry reuses the row of an older refund and keeps its created_at, so also search the journal for refunds
         -- that were started after v_since.
@@ -59,8 +61,9 @@ BEGIN
     END IF;
     v_own := payments.sum_repayments(p_charge => v_paid);
     v_sums := payments.sum_repayments(p_charge => v_charge);
-    -- If repeating the failed refund would return more than was paid, another refund has probably replaced it. So drop
-    -- the time limit for replacements. This happens, for example, when an older refund succeeds late.
+    -- Normally only a refund sent after the failed one counts as its replacement. But if repeating the failed refund
+    -- would return more than was paid, another refund has probably replaced it, such as an older one that succeeded
+    -- late. So count earlier refunds too.
     IF v_failed.status = 'failed' AND v_sums.refunded + v_failed.amount > v_charge.amount THEN
         v_since := '-infinity';
     END IF;
@@ -78,9 +81,9 @@ BEGIN
       FROM payments.movements AS m,
            LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.kind = 'refund' AND m.status <> 'failed'
                            AND (m.created_at >= v_since OR coalesce(m.retry_of, m.movement_id) = ANY (v_resent)
-                                -- If the failed refund is an operator's record of a repayment (manual), an older
-                                -- refund also counts as a replacement, unless the older one had already succeeded when
-                                -- the record was made.
+                                -- The failed refund may be a repayment that an operator recorded (manual). An older
+                                -- refund that had not yet succeeded at that time may have repaid the buyer since. So
+                                -- count it as a replacement too.
                                 OR v_failed.origin = 'manual' AND (m.status <> 'succeeded' OR m.updated_at >= v_since))
                            AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_refund_id) AS r (id, is_later)
      WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND m.of_id = v_charge.movement_id;

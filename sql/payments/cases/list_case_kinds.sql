@@ -1,12 +1,14 @@
--- Returns the kinds of case that have a given trait, so that other functions need no lists of kinds of their own.
+-- Returns the kinds of case that have a given trait. Other functions call this instead of listing kinds themselves.
 -- internal/casetext has the text of each kind, and docs/contributing.md says how to add a kind. The traits are:
---   extra             The case may be about an excess payment, which succeeded but did not pay its order.
---   refundable_extra  payonce may refund that excess payment, because it is provably ours.
---   second            The case is always about a second payment.
+--   extra             The case may be about an excess payment: one that succeeded but did not pay its order, for
+--                     example because the order was already paid or had closed.
+--   refundable_extra  The case may be about an excess payment that payonce can refund, because it is provably ours.
+--   second            The case is always about a second payment for an order that was already paid.
 --   offers_refund     The advice is to deliver the order or to refund it.
---   warning           The bank has warned of a dispute. The case is resolved when the dispute opens or the warning ends.
+--   warning           The bank has warned of a dispute. The case is resolved when the dispute opens or the warning
+--                     ends.
 --   ends_with_refund  review_cases can resolve the case once the whole payment has gone back to the buyer.
---   ends_for_good     review_cases does not reopen the case if that repayment is reversed.
+--   ends_for_good     review_cases never reopens the case, even if the money that repaid the buyer comes back.
 --   holds_charge      The charge is waiting for an operator, and not for its provider.
 --   unproven          The buyer may have made the payment for this order, but nothing proves it. During a recovery
 --                     window, the open case can block a direct debit for the order (may_repeat_lost_debit).

@@ -32,8 +32,9 @@ BEGIN
         v_sums := payments.sum_repayments(p_charge => v_charge);
         v_is_gone := v_sums.final >= v_charge.amount;
         IF v_case.kind = 'refund_failed' THEN
-            -- Review this case only if its refund is stored as failed. If the refund is still stored as succeeded,
-            -- v_sums includes money that the buyer never got, and the case would be resolved wrongly.
+            -- A refund_failed case can exist while the refund's row still says succeeded. v_sums then includes money
+            -- that the buyer never got, and the case would be resolved wrongly. So skip the case until the row says
+            -- failed.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND NOT m.superseded AND m.status = 'failed'
                 AND coalesce(m.retry_of, m.movement_id) = v_case.detail ->> 'refund_id';
@@ -49,9 +50,11 @@ BEGIN
             PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id = p_charge_id;
             CONTINUE WHEN FOUND;
         ELSIF v_case.kind = 'refunded_at_provider' AND v_sums.refunded = 0 THEN
-            -- The case says that the provider refunded the payment, but v_sums includes no refund. If the refund's row
-            -- exists, the refund must have failed. Resolve this case then, because the failure has its own case. If
-            -- the row does not exist yet, keep the case open.
+            -- The case says that the provider refunded the payment, but v_sums includes no refund. v_sums leaves out
+            -- failed refunds, so there are two possibilities:
+            --   - The refund's row exists, so the refund has failed. Resolve this case, because the failure has its
+            --     own.
+            --   - The refund's row does not exist yet. Keep the case open.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
                 AND (m.kind = 'refund' AND m.origin = 'external') IS TRUE;
@@ -68,12 +71,14 @@ BEGIN
         END IF;
 
         IF v_case.resolved_at IS NULL AND v_is_gone THEN
-            -- The case no longer applies, so resolve it. This function can reopen it later only if its detail has
-            -- repaid_by. The first rule that applies decides:
-            --   - A case with the trait ends_for_good never reopens, so it gets no repaid_by.
+            -- The case no longer applies, so resolve it. The field repaid_by in the case's detail records how the
+            -- buyer got the money back. If that repayment is undone later, review_cases reopens only cases that have
+            -- the field. The first matching rule sets repaid_by:
+            --   - If the case has the trait ends_for_good, repaid_by is left out, so that the case never reopens.
             --   - If a lost dispute repaid any of the money, repaid_by is 'dispute'.
-            --   - For a refund_failed case, repaid_by is 'refunds'.
-            --   - Any other case needs no repaid_by. If its refund fails, settle_refund opens a new case.
+            --   - If the case is a refund_failed case, repaid_by is 'refunds'.
+            --   - Otherwise repaid_by is left out. If a refund that repaid the buyer fails later, settle_refund opens
+            --     a new case.
             v_repaid := jsonb_strip_nulls(jsonb_build_object('repaid_by', CASE
                 WHEN v_case.kind = ANY (payments.list_case_kinds(p_trait => 'ends_for_good')) THEN NULL
                 WHEN v_sums.lost > 0 THEN 'dispute' WHEN v_case.kind = 'refund_failed' THEN 'refunds' END));

@@ -44,10 +44,12 @@ BEGIN
     IF p_evidence.source <> 'webhook' AND p_evidence.refunded_total >= p_after.amount THEN
         PERFORM 1 FROM payments.orders AS o
           WHERE o.merchant = p_after.merchant AND o.order_id = p_after.order_id AND o.paid_charge_id = p_after.movement_id AND o.refunded = 0;
-        -- A cancel request that reached the provider late may have caused this full refund. Open a case if the shop
-        -- may already have been told to deliver the order. That is possible in two situations:
+        -- Some providers refund a payment if our cancel request arrives after it, which could explain this full
+        -- refund. Open a case if the shop may already have been told to deliver the order. That is possible in two
+        -- situations:
         --   - The charge is a direct debit that was already stored as succeeded.
-        --   - Commits were lost. They may have recorded that a cancel was sent, and that the shop was told to deliver.
+        --   - The database lost commits, which could include the records of both the cancel and the webhook to the
+        --     shop.
         v_reversed := FOUND AND (p_after.direct AND NOT v_moved
                                  OR payments.may_meet_lost_cancel(p_charge => p_after, p_lost_before => p_after.updated_at));
         IF payments.record_refunded_total(p_charge => p_after, p_total => p_evidence.refunded_total) THEN

@@ -2,13 +2,16 @@
 -- start_charge, has already claimed the idempotency key. If commits may have been lost, it has also made sure that the
 -- order was looked up at the providers. The first rule that applies decides:
 --   1. The order belongs to another merchant. The outcome is order_taken.
---   2. The key already has an attempt for this amount. resume_request continues that attempt. If it is unresolved, the
---      server queries the provider, and resends the same reference only after "not found" and if may_send allows it.
---      Resending a direct debit also needs one of two guarantees (see mayResend in internal/payments/attempt.go):
---      - No earlier request can still arrive and move money.
---      - The provider de-duplicates charges by their reference (the policy ResendCharge).
+--   2. The key already has an attempt for this amount. resume_request continues that attempt. If the attempt is
+--      unresolved, the server queries the provider. The server may resend the same reference only if the provider
+--      reports "not found". may_send must also allow the resend.
 --   3. Otherwise the rules in the header of decide_charge apply. If they allow a charge, add_charge starts it.
 -- If two charges are paid despite these rules, credit_payment handles the second payment.
+--
+-- Under rule 2, a direct debit is resent only if one of these guarantees also holds (see mayResend in
+-- internal/payments/attempt.go):
+--   - No earlier request can still arrive and move money.
+--   - The provider de-duplicates charges by their reference (the policy ResendCharge).
 --
 -- Locks: the order, then its movements, then its stock rows.
 CREATE OR REPLACE FUNCTION payments.charge_known_order(

@@ -4,11 +4,13 @@
 --   2. The order is cancelled, and the payment was made after the cancel or at an unknown time. The payment is an
 --      excess. If its time is unknown, it is never refunded automatically.
 --   3. The order has closed without a cancel (it expired), and p_auto_refund is true. The payment is an excess.
---   4. Otherwise the payment pays the order, even a cancelled one. If the order had closed, a paid_after_close case
---      opens. Stock that the cancel has released is taken again, and a shortage opens an oversold case.
+--   4. Otherwise the payment pays the order. This covers an order that is still open, an order that was cancelled
+--      after the payment was made, and an expired order if p_auto_refund is false. If a cancel or expiry had closed
+--      the order, a paid_after_close case opens. Stock that a cancel has released is taken again, and a shortage opens
+--      an oversold case.
 --
 -- A payment's time counts as unknown if it is missing, falls in the same second as the cancel, or is more than ten
--- minutes before the charge was created. For a direct debit whose result was unknown until now, the caller
+-- minutes before the charge was created. Exception: if a direct debit had no result before this report, the caller
 -- (apply_charge_effects) has replaced a missing time with the charge's creation time.
 --
 -- handle_excess_payment decides whether an excess is refunded automatically or opens a case. It refunds only if

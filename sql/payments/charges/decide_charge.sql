@@ -1,8 +1,13 @@
 -- Decides whether an existing order takes a new charge. charge_known_order reads the inputs and carries out the result.
 -- This function reads and writes no table, so its test is a list of inputs and expected results.
 --
--- The order's open charge is the one that the buyer is currently asked to pay. p_checked lists the charges that the
--- caller has just queried or tried to close at the provider. The rules call these charges "checked".
+-- The rules below use these terms:
+--   open charge  The charge that the buyer is currently asked to pay (the order's open_charge_id).
+--   checked      The caller has just queried the charge, or tried to close it, at the provider. p_checked lists such
+--                charges.
+--   repeat       A request with the same provider, method and parameters as the open charge, while that charge is
+--                pending. A request is not a repeat if it asks to replace the charge, or if the charge's link is about
+--                to expire (leaves_time_to_pay).
 --
 -- The first rule that applies decides:
 --   1. The order cannot take this request. If money has moved or may still move, the outcome must say so. Otherwise
@@ -12,12 +17,10 @@
 --        order_closed.
 --      - An order with another amount or currency gives charge_in_progress while money is on its way, and otherwise
 --        order_mismatch.
---   2. The request is a repeat of the pending open charge, or an existing charge is debiting the buyer.
---      A repeat has the charge's provider, method and parameters. A request is not a repeat if it asks to replace the
---      charge, or if the charge's link is about to expire (leaves_time_to_pay).
---      - The outcome is query_first, unless the caller has already checked a charge, or the existing charge was queried
---        in the last three seconds.
---      - Otherwise a repeat gets charge_open, and any other request goes on to rule 3.
+--   2. The request is a repeat, or one of the order's charges is debiting the buyer.
+--      - If the caller has checked no charge, and the repeated or debiting charge was not queried in the last three
+--        seconds, the outcome is query_first.
+--      - If no query is needed, a repeat gets charge_open, and any other request goes on to rule 3.
 --   3. The outcome is charge_in_progress in each of these situations:
 --      - An existing charge may be moving money (blocks_order).
 --      - The first call to the provider for the open charge is still running. If this request is for another provider,
@@ -81,13 +84,15 @@ BEGIN
     ELSIF v_same THEN
         outcome := 'charge_open';
     ELSIF payments.blocks_order(p_charge => p_current)
-        -- The first call to the provider for the open charge is still running. If this request is for another
-        -- provider, refuse it only until that call has run for c_patience.
+        -- The first call to the provider for the open charge is still running. Refuse a request for the same provider.
+        -- Refuse a request for another provider only until that call has run for c_patience.
         OR p_current.status = 'processing' AND p_current.earlier_sent_at IS NULL
            AND (p_current.provider = p_request.provider OR p_current.sent_at > p_now - c_patience)
-        -- The open charge is still pending after the caller's checks. Refuse this request if the caller did not check
-        -- that charge. Also refuse it if the charge is a direct debit, such as a card payment that awaits
-        -- authentication: it can take the money until the provider confirms that it is closed.
+        -- The caller has queried or tried to close the charges in p_checked, and the open charge is pending. Refuse
+        -- this request in two situations:
+        --   - The open charge is not in p_checked, for example because another request has opened it since.
+        --   - The open charge is a direct debit, such as a card payment that awaits authentication. It can take the
+        --     money until the provider confirms that it is closed.
         OR p_current.status = 'pending' AND p_checked IS NOT NULL AND (p_current.direct OR p_current.movement_id <> ALL (p_checked))
         OR p_off_session AND p_current.status = 'pending'
            AND (p_current.submitted OR least(p_current.created_at + c_visit, p_current.payable_until) > p_now)
@@ -96,8 +101,9 @@ BEGIN
     ELSIF p_current.status = 'pending' AND p_checked IS NULL THEN
         outcome := 'close_first';
     ELSIF p_page.movement_id IS NOT NULL THEN
-        -- p_page is a pending charge whose payment page can start a bank debit. The buyer may have started one, and
-        -- its webhook may be lost. So allow no direct debit until the provider confirms that the page is closed.
+        -- This request is a charge by card or payment code, and the order has an earlier charge (p_page) that is still
+        -- pending. On p_page's payment page, the buyer may have started a debit from a bank account, and the webhook
+        -- about it may be lost. So refuse the new charge until the provider confirms that the page is closed.
         outcome := CASE WHEN p_page.movement_id = ANY (p_checked) THEN 'charge_in_progress' ELSE 'close_first' END;
         charge := p_page;
     ELSE

@@ -1,7 +1,9 @@
--- Handles an excess payment: one that its order cannot take because the order is already paid, cancelled or closed. It
--- emits the event payment_not_taken, and then applies the first rule that fits:
---   1. Open an unverified_payment case if a refund is unsafe. It is unsafe if this payment, or the one that paid the
---      order, is not provably ours or may have a refund whose record was lost.
+-- Handles an excess payment (p_charge): one that its order cannot take because the order is already paid, cancelled or
+-- closed. If the order is paid, p_paid_by is the payment that paid it. This function emits the event
+-- payment_not_taken, and then applies the first rule that fits:
+--   1. Open an unverified_payment case if refunding p_charge is unsafe. That is so in two situations:
+--      - One of the two payments is not provably ours.
+--      - One of the two payments may already have been refunded, in commits that the database has lost.
 --   2. Store an automatic refund if p_auto_refund is true and the charge has a reference (number is not null).
 --   3. Open a case: second_payment if the order is paid, or paid_after_close if it is not.
 --
@@ -25,14 +27,14 @@ DECLARE
 BEGIN
     PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'payment_not_taken',
                                 p_reference => p_charge.movement_id);
-    -- If both payments may be older than a loss of commits, a person decides. The payment that paid the order
-    -- (p_paid_by) may have a refund whose record was lost. Refunding the excess payment too would then leave the shop
-    -- with no money for the order.
+    -- If both payments may have been made before the database lost commits, open a case instead of refunding. The
+    -- payment that paid the order (p_paid_by) may have a refund whose record was lost. Refunding the excess payment
+    -- too would then leave the shop with no money for the order.
     IF p_charge.unmarked OR p_paid_by.unmarked OR payments.may_both_predate_loss(p_charge => p_charge, p_paid_by => p_paid_by, p_paid_at => p_paid_at) THEN
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'unverified_payment', p_paid_by => p_paid_by.movement_id);
     ELSIF NOT p_auto_refund OR p_charge.number IS NULL THEN
-        -- The column number holds a charge's reference. It is null if another payment already has that reference. A
-        -- refund could then return the wrong payment, so none is made automatically.
+        -- p_charge.number is the charge's reference. It is null if another payment already has that reference. The
+        -- provider could then refund the wrong payment, so no refund is made automatically.
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => v_reason, p_paid_by => p_paid_by.movement_id);
     ELSE
         v_refund := payments.add_automatic_refund(p_charge => p_charge, p_now => v_now);

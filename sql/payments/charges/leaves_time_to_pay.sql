@@ -1,8 +1,8 @@
 -- Reports whether an existing charge stays payable long enough to be reused for a new request. This function reads and
 -- writes no table.
 --   - A QR code or payment link must normally be valid for one more minute.
---   - If the order has less than two minutes left, half of that time is enough, because a new link would not last much
---     longer.
+--   - If the order has less than two minutes left, the link needs to be valid for only half of the order's remaining
+--     time, because a new link would not last much longer.
 --   - A debit has no link, so any unexpired debit qualifies.
 CREATE OR REPLACE FUNCTION payments.leaves_time_to_pay(
     p_charge  payments.movements,

@@ -78,8 +78,9 @@ BEGIN
     -- Check that no commits have been lost. This query normally finds a row, and finds none if a loss is possible.
     PERFORM 1 FROM guard.continuity AS c WHERE c.only_row AND c.xmin = c.stamp AND c.loss_detected_at IS NULL
                                            AND c.started_at = pg_postmaster_start_time();
-    -- If the transaction has no ID although it wrote the key, Citus sent that write to another node. This call is then
-    -- running on the wrong node, and needs_lookup raises an error (see require_local).
+    -- PostgreSQL gives a transaction an ID at its first write on this node. This transaction has written the key, so
+    -- if it has no ID, Citus sent that write to another node and this call is running on the wrong one. Call
+    -- needs_lookup in that case too, because it checks the node and raises the error (see require_local).
     IF NOT FOUND OR pg_current_xact_id_if_assigned() IS NULL THEN
         IF payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => CASE WHEN p_direct THEN p_provider END) THEN
             PERFORM guard.release(p_scope => p_merchant, p_key => p_key, p_fence => v_fence);

@@ -9,10 +9,11 @@
 --   1. The charge has a final state. Nothing is sent.
 --   2. The query shows a payment, and no earlier reversal can still arrive. Nothing is sent, and the payment can be
 --      credited.
---   3. The database may have lost commits that credited a payment and notified the shop. Nothing is sent yet.
---      This rule applies if:
---      - the query shows a payment, and an earlier reversal began before that loss; or
---      - the query shows no payment, but may describe the charge as it was before that loss.
+--   3. The database may have lost commits that credited a payment and notified the shop. Nothing is sent yet. This
+--      rule applies in two situations:
+--      - The query shows a payment, and an earlier reversal began before the loss of commits was detected.
+--      - The query shows no payment, but its data may date from before the loss was detected (see p_query_age). The
+--        buyer may have paid since.
 --   4. Otherwise the reversal is sent. If the query shows a payment here, an earlier reversal can still arrive, so the
 --      payment cannot be credited. A new reversal resolves the charge sooner than waiting for the earlier reversal's
 --      in-flight window to end.
@@ -48,11 +49,12 @@ BEGIN
     SELECT w.lost_at INTO v_lost_at FROM payments.weigh_loss(p_charge => v_row, p_refund => NULL) AS w WHERE w.lost_at >= v_row.created_at;
     v_now := clock_timestamp();
 
-    -- Set earlier_sent_at if an earlier reversal can still reach the provider. A reversal whose in-flight window ended
-    -- before the status query does not count, because the query would have shown its effect.
+    -- Set earlier_sent_at if an earlier reversal can still reach the provider. The caller has just queried the
+    -- charge's status at the provider. Ignore a reversal whose in-flight window ended before that query, because the
+    -- query would have shown its effect.
     --
-    -- After a loss of commits, the reversal may have been sent again without any record remaining. Its in-flight
-    -- window therefore counts from the time at which the loss was detected.
+    -- If the database has lost commits, they may have included the record of a resend of the reversal. Assume that the
+    -- resend happened at the latest possible time: when the loss was detected (v_lost_at).
     IF v_row.reversal_sent_at IS NOT NULL AND greatest(v_row.reversal_sent_at, v_lost_at) + p_in_flight_window >= v_now - p_query_age THEN
         earlier_sent_at := greatest(v_row.reversal_sent_at, v_lost_at);
     END IF;

@@ -1,5 +1,5 @@
 -- Removes the record of a reversal (reversal_sent_at, set by start_reversal) after the provider has refused to reverse
--- the charge. The buyer may have paid in the meantime, and that record would stop payonce from crediting the payment.
+-- the charge. If reversal_sent_at stayed set, payonce would not credit a payment that the buyer made in the meantime.
 -- If a newer reversal has started, the call changes nothing.
 --
 -- Locks: the order, then the attempt.

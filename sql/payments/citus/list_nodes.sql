@@ -1,7 +1,8 @@
--- Returns a routing value for each Citus worker that has shards. Citus routes a call by the hash of an argument, so
--- passing this value as p_node runs the call on that worker. The value is normally a generated name whose hash falls
--- into one of the worker's shards. If the worker has only single-merchant shards, the search for such a name can fail.
--- The name of one of those merchants is then used instead.
+-- Returns a routing value for each Citus worker that has shards. Citus routes a call by the hash of an argument. To
+-- run another function on a given worker, pass that worker's value as the function's p_node argument.
+--
+-- To find a value, list_nodes tries generated names until one hashes into a shard of the worker. That can fail if each
+-- of the worker's shards is reserved for a single merchant. The name of one of those merchants is then used instead.
 CREATE OR REPLACE FUNCTION payments.list_nodes()
 RETURNS text[]
 LANGUAGE plpgsql
