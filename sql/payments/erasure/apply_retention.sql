@@ -17,9 +17,12 @@ DECLARE
 BEGIN
     PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
     SELECT max(d.stored_at) INTO v_stored_at FROM payments.deferred_erasures AS d WHERE d.merchant = p_merchant AND d.order_id = p_order_id;
-    -- Reopening a refund restarts the retention period, and deferred_erasures normally records when that happened. For
-    -- a refund that was reopened before that table existed, use updated_at. The FILTER recognizes a reopened refund
-    -- by a mismatch: reopening replaces idempotency_key, while key_hash remains the hash of the first request's key.
+    -- A client can request a failed refund again under a new idempotency key, which restarts the retention period.
+    -- deferred_erasures normally has the time of that request. If the request is older than that table, use the
+    -- refund's updated_at instead.
+    --
+    -- The FILTER finds such refunds by their key: idempotency_key holds the new key, while key_hash is still the hash
+    -- of the first one.
     SELECT greatest(max(m.created_at), coalesce(v_stored_at, max(m.updated_at) FILTER (WHERE m.key_hash <> md5(m.idempotency_key))))
       INTO v_stored_at
       FROM payments.movements AS m

@@ -27,12 +27,13 @@ BEGIN
             AFTER UPDATE OF metadata ON payments.orders
             FOR EACH ROW WHEN (new.metadata IS NOT NULL) EXECUTE FUNCTION payments.defer_erasure();
     END IF;
-    -- For an attempt that a client started, the next trigger ignores writes in the first five minutes, such as storing
-    -- the payment link. That data is still kept for the whole retention period, because erase_old_orders waits five
-    -- extra minutes before it erases an attempt's data.
+    -- The next trigger restarts the retention period when an attempt's personal data changes. It also fires when
+    -- movements.token changes, which means that a new request is resending a failed attempt. The period then restarts
+    -- even if the personal data is the same as before.
     --
-    -- When a new request reopens a failed attempt to send it again, movements.token changes. The trigger also fires on
-    -- a new token, so that the retention period restarts even if the request stored the same personal data.
+    -- The trigger does not fire in the first five minutes of an attempt that a client started. Data written in that
+    -- time, such as the payment link, is still kept for the whole period, because erase_old_orders waits five extra
+    -- minutes.
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t
                     WHERE t.tgrelid = 'payments.movements'::pg_catalog.regclass AND t.tgname = 'late_data_is_erased') THEN
         CREATE TRIGGER late_data_is_erased

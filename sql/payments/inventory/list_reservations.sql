@@ -1,8 +1,8 @@
 -- Finds the orders that have reserved units of a SKU.
 --
--- order_items has no index by SKU, so the query starts from the charges and orders that have a due_at. That finds
--- every reservation: one lasts only while a charge is unresolved, or until the order's reserved_until, and in both
--- cases the reconciler has a visit scheduled.
+-- order_items has no index by SKU, so the query starts from the charges and orders whose due_at is set. This misses
+-- nothing: a reservation lasts only while a charge is unresolved or until the order's reserved_until, and in both
+-- cases due_at is set.
 --
 -- Do not make p_owner the first parameter: Citus would then run the call on only one worker. Several merchants can
 -- share one stock, and their orders are spread over all workers.

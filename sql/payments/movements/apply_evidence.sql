@@ -25,10 +25,10 @@ DECLARE
 BEGIN
     SELECT * INTO STRICT v_old FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id FOR NO KEY UPDATE;
     v_evidence := payments.screen_evidence(p_attempt => v_old, p_evidence => p_evidence);
-    -- A refund that the provider has not applied stays unresolved if the reconciler may resend it. This is considered
-    -- only if no client request is handling the refund (unattended), or if payonce started the refund itself
-    -- (automatic). An operator's report never leads to a resend, because the operator may repay the buyer in another
-    -- way.
+    -- The provider has not applied this refund, so decide whether the reconciler may resend it. If it may, the refund
+    -- stays unresolved instead of failing. The reconciler resends only refunds that no client request is handling
+    -- (unattended) or that payonce started itself (automatic). It never resends after an operator's report, because
+    -- the operator may repay the buyer in another way.
     IF v_old.kind = 'refund' AND v_evidence.result = 'not_applied' AND v_evidence.source <> 'operator'
         AND (v_evidence.unattended OR v_old.origin = 'automatic')
     THEN
@@ -53,9 +53,9 @@ BEGIN
 
     IF v_decision.reschedule THEN
         -- due_at is when the reconciler next visits the attempt. It normally becomes null once no further query is
-        -- needed. The exception is an attempt that had already succeeded, when the caller does not hold its lease
-        -- (p_fence is null). That attempt keeps its due_at, because its idempotency key may still lack a response. On
-        -- its visit, the reconciler stores the response if it is missing, and clears due_at.
+        -- needed. But keep due_at if the attempt had already succeeded and the caller is not the lease holder (p_fence
+        -- is null). The lease holder may die before it stores the client's response. The reconciler's visit then
+        -- stores that response, and clears due_at.
         v_row.due_at := coalesce(payments.schedule_query(p_attempt => v_row, p_in_flight_window => v_evidence.in_flight_window),
                                  CASE WHEN v_old.status = 'succeeded' AND p_fence IS NULL THEN v_old.due_at END);
     END IF;

@@ -1,6 +1,8 @@
--- Builds the result for a request that could not claim its key. There is one special case: the caller's previous call
--- did claim the key, but its result was lost, so the caller now conflicts with its own claim. If p_token matches the
--- attempt that the previous call started, the outcome is 'claimed' instead of 'conflict'.
+-- Builds the result for a request that could not claim its key.
+--
+-- A request can conflict with its own claim: it claimed the key, but the database's reply was lost, so it tried again.
+-- In that case p_token matches the attempt that the request started, and the outcome is 'claimed' instead of
+-- 'conflict'.
 CREATE OR REPLACE FUNCTION payments.claim_failure_result(
     p_claim    guard.result,
     p_merchant text,

@@ -44,9 +44,9 @@ BEGIN
         -- Ignore a "not found" or an unknown result unless the caller holds the attempt's lease. It proves nothing,
         -- because the lease holder may be just about to send the request.
         WHEN v_unresolved AND NOT v_is_holder AND evidence.result IN ('unknown', 'not_applied') THEN true
-        -- Ignore a "closed" webhook for a direct debit that has been taken over. The new lease holder may cancel a
-        -- debit whose result is unknown, and the webhook for that cancel must not be taken for a decline. The lease
-        -- holder's own report, or a later status query, decides the result.
+        -- A new lease holder has taken over this direct debit, and may have cancelled it because its result was
+        -- unknown. The provider sends a "closed" webhook after that cancel, just as it does after a decline. So ignore
+        -- the webhook. The lease holder's own report, or a later status query, decides the result.
         WHEN evidence.source = 'webhook' AND evidence.result = 'closed' AND p_attempt.status = 'processing' AND p_attempt.direct
             AND p_attempt.earlier_sent_at IS NOT NULL THEN true
         ELSE false END;
@@ -97,8 +97,9 @@ BEGIN
     END IF;
     attempt.spent := attempt.spent OR evidence.spent IS TRUE;
 
-    -- Do not reschedule if a webhook resolves the attempt before the client's response is stored. Rescheduling could
-    -- clear due_at, and then the reconciler would not store that response if the request's server died.
+    -- A webhook can resolve the attempt before the client's response is stored. Leave due_at as it is in that case
+    -- (reschedule is false), so that the reconciler still visits the attempt. If the request's server has died, the
+    -- reconciler then stores the response.
     reschedule := v_moved AND (v_is_holder OR NOT v_unresolved OR p_attempt.origin IN ('automatic', 'external'))
                   OR attempt.debiting AND NOT p_attempt.debiting;
 

@@ -1,9 +1,11 @@
 -- Computes an attempt's stalled_since and rechecks after payonce has queried its status or tried to close it. This
 -- function reads and writes no table.
 --
--- An attempt is stalled if the query gave no result, or if the attempt is an expired charge that is still open. The
--- column rechecks says how many more times to query an attempt that has reached a final state. A query that leaves the
--- attempt stalled does not lower that count.
+-- An attempt is stalled if the query gave no result, or if it is a charge that has expired but is still payable at the
+-- provider.
+--
+-- An attempt that has already succeeded or failed may be queried a few more times. `rechecks` is the number of such
+-- queries left. A query that gave no result does not lower that number.
 CREATE OR REPLACE FUNCTION payments.decide_check(
     p_attempt   payments.movements,
     p_evidence  payments.evidence,
@@ -29,8 +31,9 @@ BEGIN
     END IF;
     IF v_row.stalled_since < p_now - c_give_up THEN
         v_row.rechecks := 0;
-    -- A scheduled query uses up one recheck, unless due_at has already passed. That happens when somebody requested
-    -- another query while this one ran. Keeping the recheck ensures that the requested query is made.
+    -- A query by the reconciler (p_scheduled) normally lowers `rechecks`, the number of queries left. The reconciler
+    -- moved due_at into the future before this query. If somebody requested another query meanwhile, due_at is in the
+    -- past again. Leave `rechecks` unchanged in that case, so that the requested query is made.
     ELSIF v_row.stalled_since IS NULL AND p_scheduled AND v_row.due_at > p_now THEN
         v_row.rechecks := greatest(v_row.rechecks - 1, 0);
     END IF;

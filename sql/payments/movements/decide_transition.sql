@@ -17,9 +17,10 @@ BEGIN
     IF v_state = 'returned' AND p_attempt.origin = 'legacy' AND p_attempt.kind = 'refund' AND p_evidence.source = 'query'
         AND p_evidence.result IN ('pending', 'succeeded')
     THEN
-        -- This refund is stored as 'returned', but the provider reports it as pending or succeeded. The stored state
-        -- may be wrong: before schema version 9, a refund could be given the failure of an earlier try.
-        -- list_transitions has no way out of 'returned', so use the transitions from 'refused' instead.
+        -- This refund is stored as 'returned', which means that the provider accepted it and later reversed it. But
+        -- the provider reports it as pending or succeeded. The stored state may be wrong: before schema version 9,
+        -- payonce could record the failure of an earlier try on the current try. list_transitions has no way out of
+        -- 'returned', so use the transitions from 'refused' instead.
         v_state := 'refused';
     END IF;
     SELECT t.next_state INTO v_next

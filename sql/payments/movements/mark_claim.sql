@@ -1,6 +1,8 @@
--- Records which request holds an idempotency key, for withdraw_claim. Each request has a random token, and this
--- function stores that token in the key's row. Only a request that continues an existing attempt needs this. A request
--- that creates an attempt, or resends a failed one, has already stored its token in the attempt's row.
+-- Stores a request's random ID (token) in the row of its idempotency key. If the database's reply to the claim is
+-- lost, withdraw_claim uses this ID to check that the claim is this request's before undoing it.
+--
+-- Only a request that takes over an existing attempt needs this. A request that creates an attempt, or restarts a
+-- failed one, has already stored its ID in the attempt's row.
 --
 -- The caller holds the key.
 CREATE OR REPLACE FUNCTION payments.mark_claim(p_request payments.movements)

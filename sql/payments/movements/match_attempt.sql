@@ -28,10 +28,11 @@ BEGIN
 
     v_match.outcome := CASE
         WHEN v_charge.movement_id IS NULL THEN 'unknown'
-        -- The mark is the charge ID that the provider passes back. Its last eight digits are a hash of the
-        -- installation, merchant and order (see find_charge_owner). If they differ from the last eight digits of our
-        -- charge's ID, another system made the payment. Skip this check for an external charge (a second payment on
-        -- one payment page), because its ID was never sent to the provider.
+        -- Detect a payment that another system made under our reference. The provider passes back the charge ID that
+        -- it was sent (the mark). The last eight digits of a charge ID are a hash of the installation, merchant and
+        -- order (see find_charge_owner), so all our charges of one order share them. A mark with other digits is
+        -- therefore not ours. Skip this check for an external charge (a second payment on one payment page), because
+        -- its ID was never sent to the provider.
         WHEN right(p_evidence.mark, 8) <> right(v_charge.movement_id, 8) AND v_charge.origin <> 'external'
             AND (v_charge.number IS NOT NULL OR starts_with(p_evidence.mark, 'ch_')) THEN 'foreign'
         WHEN p_evidence.mark IS NULL AND v_charge.failure_code = 'number_in_use' AND right(v_charge.number, char_length(v_charge.order_id)) = v_charge.order_id THEN 'foreign'
@@ -40,7 +41,8 @@ BEGIN
         -- Without a mark, the reported payment may be one that another system made under our reference. Assume so if
         -- any of these holds:
         --   - The payment is older than our charge.
-        --   - The report is the response to our first request (first_request), which did send a mark.
+        --   - The report is the response to our first request (first_request). That request sent a mark, so a payment
+        --     of ours would have come back with it.
         --   - An earlier report about this charge was already classified as earlier_payment.
         WHEN p_evidence.mark IS NULL AND v_charge.status <> 'succeeded' AND p_evidence.paid_at IS NOT NULL
             AND (p_evidence.paid_at < v_charge.created_at - c_clock_skew OR p_evidence.first_request OR v_charge.failure_code = 'earlier_payment')

@@ -1,34 +1,41 @@
 -- Decides whether a client's retry may send an unresolved attempt again. It returns false if:
 --   - the provider accepts no further try under the attempt's reference (movements.spent is true);
 --   - the attempt is a charge that should already be closed (closes_at); or
---   - the attempt is a charge, and a pending charge of the same order has a debit in progress.
+--   - the attempt is a charge, and another charge of the same order is debiting the buyer's account.
 --
--- The rules for refunds are spread over several functions. In all, a refund can be sent again in four situations.
+-- The rest of this comment collects the rules for resending a refund, which are spread over several functions. All of
+-- them are SQL functions, except for mayResend in internal/payments/attempt.go. The rules refer to two kinds of
+-- failure: 'unsent' (the provider did not apply the refund) and 'refused' (the provider declined it).
+--
+-- A refund can be sent again in four situations.
 --
 -- 1. A client retries an unresolved refund (processing or in_doubt) with the same key.
 --   - payonce queries the provider first, and resends the same reference only after "not found".
---   - If an earlier request may still be in flight, "not found" is not enough. Either the provider must have blocked
---     that request, or its policy must set ResendRefund (see mayResend in internal/payments/attempt.go).
---   - A dispute or a dashboard refund in the meantime does not prevent the resend, because the client asked for it.
+--   - If an earlier request may still be in flight, "not found" is not enough. The provider must also guarantee that
+--     the earlier request can no longer take effect, or payonce's policy for that provider must set ResendRefund
+--     (mayResend).
+--   - The refund is resent even if the payment has since been disputed or refunded in the provider's dashboard,
+--     because the client asked for it.
 --
 -- 2. The reconciler sends an unresolved or queued refund (claim_due_movement).
---   - Both may_resend_refund and mayResend must allow it. The provider must still accept the reference (NOT spent).
+--   - Both may_resend_refund (SQL) and mayResend (Go) must allow it, and the column movements.spent must be false.
 --   - The reconciler stops sending after it has claimed the refund 36 times. Claims that sent nothing count too.
---   - It also stops sending a client's refund after a dispute, a dashboard refund or a loss of commits (weigh_loss).
---   - Once the reconciler has stopped sending, the refund fails as soon as the provider proves that it was not
---     applied, or an operator says so (weigh_evidence). That failure opens a case (settle_refund).
+--   - If a client requested the refund, the reconciler also stops when the payment is disputed or refunded in the
+--     provider's dashboard, or when the database loses commits (weigh_loss).
+--   - Once the reconciler has stopped, the refund fails as soon as the provider proves, or an operator confirms, that
+--     it was not applied (weigh_evidence). That failure opens a case (settle_refund).
 --
--- 3. A client requests a failed refund again, with the same refund ID and a new key. If the refund failed as unsent,
---    the old key works too.
---   - The payment must have enough money left, and must have no open or lost dispute (start_refund). The request is
---     also refused while it must wait for another refund of that payment (awaits_other_refund).
+-- 3. A client requests a failed refund again, with the same refund ID and a new key. After an 'unsent' failure, the
+--    old key works too.
+--   - The payment must have enough money left, and must have no open or lost dispute (start_refund). The refund also
+--     cannot start while it must wait for another refund of that payment (awaits_other_refund).
 --   - The provider is queried first if the failure is uncertain: the row is from before schema version 9 (legacy), or
 --     the refund failed only because its in-flight window ended.
 --   - If commits were lost, the provider's list of refunds is read first.
---   - add_refund reuses the reference if the attempt failed as unsent or refused and the reference is not used up.
---     Otherwise it stores a new attempt under a new reference.
+--   - add_refund reuses the reference after an 'unsent' or 'refused' failure, if the provider still accepts that
+--     reference. Otherwise it stores a new attempt under a new reference.
 --
--- 4. The refund of an excess payment failed as unsent or refused, and an operator requests it again.
+-- 4. An operator requests the refund of an excess payment again, after an 'unsent' or 'refused' failure.
 --   - operator_refund_extra queues it. The reconciler sends the same reference, if the provider still accepts it.
 --
 -- Once the provider has accepted a refund, payonce does not send it again unless it later fails.

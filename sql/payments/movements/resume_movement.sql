@@ -1,9 +1,9 @@
 -- Hands an attempt to a new lease holder: a client's retry, the reconciler or an operator.
 --
--- An unresolved attempt is marked as in flight right away, because the new holder might resend it and crash before
--- recording that. sent_at becomes the current time, and earlier_sent_at keeps the time of an earlier request that may
--- still be in flight. If the holder later reports that none of its own requests is in flight, decide_attempt sets
--- sent_at back to earlier_sent_at.
+-- The new holder might resend an unresolved attempt and crash before recording that. So this function marks the
+-- attempt as in flight in advance, and sets sent_at to the current time. If the attempt was already in flight, the old
+-- sent_at is saved in earlier_sent_at. decide_attempt restores sent_at from there if the new holder reports that it
+-- has no request outstanding.
 --
 -- The caller holds the key, if there is one, and has locked the order.
 CREATE OR REPLACE FUNCTION payments.resume_movement(

@@ -1,6 +1,6 @@
--- Decides what a provider's report proves, because only proof may resolve an attempt that is in doubt. For example,
--- a request that may be in flight can still move money. Until it no longer can, neither a "not found" nor the rejection
--- of a later request proves a failure. This function reads and writes no table.
+-- Decides what a provider's report proves, because only proof may resolve an attempt that is in doubt. For example, an
+-- earlier request may still be in flight and move money. During that time, a "not found" or a rejected retry does not
+-- prove a failure. This function reads and writes no table.
 CREATE OR REPLACE FUNCTION payments.weigh_evidence(p_attempt payments.movements, p_evidence payments.evidence, p_now timestamptz)
 RETURNS payments.evidence
 LANGUAGE plpgsql

@@ -44,8 +44,9 @@ BEGIN
         v_ids := ARRAY(SELECT b.b FROM payments.operator_begun_by(p_keys => v_all) AS b);
     END IF;
 
-    -- If several merchants share a provider account, a case about that account may name no merchant. Take the merchant
-    -- from the order that has the case's order ID. Skip orders whose merchant has its own account (orders.listed).
+    -- If several merchants share a provider account, a case about that account may name no merchant. Find the merchant
+    -- by looking up the case's order ID. Skip merchants that are listed in the merchants file (orders.listed is true),
+    -- because they have their own accounts.
     v_orders := ARRAY(SELECT t.order_id FROM payments.cases AS t WHERE lower(t.detail ->> 'trade_no') COLLATE "C" = ANY (v_all)) || v_all;
     SELECT jsonb_object_agg(o.order_id, o.merchant) INTO v_owners FROM payments.orders AS o WHERE o.order_id = ANY (v_orders) AND NOT o.listed;
     RETURN QUERY

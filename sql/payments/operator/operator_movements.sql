@@ -24,9 +24,10 @@ AS $function$
 DECLARE
     -- One call scans at most c_read rows. If too few match, the next page continues the scan.
     --
-    -- Refunds and failed charges are read newest first through the index movements_apart. Each row costs about one
-    -- table page, so these scans stop sooner, after c_apart rows. The index includes failure_kind, so a search for
-    -- failures skips the other rows without reading the table.
+    -- Refunds and failed charges are read newest first through movements_apart, a partial index that leaves out all
+    -- other charges. These rows are scattered over the table, so fetching each one costs about one page. Such a scan
+    -- therefore has a lower limit, c_apart rows. The index also stores failure_kind, so a search for failed refunds
+    -- can skip the other refunds without fetching them.
     c_read  CONSTANT int := 5000;
     c_apart CONSTANT int := 1000;
     v_apart boolean := p_kind = 'refund' OR coalesce(p_status = 'failed', false);

@@ -31,9 +31,9 @@ BEGIN
               FROM payments.movements AS m
              WHERE m.merchant = v_order.merchant AND m.order_id = p_order_id
              GROUP BY m.kind) AS k;
-    -- Several merchants can share one provider account. If that account reports a payment before its order exists, the
-    -- resulting case has no merchant. So also read the cases without a merchant, unless this order's merchant has its
-    -- own account (orders.listed).
+    -- Several merchants can share one provider account. If the provider reports a payment for an unknown order,
+    -- payonce cannot tell the merchant, and opens a case without one. So also read such cases for this order ID. Skip
+    -- this if the merchant is listed in the merchants file (orders.listed), because it then has its own account.
     v_cases := payments.operator_case_list(p_order_id => p_order_id, p_merchant => v_order.merchant, p_limit => 1000) -> 'rows';
     IF NOT v_order.listed THEN
         v_cases := v_cases || (payments.operator_case_list(p_order_id => p_order_id, p_merchant => '', p_limit => 1000) -> 'rows');

@@ -28,10 +28,10 @@ BEGIN
     IF FOUND THEN
         RETURN;
     END IF;
-    -- p_key belongs to a provider webhook, and its row has been purged or does not name an order. Most such keys
-    -- contain a payment's reference or trade_no, which leads to the order. In case p_key contains neither, also scan
-    -- the newest journal entries and cases. The journal is append-only, so its newest entries are at the end of the
-    -- table.
+    -- At this point, p_key is the key of a provider webhook, and the key's row has been purged or names no order. Most
+    -- such keys contain a payment's reference or trade_no, which leads to the order. Some keys contain neither, so
+    -- also scan the newest journal entries and cases. The journal is append-only, so its newest entries are at the end
+    -- of the table.
     IF payments.get_node_role() = 'single' THEN -- On Citus, the journal's shards have no common end to scan.
         v_ids := ARRAY(SELECT j.order_id FROM payments.journal AS j WHERE j.ctid >= v_from AND j.event = 'notified' AND j.detail ->> 'key' = p_key);
     END IF;

@@ -38,8 +38,9 @@ BEGIN
         WHEN v_state ->> 'extra' <> 'refundable' THEN v_state ->> 'extra'
         WHEN (v_state ->> 'returned')::bigint IS DISTINCT FROM p_returned THEN 'changed'
         -- If the charge began before a loss of commits, a refund of either of the order's two payments may have been
-        -- lost. So refuse the request during the recovery window. A window that outlasts its minimum length has
-        -- narrowed_at set. In that phase, refuse only if this order still needs a look-up at the providers.
+        -- lost. So always refuse the request during the minimum length of the recovery window. After that, the window
+        -- stays open only for unfinished checks (narrowed_at is set). Then refuse only if payonce still has to look up
+        -- this order at the providers.
         WHEN v_charge.created_at < (payments.get_recovery()).detected_at
              AND ((payments.get_recovery()).narrowed_at IS NULL
                   OR payments.needs_lookup(p_merchant => p_merchant, p_order_id => v_case.order_id, p_provider => '*')) THEN 'recovering'

@@ -2,9 +2,10 @@
 -- reads one page of the backlog. All failed events of an order are handled in the same call, so that they stay in
 -- sequence.
 --
--- An event qualifies for its first early retry at once. For later ones, its last try must be at least 10, 30, 70
--- seconds ago, and so on. For a tenth, this delay would exceed 1 hour, the longest wait between regular retries. So an
--- event that the endpoint always rejects gets at most nine early retries, however many other events succeed.
+-- An event's first early retry needs no wait. After n early retries, the next one must wait 10 * (2^n - 1) seconds
+-- from the last try: 10, 30, 70 seconds and so on. After nine early retries, this wait exceeds 1 hour. Regular retries
+-- are at most 1 hour apart, so from then on the regular retry always comes first. An event that the endpoint always
+-- rejects therefore gets at most nine early retries, however many other events succeed.
 --
 -- Locks: the events that it reschedules. Events that another transaction has locked are skipped.
 CREATE OR REPLACE FUNCTION payments.advance_backlog(p_merchant text, p_after timestamptz, p_limit int)
@@ -19,9 +20,9 @@ AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
     v_now      timestamptz := clock_timestamp();
-    -- Skip events that are due within c_lease anyway. This also skips events that are being sent for the first time,
-    -- because claim_events sets their due_at to c_lease after the claim. So if the endpoint accepts every event on the
-    -- first try, the query below reads no rows.
+    -- An event that is due within c_lease will soon be sent anyway, so skip it. This also skips events that are being
+    -- sent for the first time, because claim_events sets their due_at to the claim time plus c_lease. So if the
+    -- endpoint accepts every event on the first try, the query below reads no rows.
     v_after    timestamptz := greatest(p_after, v_now + c_lease);
     v_orders   text[];
     v_last     timestamptz;

@@ -14,10 +14,11 @@ SET jit = off
 AS $function$
 DECLARE
     c_lease CONSTANT interval := interval '10 seconds';
-    -- An undelivered event blocks the later events of its order for c_hold, counted from its first try. With 55
-    -- seconds plus the polling interval, the later events are delayed by less than a minute. After c_hold, the
-    -- undelivered event blocks only while its own retry is due or running, so that a backlog is still sent in
-    -- sequence.
+    -- An undelivered event blocks the later events of its order in two phases:
+    --   - For c_hold after its first try, it always blocks them. With 55 seconds plus the polling interval, they are
+    --     delayed by less than a minute.
+    --   - After that, it blocks them only while its own retry is due or running. So if several events of an order are
+    --     due at once, as in a backlog, they are still sent oldest first.
     c_hold  CONSTANT interval := interval '55 seconds';
     v_now    timestamptz := clock_timestamp();
     v_due_at timestamptz;

@@ -30,8 +30,11 @@ BEGIN
         IF v_payload ->> 'kind' = 'refunded_at_provider' AND v_status = 'paid' THEN
             -- This event announces a case about a refund at the provider. It was created before the refund was stored,
             -- so it still shows the order as "paid". But the shop may already have been told "refunded", by an event
-            -- that the database has since lost. To make the shop treat "paid" as outdated, backdate this event's
-            -- sequence number (as_of) to just after the order's previous event, but not before the charge began.
+            -- that the database has since lost.
+            --
+            -- A shop keeps the order status of the event with the highest sequence number, which comes from the
+            -- timestamp as_of. So backdate as_of, to keep "paid" from overwriting "refunded". Use the time just after
+            -- the order's previous stored event, but not before the charge began.
             SELECT least(v_as_of, greatest(max(e.created_at) + interval '1 microsecond', (
                        SELECT m.created_at FROM payments.movements AS m WHERE m.merchant = p_event.merchant AND m.movement_id = v_order.paid_charge_id)))
               INTO v_as_of

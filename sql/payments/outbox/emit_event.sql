@@ -34,9 +34,11 @@ BEGIN
 
     IF p_kind IN ('refund_notice', 'refund_failed') THEN
         SELECT * INTO STRICT v_refund FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_reference;
-        -- The failed attempt has been superseded by a later attempt of the same refund. Send the event only if every
-        -- attempt of the refund has failed: the shop may still believe an earlier event that reported success.
-        -- Otherwise store the event as withdrawn (not to be sent), because it could make the shop refund again.
+        -- This attempt has failed, but the same refund has a later attempt. There are two possibilities:
+        --   - Some attempt is unresolved or has succeeded. A failure event could make the shop refund again, so store
+        --     the event as withdrawn (not to be sent).
+        --   - Every attempt has failed. Send the event, because an attempt may have been reported to the shop as a
+        --     success before it failed.
         IF p_kind = 'refund_failed' AND v_refund.superseded THEN
             SELECT bool_or(m.status <> 'failed') INTO v_outdated
               FROM payments.movements AS m

@@ -44,8 +44,8 @@ BEGIN
     SELECT greatest(v_clock, max(e.feed_position)) INTO v_position FROM payments.outbox AS e
      WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant;
     -- Each pass gives the new events their feed positions, and then fills the page. An event about a failed refund is
-    -- left out if the database may have lost a retry of that refund (is_event_in_doubt). Another pass then fills the
-    -- gap in the page.
+    -- held back if the refund may have succeeded after all, in a retry that the database lost (is_event_in_doubt). The
+    -- next pass adds later events to the page in its place.
     LOOP
         FOR v_event IN
             SELECT n.* FROM payments.outbox AS n

@@ -14,17 +14,19 @@
 --   pending refund        The wait doubles from 1 minute up to 1 day.
 --   pending charge        The wait grows by 50% each time, from 5 seconds up to 1 day. It ends early when the charge
 --                         is due to be closed, and closing is retried until it succeeds.
---   debit in progress     The wait is 4 seconds in the last 2 minutes before the debit expires. For a direct debit,
---                         it stays at 4 seconds for 2 more minutes. At other times it is as for a pending charge.
+--   debit in progress     This is a pending charge whose buyer is being debited, directly or through a payment page.
+--                         The wait is 4 seconds in the last 2 minutes before the charge expires. Without a payment
+--                         page (a direct debit), it is also 4 seconds for 2 minutes after the charge expires. At other
+--                         times it is as for a pending charge.
 --   succeeded, failed     There is no query, unless needs_rechecks asks for rechecks. There are then three, after
 --                         waits of 10 minutes, 2 hours and 1 day.
 --
 -- A recheck is a query of an attempt that already has a final status. A query that fails does not use up a recheck,
 -- but the remaining rechecks are dropped after 30 days of failed queries (decide_check).
 --
--- While queries are failing, the wait is capped at the time since they began to fail. For example, after 10 minutes of
--- failures, the next query comes within 10 minutes. The cap is at least 1 minute, and does not apply to an attempt
--- that is in doubt.
+-- While queries are failing, the next wait is no longer than the failures have lasted so far. For example, after 10
+-- minutes of failures, the next query comes within 10 minutes. This rule never shortens a wait to less than 1 minute,
+-- and does not apply to an attempt that is in doubt.
 --
 -- A provider's Retry-After postpones the next planned query (apply_evidence). The following functions make an attempt
 -- due immediately, even during a Retry-After:

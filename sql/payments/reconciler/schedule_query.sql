@@ -27,17 +27,16 @@ BEGIN
     ELSIF p_attempt.debiting AND p_attempt.payable_until <= v_now + interval '2 minutes'
         AND p_attempt.payable_until >= v_now - (CASE WHEN p_attempt.direct THEN interval '2 minutes' ELSE interval '0' END)
     THEN
-        -- The buyer is waiting, for example at a till, so query often during the last two minutes before the debit
-        -- expires. For a direct debit (by card or payment code), continue for two minutes after it expires, while the
-        -- buyer waits for it to be closed.
+        -- The buyer is waiting, for example at a till, so query often during the last two minutes before the charge
+        -- expires. If the charge has no payment page (a direct debit), continue for two minutes after it expires,
+        -- while the buyer waits for it to be closed.
         RETURN v_now + interval '4 seconds';
     END IF;
 
     v_wait := least(interval '5 seconds' * pow(1.5::float8, v_count), '1 day');
     SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_attempt.merchant AND o.order_id = p_attempt.order_id;
-    -- Shorten the wait around each deadline, so that the charge is closed on time. Before a deadline, wait no longer
-    -- than until the deadline. After it, limit the wait to the time that has passed since, or to 30 seconds if that is
-    -- longer.
+    -- Shorten the wait around each deadline, so that the charge is closed on time. Before a deadline, wait at most the
+    -- time that is left. After it, wait at most max(30 seconds, time since the deadline).
     FOREACH v_deadline IN ARRAY ARRAY[v_order.expires_at, v_order.cancelled_at, payments.closes_at(p_order => NULL, p_charge => p_attempt)] LOOP
         IF isfinite(v_deadline) THEN
             v_wait := least(v_wait, CASE WHEN v_deadline > v_now THEN v_deadline - v_now ELSE greatest(v_now - v_deadline, '30 seconds') END);

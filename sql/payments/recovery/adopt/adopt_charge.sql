@@ -1,7 +1,9 @@
--- Restores the lost row of a charge from a provider's report, which is called adopting the charge. If the order was
--- lost too, it is restored as well. The report must carry our charge ID (mark). It must also show that the charge is
--- paid, or be a status query's result that shows a debit in progress. The caller then applies the report to the
--- restored charge.
+-- Adopts a charge: restores its lost row from a provider's report. If the order was lost too, it is restored as well.
+-- The caller then applies the report to the restored charge.
+--
+-- The report must carry our charge ID (mark), and must be one of these:
+--   - any report that the charge is paid;
+--   - the result of a status query that shows a debit in progress.
 --
 -- Locks: the order.
 CREATE OR REPLACE FUNCTION payments.adopt_charge(p_evidence payments.evidence)
@@ -49,8 +51,8 @@ BEGIN
         RETURN payments.find_charge(p_evidence => p_evidence);
     END IF;
     PERFORM payments.write_journal(p_attempt => v_charge, p_event => 'charge_adopted', p_detail => payments.describe_evidence(p_evidence => p_evidence));
-    -- An operator may have declared that a failover lost nothing (the verdict 'harmless'). But this charge was lost,
-    -- so that verdict cannot be trusted for a failover after the charge began. Change it to 'adopted'.
+    -- This charge was lost, and any failover since the charge began could be the cause. An operator may have declared
+    -- that such a failover lost nothing (the verdict 'harmless'). Change those verdicts to 'adopted'.
     UPDATE payments.recoveries AS r SET verdict = 'adopted' WHERE r.detected_at > v_created_at AND r.verdict = 'harmless';
     -- If this call restored the order too, other attempts of the order may also be lost. needs_lookup queues the order
     -- to be looked up at the providers.

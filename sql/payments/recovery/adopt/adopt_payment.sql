@@ -42,9 +42,9 @@ BEGIN
         AND EXISTS (SELECT 1 FROM payments.recoveries AS r
                      WHERE r.detected_at >= v_evidence.paid_at AND r.since - interval '1 minute' <= v_evidence.paid_at AND r.verdict IS DISTINCT FROM 'harmless')
     THEN
-        -- This payment carries neither a charge ID (mark) nor our reference prefix, so reconciliation would attribute
-        -- it to another system. But the database may have lost commits around the time of the payment, so it may be
-        -- ours. Record it as an unknown payment.
+        -- This payment carries neither a charge ID (mark) nor our reference prefix, so only a stored charge could
+        -- identify it as ours. Without that row, reconciliation would attribute it to another system. But the row may
+        -- have been among the commits that were lost around the time of the payment. So record the payment as unknown.
         PERFORM 1 FROM payments.cases AS c WHERE c.order_id = v_evidence.number AND c.event_key = v_evidence.trade_no;
         IF NOT FOUND THEN
             PERFORM payments.record_unknown_payment(p_event_key => v_evidence.number, p_event => 'paid', p_evidence => v_evidence, p_prefix => '');

@@ -38,8 +38,8 @@ BEGIN
           FROM payments.movements AS m
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'refund'
            AND m.origin = 'external' AND m.amount = p_request.amount AND m.status <> 'failed'
-           -- The request may name the external refund's own ID. That counts as a retry only if this payment's refunds
-           -- may be among lost commits. Otherwise the request gets refund_exists.
+           -- If the request's refund ID equals this external refund's movement_id, treat the request as a retry only
+           -- if the database may have lost refunds of this payment. Otherwise the request gets refund_exists.
            AND (v_may_be_lost OR m.movement_id IS DISTINCT FROM p_request.movement_id)
            -- A row normally matches by its reference. But a provider may report only that the payment is fully
            -- refunded, and payonce then stores that refund under a placeholder reference (rf_...). During a recovery
@@ -59,9 +59,9 @@ BEGIN
     END IF;
 
     IF v_row.trade_no IS NULL AND v_row.number <> ALL (v_references) THEN
-        -- The row has a placeholder reference, because the provider reported none. Give it the reference that the lost
-        -- request used, so that later reports match the row. Keep the placeholder if another row already has that
-        -- reference.
+        -- The provider reported this refund without a reference, so the row has a placeholder. The client's retry lets
+        -- us compute the reference that its lost original request used (v_references). Store that reference, so that
+        -- later reports match the row. Keep the placeholder if another row already has that reference.
         PERFORM 1 FROM payments.movements AS m
           WHERE (v_row.account = '' OR m.merchant = v_row.merchant)
             AND m.number = v_references[1] AND m.provider = v_row.provider AND m.account = v_row.account AND m.kind <> 'charge';

@@ -29,9 +29,9 @@ BEGIN
         UPDATE payments.movements AS m
            SET retry_of = coalesce(p_failed.retry_of, p_failed.movement_id), attempt = p_failed.attempt + v_later
          WHERE m.merchant = v_retry.merchant AND m.movement_id = v_retry.movement_id;
-        -- An operator may have declared that a failover lost nothing (verdict = 'harmless'). But any failover since
-        -- the refund began could be the one that lost this retry. Mark each such failover as 'adopted' instead, which
-        -- means that a lost record was restored from the provider.
+        -- The database lost this retry, and any failover since the refund began could be the cause. An operator may
+        -- have declared that such a failover lost nothing (the verdict 'harmless'). Change those verdicts to
+        -- 'adopted', which means that a lost record was restored from the provider.
         UPDATE payments.recoveries AS r SET verdict = 'adopted' WHERE r.detected_at > p_failed.created_at AND r.verdict = 'harmless';
     END LOOP;
 END;

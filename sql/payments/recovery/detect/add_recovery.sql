@@ -15,9 +15,10 @@ DECLARE
     v_merchant text;
     v_window   payments.recovery;
 BEGIN
-    -- A window checks for commits lost from the time `since` onward. The new window replaces any that is still open,
-    -- so it takes the earlier `since` of the two. An open window with narrowed_at set is ignored here: all of its
-    -- remaining work is already queued in recovery_lists and order_lookups.
+    -- `since` is the start of the period in which commits may have been lost. If the new window replaces an open one,
+    -- it must cover both periods, so it takes the earlier `since`. This is not needed if the old window is narrowed
+    -- (narrowed_at), that is, open only for accounts and orders that could not be checked yet. Those checks are
+    -- already queued in recovery_lists and order_lookups.
     SELECT least(p_since, p_detected_at, min(r.since)) INTO v_since FROM payments.recoveries AS r WHERE r.ended_at IS NULL AND r.narrowed_at IS NULL;
     INSERT INTO payments.recoveries AS r (detected_at, since) VALUES (p_detected_at, v_since)
     ON CONFLICT (detected_at) DO UPDATE SET awaited = NULL WHERE r.awaited IS NOT NULL;

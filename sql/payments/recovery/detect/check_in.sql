@@ -58,10 +58,10 @@ BEGIN
         ELSIF NOT EXISTS (SELECT 1 FROM payments.recoveries AS r
                            WHERE r.detected_at >= coalesce(p_confirmed_at, v_row.beat_at) AND r.verdict IS DISTINCT FROM 'harmless')
         THEN
-            -- This server has found a loss of commits. Either the database did not notice the loss, or an operator
-            -- wrongly declared that nothing was lost. Open a recovery window for it. The window must reach back at
-            -- least to the last check-in before the loss. The usual starting point, installation.heartbeat_at, may be
-            -- too late here, because heartbeats have kept moving it forward since the loss.
+            -- This server has found that commits were lost, but no recovery window covers the loss. Either it went
+            -- undetected until now, or an operator wrongly declared that nothing was lost. So open a window that
+            -- reaches back at least to the last heartbeat before the loss. The usual starting point,
+            -- installation.heartbeat_at, may be too late here, because it has kept advancing since the loss.
             SELECT max(s.beat_at) INTO v_since FROM payments.servers AS s WHERE s.server_id > '' AND s.started_at <> v_started;
             SELECT least(i.heartbeat_at, coalesce(v_row.beat_at, v_since), p_confirmed_at, v_now) INTO v_since
               FROM payments.installation AS i WHERE i.only_row;
