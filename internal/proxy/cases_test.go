@@ -281,8 +281,9 @@ func replayCases() map[string]conformance {
 			steps: []step{{path: path, want: first}, {path: path, want: second}},
 		}
 	}
-	// This case needs "Connection: X-Hop" to reach the proxy, but net/http drops a Connection header that also
-	// contains "close". So the upstream responds in HTTP/1.0, which closes the connection by default.
+	// The test upstream normally sends "Connection: close" so that its connection is not reused (see http11). This
+	// case needs "Connection: X-Hop" to reach the proxy, but net/http drops the whole header if it also contains
+	// "close". So the upstream responds in HTTP/1.0, which closes the connection without that word.
 	headers := again("/pay", "HTTP/1.0 201 Created\r\nLocation: /pay/1\r\nETag: \"v1\"\r\nLink: </a>; rel=next\r\n"+
 		"Link: </b>; rel=prev\r\nContent-Type: application/json\r\nDate: Mon, 01 Jan 2001 00:00:00 GMT\r\n"+
 		"Set-Cookie: a=1\r\nSet-Cookie: b=2\r\nX-Cost: 3\r\nKeep-Alive: timeout=5\r\nConnection: X-Hop\r\nX-Hop: 1\r\n"+

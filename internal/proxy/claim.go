@@ -13,8 +13,8 @@ import (
 const lockWait = 400 * time.Millisecond
 
 // claim claims the attempt's key. If the database's response is lost, the proxy does not forward the request, but the
-// claim may have been stored. The claim is then cancelled in the background. Otherwise the client's retry would find
-// the key in doubt.
+// claim may have been stored. The proxy then cancels the claim in the background, so that the client's retry does not
+// find the key in doubt.
 func (p *Proxy) claim(ctx context.Context, attempt *guard.Attempt) (guard.Result, error) {
 	result, err := attempt.Open(ctx, p.claims.For(attempt.Key))
 	// The SQL call times out quickly if it has to wait for a lock, such as a migration's. Retry it while there is time

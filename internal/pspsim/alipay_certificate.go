@@ -18,7 +18,8 @@ import (
 )
 
 // AlipayCertificates are the files that Alipay issues to an application that uses certificates instead of a plain key
-// pair. App and Alipay certify the merchant's and Alipay's public keys from the type Keys.
+// pair. The field App certifies the merchant's public key, and the field Alipay certifies Alipay's public key.
+// NewAlipayCertificates takes both keys from its argument.
 type AlipayCertificates struct {
 	// App holds the file appCertPublicKey_….crt, Alipay holds alipayCertPublicKey_RSA2.crt, and Root holds
 	// alipayRootCert.crt.

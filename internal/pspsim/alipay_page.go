@@ -69,8 +69,8 @@ func (g *alipayGateway) pageOf(c alipayContent, form url.Values, page alipayPage
 	if refused != nil {
 		return "", refused
 	}
-	// The shop computed the link's expiry from the real clock, but a test can advance the simulator's clock. Only the
-	// time that was skipped after the link was signed counts toward its expiry.
+	// The shop computed the link's expiry from the real clock, but a test can make the simulator skip time. So
+	// compare the expiry with the real time plus whatever the test has skipped since the link was signed.
 	signedAt, _ := time.ParseInLocation(time.DateTime, form.Get("timestamp"), alipayZone)
 	ends, passed := c.ends(alipayLongest), g.passedSince(signedAt)
 	if clock.Now().Add(passed).After(ends) {

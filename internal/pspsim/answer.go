@@ -7,8 +7,9 @@ type answer struct {
 	status int
 	header http.Header
 	body   []byte
-	// isList is true if the response is a page of a list. A QR code or link in a list does not always count as
-	// delivered to the shop: see writeResponse.
+	// isList is true if the response is a page of a list. The simulator tracks which QR codes and links the shop has
+	// received, because a buyer can pay only those. A code or link in a list counts as received only if the shop has
+	// no other usable one for that order; see writeResponse.
 	isList bool
 }
 

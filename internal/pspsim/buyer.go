@@ -33,8 +33,9 @@ const (
 	// BuyerDriven does nothing until a test calls Simulator.Act. It differs from BuyerWaits at Stripe: an ordinary
 	// card is debited immediately, whereas BuyerWaits makes it wait for authentication.
 	BuyerDriven Buyer = "driven"
-	// BuyerEager pays a QR code or link even if the response that contains it is lost, which no person could do. With
-	// any payment method, a lost response then means that money has moved without the shop knowing.
+	// BuyerEager pays a QR code or link even if the response that contains it is lost, which no person could do. QR
+	// codes and links then behave like direct debits: when a response is lost, money has moved without the shop
+	// knowing.
 	BuyerEager Buyer = "eager"
 )
 
@@ -140,8 +141,9 @@ func (s *Simulator) after(d time.Duration, do func()) {
 	})
 }
 
-// givenUp makes a BuyerLate pay just before the shop's request to close the trade is applied. At Alipay, this also
-// happens if that request is rejected because nobody has scanned the QR code yet. The caller holds mu.
+// givenUp is called just before a shop's request to close a trade is applied. If the buyer is of type BuyerLate, the
+// buyer pays at that moment. Alipay rejects the close if nobody has scanned the QR code yet. givenUp is called then
+// too, and the buyer scans the code and pays. The caller holds mu.
 func (s *Simulator) givenUp(t *trade) {
 	if s.buyerOf(t) == BuyerLate && t.payable() && !s.isUnseen(t) {
 		_ = s.buyerPays(t)

@@ -15,9 +15,9 @@ type undeliveredCode struct {
 	code []byte
 }
 
-// offerOnDelivery lets the buyer act on a trade once the shop has received a response that contains code. The code is
-// what the buyer needs in order to pay, such as a link or a client secret. BuyerEager, BuyerWaits and BuyerDriven do
-// not wait for that response. The caller holds mu.
+// offerOnDelivery lets the buyer act on a trade once the shop has received what the buyer needs in order to pay, such
+// as a link or a client secret. The argument "code" is that text, and a response delivers it by containing it.
+// BuyerEager, BuyerWaits and BuyerDriven do not wait for the delivery. The caller holds mu.
 func (s *Simulator) offerOnDelivery(t *trade, code string) {
 	switch buyer := s.buyerOf(t); buyer {
 	case BuyerEager, BuyerWaits, BuyerDriven:
@@ -60,9 +60,9 @@ func (s *Simulator) writeResponse(w http.ResponseWriter, r *http.Request, respon
 	if r.Context().Err() == nil {
 		s.unseen = slices.DeleteFunc(s.unseen, func(u undeliveredCode) bool { return !u.trade.payable() })
 		for _, u := range slices.Clone(s.unseen) {
-			// A shop that lost the response with a QR code or link can still find that code by listing its payments.
-			// But if the shop has already received another usable code for the order, it would not show the lost one
-			// to the buyer. In that case, the list does not count as a delivery.
+			// Normally, the buyer gets a QR code or link as soon as any response to the shop contains it. That
+			// includes a list of payments, where the shop can find a code that it missed. The exception is a listed
+			// code whose order already has another usable code: the shop would not show the listed one to the buyer.
 			if bytes.Contains(response.body, u.code) && s.isUnseen(u.trade) && (!response.isList || !s.isReplaced(u.trade)) {
 				s.forgetCodes(u.trade)
 				s.offerTo(u.buyer, u.trade)

@@ -247,8 +247,9 @@ func (a *stripeAPI) serve(endpoint stripeEndpoint) http.HandlerFunc {
 // once executes a request, or replays the response that is stored for its idempotency key. Only POST requests use the
 // key.
 //
-// execute returns the response, and true if an injected fault cuts the connection. A request whose connection is cut
-// may still be applied later. Its key stays in progress until execute passes the response to the store callback.
+// The argument "execute" performs the request. It returns the response, and true if an injected fault cuts the
+// connection. After a cut, once stores nothing and the key stays in progress, because the request may still be
+// applied later. Whenever the request is applied, execute calls "store", which saves the response under the key.
 func (a *stripeAPI) once(r *http.Request, id string, execute func(store func(answer)) (answer, bool)) (answer, bool) {
 	key := r.Header.Get("Idempotency-Key")
 	if key == "" || r.Method != http.MethodPost {

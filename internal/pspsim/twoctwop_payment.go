@@ -13,9 +13,10 @@ import (
 // twoctwopInvoice holds the 2C2P-specific data of a trade.
 type twoctwopInvoice struct {
 	asked twoctwopClaims // the fields of its payment token request
-	// A special outcome, such as a declined card, an overpayment or a chargeback, has its own response code. `told` is
-	// the latest such code, and `left` is the trade's status right after that outcome. A payment inquiry reports the
-	// code only until the status changes, for example because a second card pays.
+	// A special outcome, such as a declined card, an overpayment or a chargeback, has its own response code. `told`
+	// is the latest such code, and `left` is the status in which that outcome left the trade. A payment inquiry
+	// reports `told` only while the trade's status still equals `left`. For example, it stops reporting a decline
+	// once a second card pays.
 	told      twoctwopRefusal
 	left      tradeStatus
 	voided    bool

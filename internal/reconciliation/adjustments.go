@@ -132,8 +132,9 @@ func (a *AccountReport) getTotal(currency string) Day {
 	return Day{Currency: currency}
 }
 
-// getBalance returns the balance in one currency, for comparison with a sign-off. It leaves out the previous
-// closing balance, because a change to that figure belongs to an earlier month.
+// getBalance returns the balance in one currency, for comparison with the figures that were saved when the month was
+// signed off (locked). It clears PreviousDay, which marks the previous closing balance as unknown. A change to that
+// balance belongs to an earlier month, so it must not affect the comparison.
 func (a *AccountReport) getBalance(currency string) Balance {
 	at := slices.IndexFunc(a.Balances, func(b Balance) bool { return b.Currency == currency })
 	if at < 0 {

@@ -24,8 +24,8 @@ type Books struct {
 		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 	}
-	// Account selects a merchant by name. That merchant has its own provider credentials in the merchants file. If
-	// Account is empty, imports use the credentials in the environment variables, and reports cover all accounts.
+	// Account is the name of a merchant that has its own provider credentials in the merchants file. If Account is
+	// empty, imports use the credentials in the environment variables, and reports cover all merchants.
 	Account string
 	// Providers are the account's configured adapters.
 	Providers []psp.Provider

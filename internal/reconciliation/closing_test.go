@@ -176,8 +176,9 @@ func TestRemovedLineIsAlwaysNamed(t *testing.T) {
 		for seed := range uint64(12) {
 			random := rand.New(rand.NewPCG(seed, 2))
 			trades, funds := randomDays(random)
-			// Drop one line of the second day. The report must name its reference, unless it is a payout. A payout has
-			// no line in the trade bill to compare with, so dropping it just leaves a gap in the running balance.
+			// Drop one line of the second day from either the trade bill or the funds report. The reconciliation
+			// report must name the dropped line's reference, unless that line is a payout. The trade bill lists no
+			// payouts to compare with, so a dropped payout just leaves a gap in the running balance.
 			from, ofFunds := &trades, seed%3 > 0
 			if ofFunds {
 				from = &funds

@@ -27,9 +27,9 @@ type Day struct {
 	Coupons int64
 	// Converted is the amount that currency conversion moved into or out of this currency.
 	Converted int64
-	// Tax is the tax on the provider's fees, and Withheld is withholding tax. Fees is the net amount that the provider
-	// kept, including Tax and less Withheld. None of the three counts statement lines from other programs that use the
-	// same provider account.
+	// Fees is the net amount that the provider kept: its fees + Tax - Withheld. Tax is the tax on those fees, and
+	// Withheld is withholding tax. All three exclude the statement lines of other programs that use the same provider
+	// account.
 	Fees, Tax, Withheld statements.Amount
 	// OthersNet is the net change of the balance from other programs' lines, and Net is the change from all lines.
 	OthersNet, Net statements.Amount

@@ -32,8 +32,9 @@ type File struct {
 	Period statements.Period
 	// Replaces is the import that this file corrects, or 0.
 	Replaces int64
-	// SameAccount is the user's confirmation that this file, a funds report (a list of balance changes), is for the
-	// account that receives the payments. It matters only if the file names no account; see ErrStrayFunds.
+	// SameAccount applies to a funds report (a list of balance changes) that names no account. A merchant can have
+	// several accounts at a provider. By setting SameAccount, the user confirms that the report is for the account
+	// that receives buyers' payments. See ErrStrayFunds.
 	SameAccount bool
 	// WithoutTotals, Limits and Progress are as in statements.Reader.
 	Limits        statements.Limits
@@ -61,9 +62,9 @@ type Imported struct {
 	Changed int64
 	// LastDay is the last day that the file's lines or its period cover.
 	LastDay time.Time
-	// Shift is how much of the declared period the file lacks, because it was exported in another time zone than the
-	// provider's. It is positive if the last hours are missing, negative if the first hours are, and otherwise zero.
-	// PartialDay is the day that lacks those hours, and so stays incomplete.
+	// Shift is nonzero if the file was exported in a time zone other than the provider's, and so lacks some hours of
+	// the declared period. For example, +8h means that the last 8 hours are missing, and -8h means that the first 8
+	// hours are missing. PartialDay is the day that lacks those hours, and so stays incomplete.
 	Shift      time.Duration
 	PartialDay time.Time
 }

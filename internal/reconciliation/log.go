@@ -37,9 +37,10 @@ const (
 	rowRepaymentTotal = "repayment_total"
 )
 
-// logRow is a row of the export that lists each movement of a period (the log). A row is either one movement or a sum.
-// There are two kinds of sum. A total covers the whole period and has no Day. An adjustment has a Day, and shows how
-// that day has changed since its month was signed off (closed).
+// The log is the export that lists each movement of a period. A logRow is one of its rows, and holds one of these:
+//   - A single movement.
+//   - A total for the whole period. It has no Day.
+//   - An adjustment, which shows how the sums of one Day have changed since its month was signed off (locked).
 type logRow struct {
 	Type                                                   string
 	Day, At                                                time.Time

@@ -22,9 +22,10 @@ const defaultMaxLookUps = 1_000_000
 // errUnmatchable means that a line lacks the IDs that payonce stores.
 var errUnmatchable = i18n.Errorf(i18n.Text{"matching needs the columns", "对账需要以下列"})
 
-// identity holds the kind and IDs of one transaction, taken from the report that payonce downloads from the provider.
-// An imported file's own kind and IDs may be missing or misleading, so these replace them. Amounts are left out,
-// because the amounts to reconcile must come from the imported file.
+// identity holds the kind and IDs of one transaction. A transaction can have two sources: a file that the user
+// imports, and a report that payonce downloads from the provider. The file's kind and IDs may be missing or
+// misleading, so an identity comes from the report and replaces them. It has no amounts, because the amounts to
+// reconcile must come from the file.
 type identity struct {
 	kind                                                                 statements.Kind
 	number, tradeNo, refundNo, refundTradeNo, mark, orderID, cardCountry string

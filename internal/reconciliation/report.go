@@ -27,9 +27,9 @@ type AccountReport struct {
 	Provider, Account string
 	// Totals has the sums of the period, one for each currency.
 	Totals []Day
-	// MissingDays are the days without a complete statement. MissingFundsDays are the days whose statement is
-	// complete, but whose funds report (the provider's separate file of balance changes) is not. They are listed only
-	// if some funds report has supplied a balance for this account.
+	// MissingDays are the days without a complete statement. MissingFundsDays are the days that have a complete
+	// statement, but no complete funds report (the provider's separate file of balance changes). MissingFundsDays is
+	// filled only if some funds report has supplied a balance for this account.
 	MissingDays, MissingFundsDays []time.Time
 	Awaited                       []Awaited
 	Balances                      []Balance

@@ -52,10 +52,10 @@ func keepZoneOffset(offset time.Duration) time.Duration {
 }
 
 // findShift estimates how much earlier the file's time range is than the declared period, which runs from start to
-// end. For example, it returns 8 hours if a day's export runs from 16:00 on the previous day to 16:00. The result is
-// negative if the file's range is later than the period.
+// end. The two differ if the file was exported in another time zone. For example, if a file for May 2 really covers
+// May 1 16:00 to May 2 16:00, the result is 8 hours. The result is negative if the file's range is later.
 //
-// The result is zero if a line contradicts the estimate. In the example, a line at 20:00 on the declared day would.
+// The result is zero if a line lies outside the estimated range, such as a line at May 2 20:00 in the example.
 func (c *coverage) findShift(start, end time.Time) time.Duration {
 	early, late := c.offset, -c.offset
 	if before := start.Sub(c.first); before <= maxZoneOffset {
@@ -107,9 +107,9 @@ SELECT payments.statement_estimate_offset(p_provider => $1::text, p_account => $
 	return seen.findShift(startOf(file.Period.First), startOf(file.Period.Last.AddDate(0, 0, 1))), nil
 }
 
-// dropShiftedDay marks the period's last day as incomplete if shift is positive, or its first day if shift is
-// negative. The file lacks some hours of that day (see findShift). It returns the day, or the zero time if shift is
-// zero.
+// dropShiftedDay marks a day as incomplete if the file lacks some of its hours, and returns that day. The argument
+// shift says how much earlier the file's time range is than the period (see findShift). A positive shift leaves the
+// last day incomplete, and a negative shift the first day. If shift is zero, the result is the zero time.
 func (r *importRecord) dropShiftedDay(period statements.Period, shift time.Duration) (day time.Time) {
 	switch {
 	case shift > 0:

@@ -56,11 +56,12 @@ func (r *Report) readSignOffs(ctx context.Context, b *Books) error {
   FROM payments.statement_list_signoffs(p_month => $1::date, p_account => nullif($2::text, ''))`, r.Period.First, b.Account)
 }
 
-// SignOff locks a provider's reconciled month against changes, and stores its figures. An empty provider means all
-// providers, and none is locked unless all are reconciled. It returns the names of the providers that it locked.
+// SignOff locks a provider's reconciled month against changes, and stores its figures. If provider is empty, it locks
+// the month for every provider, or for none if any of them is unreconciled. It returns the names of the providers
+// whose month it locked.
 //
-// If b.Account is empty, SignOff covers only the provider accounts that the environment variables configure, whereas
-// Report covers all accounts.
+// An empty b.Account does not mean all accounts, as it does for Report. SignOff then covers only the provider
+// accounts that the environment variables configure.
 func (b *Books) SignOff(ctx context.Context, provider string, month statements.Period, actor, note string) ([]string, error) {
 	return b.recordSignOff(ctx, month, SignOff{Provider: provider, Actor: actor, Reason: strings.TrimSpace(note), SignedOff: true})
 }

@@ -143,9 +143,12 @@ func (a *AccountReport) History(locale i18n.Locale) []string {
 	return history
 }
 
-// describeFigures returns a sentence about the figures that were stored with a sign-off, and a map that fills the
-// sentence's placeholders. The map is nil if no sentence is needed: either there are no totals, or the sign-off is
-// still in force, so the report already shows its totals.
+// describeFigures returns a sentence about the figures that were stored when a month was signed off (locked), and a
+// map that fills the sentence's placeholders. The argument inForce means that the month has not been reopened since.
+//
+// The map is nil if no sentence is needed. This happens in two situations:
+//   - The stored figures are empty.
+//   - inForce is true, so the report already shows the figures.
 func (s SignOff) describeFigures(locale i18n.Locale, inForce bool) (i18n.Text, i18n.Facts) {
 	switch {
 	case s.SignedOff && s.FiguresAt == nil:

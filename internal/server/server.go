@@ -174,9 +174,9 @@ func (s *Server) checkPolicy(ctx context.Context) error {
 	}
 	prefix := s.config.NumberPrefix
 	if !payments.IsValidPrefix(prefix) {
-		// Older releases accepted any prefix, and an installation cannot change its prefix once it has orders. So an
-		// invalid prefix gets only a warning if orders exist and the database records either this prefix or no policy
-		// at all.
+		// Older releases accepted any prefix, and an installation cannot change its prefix once it has orders. So
+		// warn instead of failing if the installation has orders and may already use this prefix. That is so if the
+		// database has recorded this prefix, or has not recorded any.
 		if !stored.HasOrders || stored.Recorded && stored.NumberPrefix != prefix {
 			return fmt.Errorf("--number-prefix is %q, but must be at most 10 ASCII letters and digits", prefix)
 		}

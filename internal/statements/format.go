@@ -46,7 +46,7 @@ const (
 	fields
 )
 
-// Coverage says how much of a day one file of a format lists.
+// Coverage says whether a single statement file lists all of a day's lines, or only some of them.
 type Coverage int
 
 const (
@@ -79,8 +79,9 @@ type Format struct {
 	// Currency applies to files without a currency column.
 	Currency string
 
-	// Columns lists the possible column names of each field, with the preferred one first. The names are in lower
-	// case, without spaces and units. A file has this format if it has a column for each Required field.
+	// Columns lists the possible column names of each field, with the preferred one first. Write each name as
+	// normalizeName returns it: in lower case, without spaces or a unit in parentheses. For example, "Amount (CNY)"
+	// becomes "amount". A file has this format if it has a column for each Required field.
 	Columns  map[Field][]string
 	Required []Field
 	// FreeText names the columns that may contain an unquoted separator, such as a product name with a comma. Times

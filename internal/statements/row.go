@@ -80,9 +80,10 @@ func (r Row) isTruncated() bool {
 	if r.unterminated == "" || strings.HasSuffix(r.unterminated, `"`) && strings.Count(r.unterminated, `"`)%2 == 0 {
 		return false
 	}
-	// The file ends without a line break, so its last cell may have been cut short. A shortened time, kind, state,
-	// line ID, currency or amount could still look valid. So the row counts as truncated if it ends in one of those
-	// fields. The net amount (NetField) is an exception.
+	// The file ends without a line break, so its last cell may have been cut short. Some values still look valid when
+	// cut, such as an amount of 125 that became 12. So the row counts as truncated if it ends in an amount, or in a
+	// field that is declared before AccountField, such as the time or the currency. A row that ends in the net amount
+	// is accepted, because the formats that read NetField check it against other amounts.
 	f := Field(slices.Index(r.at[:], len(r.cells)-1))
 	return f >= 0 && (f < AccountField || f >= AmountField && f != NetField)
 }

@@ -191,9 +191,9 @@ func classifyRejection(op operation, r refusal) psp.Result {
 	case refunding:
 		result.Verdict, result.Again = known.refund, known.again
 	case reversing:
-		// WeChat Pay may have applied the reversal only if the error code is one that would leave a charge InDoubt.
-		// Any other code means that it refused the reversal. So reuse known.charge. The verdict then describes the
-		// reversal, not the payment.
+		// A reversal's error codes are classified like a charge's, but the verdict describes the reversal, not the
+		// payment. InDoubt means that WeChat Pay may have applied the reversal. Any other verdict means that it
+		// refused the reversal.
 		if result.Verdict = known.charge; r.code == codeOrderNotExist || r.code == codeOrderNotExistOld {
 			result.Verdict = psp.NotFound
 		}
@@ -236,9 +236,12 @@ func (p *Provider) failure(ctx context.Context, op operation, response *core.API
 	return result
 }
 
-// unsigned classifies a rejection that has no signature. Such a rejection can be genuine, because WeChat Pay does not
-// sign its response if our request's signature is wrong. In that case it has not processed the request. So a Transient
-// verdict is kept, and any other verdict becomes InDoubt.
+// unsigned classifies a rejection that has no signature. Such a rejection may be forged, so its verdict becomes
+// InDoubt.
+//
+// The exception is a Transient verdict, which says that no money moved and allows a retry. It is kept because it fits
+// the genuine case: if our request's signature is wrong, WeChat Pay processes nothing and responds without a
+// signature.
 func unsigned(result psp.Result) psp.Result {
 	if result.Verdict != psp.Transient {
 		result.Verdict, result.Again = psp.InDoubt, false

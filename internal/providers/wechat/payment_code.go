@@ -147,8 +147,9 @@ func (p *Provider) examineCodeRejection(ctx context.Context, trade psp.Trade, re
 	case status.Verdict == psp.InDoubt, status.Verdict == psp.NotFound && isUsed:
 		rejection.Verdict, rejection.Err = psp.InDoubt, status.Err
 	case isUsed && rejection.Verdict == psp.Terminal:
-		// Another order at WeChat Pay already has this reference. It is neither paid with the requested amount nor
-		// waiting for the buyer's password. So the charge must be retried under a new reference.
+		// An order at WeChat Pay already has this reference. That order cannot count as this charge, because it is
+		// neither paid with the requested amount nor waiting for the buyer's password. So the charge must be retried
+		// under a new reference.
 		rejection.Verdict, rejection.InUse, rejection.Spent = psp.Transient, true, true
 	}
 	return rejection

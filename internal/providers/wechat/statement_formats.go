@@ -103,8 +103,10 @@ func readTradeEntry(r statements.Row, e *statements.Entry, tally *statements.Tal
 	return nil
 }
 
-// fundsKinds maps the line types of the fund flow bill to entry kinds. It omits 退款关闭 (refund closed), which credits
-// the money of a failed refund, because the trade bill has no matching line.
+// fundsKinds maps the line types of the fund flow bill to entry kinds.
+//
+// A line of type 退款关闭 (refund closed) credits the money of a failed refund.
+// The trade bill has no matching line, so the map omits that type.
 var fundsKinds = map[string]statements.Kind{
 	"交易": statements.Payment, "退款": statements.Refund, "提现": statements.Payout,
 	"扣除交易手续费": statements.Fee, "退还交易手续费": statements.Fee,

@@ -2,9 +2,9 @@
 // their contract. It drives real PostgreSQL sessions in several ways, and checks
 // that the model allows the results that they saw.
 //
-//   - Interleavings: every order of the steps of two and of three sessions, in
-//     explicit transactions. Two sessions start from every state of a key.
-//     Three sessions start from only four of those states.
+//   - Interleavings: two or three sessions run explicit transactions, and their
+//     steps are tried in every order. Two-session tests start from every state of
+//     a key. Three-session tests start from only four of those states.
 //     The test sets the clock to the microsecond.
 //     A step is over when its call has returned or waits for a lock; nothing sleeps.
 //   - Histories: sessions that run freely, with the real times of each call and
@@ -18,9 +18,9 @@
 //   - Different keys: transactions that each write their own key, in every order.
 //     None may make another fail, even under SERIALIZABLE. Replays and takeovers
 //     can cause such a failure, and are covered by TestSerializableReads instead.
-//   - A suite of directed tests, Run, for every target that the guard claims to
-//     work on: PostgreSQL 15 to 18 (package versions), all query exec modes of
-//     pgx, and PgBouncer in transaction mode.
+//   - Fixed scenarios: the function Run checks them on every target that the guard
+//     claims to work on. The targets are PostgreSQL 15 to 18 (see the subpackage
+//     "versions"), all query exec modes of pgx, and PgBouncer in transaction mode.
 //   - Kills: backends and whole servers, killed after each step and under load.
 //   - Seeded bugs: faults put into the functions' text, each of which a checker
 //     must find, which shows that the checkers can detect bugs.

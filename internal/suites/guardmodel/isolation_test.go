@@ -102,9 +102,9 @@ func TestSerializableReads(t *testing.T) {
 			d := newDesk(t, newTarget(t))
 			_, err := d.owner.Exec(t.Context(), `ALTER TABLE guard.idempotency_keys SET (fillfactor = 100)`)
 			require.NoError(t, err)
-			// The takeover must write to the index, and it does so if its UPDATE moves the row to another table page.
-			// So insert the claim with its lease already ended. Ending the lease afterwards would leave a dead row
-			// version, whose space would let the row stay on its page.
+			// This test needs the takeover to write to the index. Its UPDATE does so if the row's table page has no
+			// room for the new row version. Ending the lease with an earlier UPDATE would leave a dead row version,
+			// whose space could be reused. So insert the claim with its lease already ended.
 			_, err = d.owner.Exec(t.Context(), `INSERT INTO guard.idempotency_keys
 				(scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
 				VALUES ($1, 'dead', $2, $3, 1, now(), now(), now(), now() + interval '1 hour')`,

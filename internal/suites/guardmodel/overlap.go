@@ -169,8 +169,9 @@ func (o *overlap) exploreWhole(ctx context.Context) error {
 	return o.explore(ctx, slices.Repeat(ownKeyPrograms()[:1], len(o.sessions)))
 }
 
-// exploreAll runs exploreWhole, and then every combination of three programs that make one call each. The program that
-// both claims and completes has the most steps, so it is left out of those combinations.
+// exploreAll tests the programs of ownKeyPrograms in three sessions. One program makes two calls, claim and complete.
+// It has the most steps, so it runs only against copies of itself (see exploreWhole). The other programs make a
+// single call each, and exploreAll runs every triple of them.
 func (o *overlap) exploreAll(ctx context.Context) error {
 	programs := ownKeyPrograms()
 	if err := o.exploreWhole(ctx); err != nil {

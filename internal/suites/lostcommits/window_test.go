@@ -221,7 +221,7 @@ func readFlakyList(t *testing.T, entries int) {
 	w.await("listed @> '{alipay/,stripe/}' FROM payments.recovery_status()")
 	// Expect these successful calls:
 	//   - one query for each payment that payElsewhere made, and none for the payment that payonce has recorded
-	//   - one call for each page of Alipay's log (a page has 1000 rows, and a payment takes two: itself and its fee)
+	//   - one call for each 1000-row page of Alipay's log, where each payment has a payment row and a fee row
 	//   - two calls that list Stripe's events and PaymentIntents
 	pages := 2*(entries+1)/1000 + 1
 	require.EqualValues(t, entries+pages+2, calls.Load()-failures.Load())
@@ -303,9 +303,10 @@ func TestRejectedKeyHoldsOnlyItsMerchant(t *testing.T) {
 	require.Equal(t, before, w.countQueries())
 	require.Equal(t, "recovery_in_progress", w.sendAs(otherKey, http.MethodPost, "/v1/charges", "k3", card.body("order3")).Code)
 
-	// Lose commits a second time. Recovery normally lists the payments made since the last server heartbeat before the
-	// loss. After the first loss, it could not list the payments of the merchant "other", whose Stripe API key has
-	// expired. That merchant's listing must therefore still reach back to the first loss.
+	// After the first loss of commits, recovery could not list the Stripe payments of the merchant named "other",
+	// because that merchant's API key has expired. Now lose commits again. Recovery normally lists only the payments
+	// made since the last server heartbeat before the new loss. For this merchant, it must still go back to the first
+	// loss.
 	w.openOldWindow("1 minute")
 	w.settle()
 	require.Equal(t, "other/stripe", w.ask(`string_agg(account || '/' || provider, ' ') FROM payments.recovery_lists

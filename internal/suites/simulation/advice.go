@@ -10,8 +10,9 @@ import (
 )
 
 // checkOpenAdvice checks the advice of the open cases that the shops have received (invariant 8 in
-// docs/simulation.md). If w.backOffice is set, it runs after every step, because an operator could read a case at any
-// time.
+// docs/simulation.md). In some simulations, staff also move money by dashboard refund or bank transfer
+// (w.backOffice). Those simulations call checkOpenAdvice after every step, because an operator could read a case at
+// any time.
 func (w *world) checkOpenAdvice() {
 	for _, in := range w.installations {
 		for _, s := range in.shops {
@@ -26,8 +27,9 @@ func (w *world) checkOpenAdvice() {
 	}
 }
 
-// checkAdvice returns the harm that an operator would do by following a case's advice, or "". If payonce has been
-// told of everything that happened to the payment, the harm is also reported as a violation.
+// checkAdvice names what would go wrong if an operator followed a case's advice, such as "repaid_already". It returns
+// "" if the advice is safe. Bad advice is also reported as a violation, unless payonce may have missed an event of
+// the payment, such as a webhook (see isReported).
 func (w *world) checkAdvice(k task) string {
 	t, harm := k.trade, w.findHarm(k)
 	// The buyer may already have been repaid by a bank transfer whose record was lost. The provider's dashboard does

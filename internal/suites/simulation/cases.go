@@ -75,10 +75,10 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 	case "earlier_payment":
 		return len(paid) > 0 && w.walletRules.OmitPassback && !w.lostAt.IsZero()
 	case "unverified_payment":
-		// This case is justified in two situations:
+		// An unverified_payment case is justified in two situations:
 		//   - The order has a payment, and Alipay's status queries omit the mark.
-		//   - The order has several payments, refunded or not, and the case first opened after a loss of commits or
-		//     during a failover's recovery window.
+		//   - The order has several payments, refunded or not. In addition, the earliest such case for this payment
+		//     was opened after a loss of commits or during a failover's recovery window.
 		first := cases[slices.IndexFunc(cases, func(other ledger.Case) bool { return other.Kind == c.Kind && other.Detail.TradeNo == c.Detail.TradeNo })]
 		return len(paid) > 0 && w.walletRules.OmitPassback || len(paid) > 1 && w.wasLossPossible(first.OpenedAt)
 	case "refunded_at_provider":
@@ -92,10 +92,10 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		if c.Detail.Excess != 0 {
 			return w.isTrueExcess(c)
 		}
-		// t.Bounced means that a refund was accepted and later failed. If payonce is not told, it still counts that
-		// refund as paid. Staff then repay the buyer, partly by bank transfer and partly in the provider's dashboard.
-		// To payonce, the buyer seems to have got back more than the payment. The last condition tolerates this false
-		// alarm.
+		// The check of t.Bounced below tolerates a false alarm. A refund is accepted and later fails (t.Bounced), but
+		// payonce is not told and still counts it as paid. Staff then repay the buyer, and happen to use both a bank
+		// transfer and a refund in the provider's dashboard. payonce adds these two to the failed refund, so the sum
+		// seems to exceed the payment.
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
 			some(func(t *trade) bool { return slices.Contains(t.seemRepeated, c.Detail.Amount) }) ||
 			some(func(t *trade) bool { return t.repaidEarly || t.transferred > 0 && t.staffRefunded && t.Bounced })
@@ -130,8 +130,8 @@ func (t *trade) excess() int64 {
 // For example, a payment of 50 is refunded by 20, and a lost dispute then returns all 50. The excess is 20.
 //
 // An open case must state the current excess. But a case may be out of date if it is closed, or if payonce has missed
-// an event (see isReported). The stated excess may then be the sum of any subset of the payment's refunds and bank
-// transfers.
+// an event (see isReported). Such a case may have counted only some of the payment's refunds and bank transfers. So
+// the check accepts the sum of any subset of them.
 func (w *world) isTrueExcess(c ledger.Case) bool {
 	t := w.findTrade(c.Detail.TradeNo)
 	if t == nil || !t.everLost {

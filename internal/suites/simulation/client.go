@@ -124,8 +124,9 @@ type intent struct {
 	// movedOn lists the payments on which money moved. For a charge, these are the payments that it created. For a
 	// refund, they are the payments that were refunded.
 	movedOn []*trade
-	// bounced means that a refund of this order failed at the provider while moved was 0. The simulation does not
-	// track which refund failed, so it may have been this one.
+	// bounced means that this refund may have failed at the provider after it was accepted. The simulation does not
+	// track which of an order's refunds failed. So a failure sets bounced on each refund of the order that has not
+	// moved money (moved == 0).
 	bounced bool
 	// handedOver means that staff have taken over this refund, for example in the provider's dashboard, so the shop no
 	// longer retries it. transferred means that the operator has repaid the buyer by bank transfer.
@@ -262,9 +263,8 @@ const keyTTL = 23 * time.Hour
 
 // canRetry reports whether the documentation lets the client send the intent again.
 func (i *intent) canRetry() bool {
-	// Do not retry a refund that staff have taken over. If the buyer was repaid by bank transfer, retry only with the
-	// same key or a refund_id. payonce would take any other request for a new refund, and the buyer would be repaid
-	// twice.
+	// Do not retry a refund that staff now handle. If the buyer was repaid by bank transfer, retry only with the same
+	// key or a refund_id. payonce would treat any other request as a new refund, and the buyer would be repaid twice.
 	if i.handedOver || i.transferred && i.body["refund_id"] == nil && !i.last.wantsSameKey() {
 		return false
 	}
