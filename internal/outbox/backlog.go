@@ -10,8 +10,9 @@ import (
 
 const (
 	backlogPage = 500
-	// backlogRest is the minimum pause between two passes that retry a merchant's failed events early. An event that
-	// first fails during the pause does not need a pass: its backoff is still short, so it is retried soon anyway.
+	// After a successful delivery, the sender retries the merchant's failed events without waiting for their backoff.
+	// backlogRest is the minimum pause before it does so again. An event that first fails during the pause is retried
+	// soon anyway, because its backoff is still short.
 	backlogRest = 10 * time.Second
 
 	advanceSQL = `SELECT payments.advance_backlog(p_merchant => $1::text, p_after => $2::timestamptz, p_limit => $3::int)`

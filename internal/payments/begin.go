@@ -51,9 +51,9 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 	// The first call may have claimed the key although its response was lost. That claim would block the key until its
 	// lease ends, so undo it in the background if the retries failed too.
 	//
-	// Also undo the claim if a retry found the key held, because the holder may be our first call. A retry normally
-	// recognizes the first call's claim by a token stored in the attempt's row. That token is missing if the first
-	// call resumed an existing attempt instead of creating one.
+	// Also undo the claim if a retry found the key held, because the retry may have mistaken our own claim for another
+	// request's. That happens if the first call resumed an existing attempt: only a newly created attempt stores the
+	// token by which a retry recognizes our claim.
 	if postgres.IsRetryable(err) || err == nil && row.guard.Result().Outcome == guard.Conflict {
 		s.withdrawLater(claim)
 	}
@@ -63,9 +63,9 @@ func (s *Service) begin(ctx context.Context, claim claimant, call func(ctx conte
 	return row, false, err
 }
 
-// errNotEnded means that begin repeated its database call, and the repeat timed out waiting for a lock. The first call
-// may still hold that lock, for example while its commit waits for a standby. That call may yet start the attempt, so
-// begin cannot report that the order is busy and nothing was started.
+// errNotEnded means that Service.begin got no result from its first database call, and its retry timed out waiting for
+// a lock. The first call may still hold that lock, for example while its commit waits for a standby, and may yet start
+// the attempt. So the outcome must not be OrderBusy, which promises that nothing was started.
 var errNotEnded = errors.New("the database is still busy with an earlier call")
 
 // busyOr builds the result of a request that could not start. If err is nil or a lock timeout, another request has the

@@ -46,8 +46,8 @@ var twoctwopEvents = map[string]string{
 // stripeEvents is the Stripe version of the map "events". Each Stripe event has its own ID, so two events may report
 // the same refund.
 //
-// When a PaymentIntent fails, the real adapter reports only that the charge is still waiting. This test reports it as
-// "failed", to show that even then the order ends in the same state.
+// When a PaymentIntent fails, the real adapter reports only that the charge is still waiting. This test goes further
+// and reports the charge as failed. Even then, the order's final state must not depend on which event arrives first.
 var stripeEvents = map[string]string{
 	"answer":     `SELECT test.answer($1)`,
 	"paid":       `SELECT test.notify('stripe', 'webhook:stripe:evt_' || $1, 'paid', $1, 't', 1000, 'CNY', NULL, NULL, NULL, NULL)`,

@@ -100,8 +100,11 @@ func (s *Service) QueryStatus(ctx context.Context, m Movement) psp.Result {
 //
 // If the error is nil, the result is one of these:
 //   - The debit has succeeded or is in progress. The caller must record it.
-//   - The debit can never move money. If m.Status is Failed, StopDebit also marks the reference as spent, so that no
-//     retry reuses it.
+//   - The debit can no longer take money.
+//
+// The caller may pass a charge that is already stored as failed, because payonce may have resent it and lost the
+// record of that resend. Once such a debit can no longer take money, StopDebit also records that no retry may reuse
+// its reference.
 func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.Result, error) {
 	closed := s.closeCharge(ctx, m, "closed").Result
 	switch {
@@ -117,8 +120,11 @@ func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.Result, error)
 	return closed, err
 }
 
-// AdoptPayment records a payment, or a debit in progress, that was found at the provider under charge m's reference. m
-// need not have a database row. If nothing proves that the payment is ours, the returned charge has no ID.
+// AdoptPayment records a payment, or a debit in progress, that was found at the provider under the reference m.Number.
+// If the charge's database row was lost, AdoptPayment restores it.
+//
+// If nothing proves that the payment is ours, no charge is recorded and the returned Movement has an empty ID. A case
+// may be opened instead.
 func (s *Service) AdoptPayment(ctx context.Context, m Movement, paid psp.Result) (Movement, error) {
 	e := report{paid, queryCall}.evidence(m)
 	e.Provider, e.Account, e.Prefix = m.Provider, m.Account, s.account(m.Account).NumberPrefix

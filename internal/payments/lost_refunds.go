@@ -88,8 +88,8 @@ func (s *Service) findLostRetries(ctx context.Context, request RefundRequest, ch
 // SearchAttempts queries the provider for the attempts of a refund, in order. It returns the refunds that the provider
 // reports, and whether the provider responded.
 //
-// A lost attempt's exact reference may be unknown, so each element of attempts lists the candidates for one attempt.
-// If refund.Number is set, it is queried before all of them.
+// If an attempt's row was lost, its exact reference may be unknown. So attempts[i] lists every reference that attempt
+// i may have used. If refund.Number is set, that reference is queried first.
 func SearchAttempts(
 	ctx context.Context, refund Movement, attempts [][]string, query func(context.Context, Movement) (psp.Result, bool),
 ) (refunds []psp.Notification, responded bool) {

@@ -59,9 +59,11 @@ func (s *Service) reverseCharge(ctx context.Context, m Movement, status psp.Resu
 		unapplied = result.ReversalRefused
 	}
 	if unapplied {
-		// start_reversal has recorded the reversal as sent, but it was refused or never sent. Remove that record. If
-		// the removal fails, payonce still expects the reversal to arrive. If the buyer then pays, payonce may reverse
-		// the payment instead of crediting it. That is tolerable, because the buyer loses no money.
+		// start_reversal has recorded the reversal as sent, but it was refused or never sent. Remove that record.
+		//
+		// A failed removal is tolerable. payonce does not trust a payment while a recorded reversal may be in flight,
+		// because that reversal could still return the money. So if the buyer pays, payonce may send another reversal
+		// instead of crediting the payment. The buyer loses no money.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTime)
 		defer cancel()
 		err := s.finishing(m.OrderID, busyWait).QueryRow(ctx, withdrawReversalSQL, m.Merchant, m.OrderID, m.attemptID, sentAt, earlierSentAt).Scan(new(bool))

@@ -18,8 +18,8 @@ type pool struct {
 	filling  atomic.Bool
 }
 
-// poll checks whether any attempts are due, and if so runs fill for each provider's pool in the background. It skips
-// the providers for which fill is still running.
+// poll checks whether any attempts are due. If so, it starts one goroutine per provider, which hands the due attempts
+// to that provider's workers (see Reconciler.fill). It skips a provider whose previous goroutine is still running.
 func (r *Reconciler) poll(ctx context.Context, pools map[string]*pool, running *sync.WaitGroup) {
 	providers := r.service.Providers() // a reload of the merchants may add one
 	for _, name := range providers {

@@ -9,21 +9,22 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// A direct debit that was sent before the database lost commits can take effect minutes later. Where the provider
-// allows it, recovery closes every such debit before its order accepts another debit.
+// When the database loses commits, a direct debit may still be in flight, and can take money minutes later. Where the
+// provider allows it, recovery closes every such debit before its order accepts another debit.
 //
-// There are two cases. If the debit's row was lost, stopLostDebits finds the debit in the provider's list of debits.
-// If the row survived, payonce may have sent the debit again and lost the commit that says so. stopLostResend handles
-// that during the look-up of the order.
+// There are two cases:
+//   - The debit's row was lost. stopLostDebits finds the debit in the provider's list of debits.
+//   - The row survived, but payonce may have resent the debit and lost the record of that resend. stopLostResend
+//     handles this during the look-up of the order.
 
 const isChargeLostSQL = `SELECT payments.is_charge_lost(p_charge_id => $1::text, p_order_id => $2::text, p_account => $3::text,
        p_prefix => $4::text, p_detected_at => $5::timestamptz)`
 
 // stopLostDebits closes the account's direct debits that have no database row.
 //
-// A debit that is already paid or in progress cannot be closed, so stopLostDebits restores its row instead. That
-// blocks only the debit's own order. Waiting for the debit to finish would block the whole account, for up to a day if
-// the cardholder must be notified first.
+// A debit that is already paid or in progress cannot be closed, so stopLostDebits restores its row instead. The
+// restored row blocks new charges for that order only. Waiting here for the debit to finish would block new charges
+// for the whole account, for up to a day if the cardholder must be notified first.
 func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list eventList, since time.Time) error {
 	debits, err := list.debits.ListDebits(ctx, since)
 	if err != nil {
@@ -80,11 +81,11 @@ func (o *orderSearch) mayHaveLostResend(m payments.Movement) bool {
 // stopLostResend handles a direct debit that payonce may have sent again during the period whose commits were lost. It
 // returns true once such a request can no longer take effect.
 //
-// A charge that is stored as failed is closed at the provider.
+// If the charge is stored as failed, stopLostResend closes it at the provider.
 //
-// A charge without a result is only queried. Closing it before the provider has processed it would make it look
-// declined. While the query finds nothing, stopLostResend returns false, and the order is looked up again later.
-// Eventually the reconciler marks the charge as failed, and the next look-up closes it.
+// If the charge has no result yet, stopLostResend only queries the provider, because closing an unprocessed charge
+// would look like a decline. While the query finds nothing, stopLostResend returns false, and the order is looked up
+// again later. Eventually the reconciler marks the charge as failed, and the next look-up closes the charge.
 func (o *orderSearch) stopLostResend(ctx context.Context, m payments.Movement) bool {
 	if m.Status != payments.Failed {
 		verdict := o.query(ctx, m, false)

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	// listMargin makes recovery read a provider's event list from this long before the period of lost commits. It
-	// allows for clock skew and for late webhooks: a lost commit may have stored the webhook of an earlier event.
+	// Recovery reads a provider's events for the period whose commits were lost. listMargin moves the start of that
+	// period earlier. This allows for clock skew and for late webhooks: a lost commit may have stored the webhook of
+	// an earlier event.
 	listMargin = 10 * time.Minute
 	// listLease is how long a server's claim to read an event list lasts without renewal. If that server dies, another
 	// takes over after this time.
@@ -113,8 +114,10 @@ func awaitReading(ctx context.Context, done <-chan singleflight.Result) bool {
 	}
 }
 
-// startList reads an event list in the background, if it is due and no other server is reading it. The channel
-// receives true if the list was read late enough to be complete (see eventList.lag), and its events were applied.
+// startList reads a provider's event list in the background, if the list is due and no other server is reading it.
+//
+// Providers list events with a delay, so the list is complete only if it is read at least list.lag after the loss of
+// commits. The channel receives true if the complete list has been read and its events applied.
 func (r *Recovery) startList(window lossWindow, list eventList) <-chan singleflight.Result {
 	key := fmt.Sprint(window.DetectedAt.UnixMicro(), list.name())
 	return r.lists.running.DoChan(key, func() (any, error) {

@@ -163,12 +163,12 @@ func (r *Recovery) lookUp(ctx context.Context, order orderLookup) (Lookup, error
 		return cmp.Or(rank[a.report.Refunded]-rank[b.report.Refunded], a.report.PaidAt.Compare(b.report.PaidAt), cmp.Compare(a.Provider, b.Provider))
 	})
 	for _, found := range search.Payments {
-		// Before recording a refunded payment, wait until the provider's event list has been read. The list has each
-		// refund's original ID, while the status query gave only the refunded total. Recording the total first would
-		// report the refund to the merchant under a new ID.
+		// Before recording a refunded payment, wait until the provider's event list has been read. The list has the
+		// refund IDs that the merchant already knows, while the status query gave only the refunded total. If the
+		// total were recorded first, payonce would report the refund to the merchant under a newly generated ID.
 		//
-		// Do not wait if the reader of an event list started this look-up (order.except is set). The readers of two
-		// lists could otherwise wait for each other.
+		// The goroutine that reads a provider's event list also starts look-ups, and sets order.except to that
+		// provider's name. Such a look-up must not wait, or the readers of two lists could wait for each other.
 		if list, ok := r.findEventList(found.charge.Account, found.Provider); ok && found.report.Refunded && order.except == "" {
 			r.awaitList(asking, search.plan.Window, list)
 		}

@@ -11,19 +11,19 @@ import (
 )
 
 const (
-	// requestShare sets the rate limit for look-ups that a client is waiting for, as a multiple of the background
-	// limit. For example, a background limit of 30 queries a second gives them 120. At three queries per order, that
-	// is 40 orders a second.
+	// requestShare is a multiplier: look-ups that a client is waiting for may query a provider this many times as fast
+	// as background work. For example, if background work may make 30 queries a second, these look-ups may make 120
+	// queries a second. At three queries per order, that is 40 orders a second.
 	requestShare = 4
-	// hangsFor is how long a provider counts as hanging after a call to it has timed out. The first search for an
-	// order's lost payments skips a hanging provider if a request or the reconciler is waiting for the result. A later
-	// search queries that provider in the background.
+	// hangsFor is how long a provider counts as hanging after a call to it has timed out. When a request or the
+	// reconciler is waiting for an order's first look-up, that look-up skips a hanging provider. The provider is
+	// queried later, in the background.
 	hangsFor = 30 * time.Second
 )
 
-// pacer speeds up the look-ups of lost payments that a client is waiting for. They get their own rate limit, so that
-// they never queue behind background work, and can skip a provider whose calls have recently timed out. There is one
-// pacer per provider account.
+// pacer keeps a client from waiting long while payonce looks up an order's lost payments. These look-ups have their
+// own rate limit, so they never queue behind background work. pacer also records when a call to the provider timed
+// out, so that these look-ups can skip the provider. There is one pacer per provider account.
 type pacer struct {
 	requests *rate.Limiter
 	hungAt   atomic.Pointer[time.Time]

@@ -226,8 +226,9 @@ func (r *Recovery) recoverNode(ctx context.Context, node string) error {
 // track checks whether a database node has an open recovery window. If so, it queues a provider look-up for each order
 // that may have a lost payment. It returns the window, and the provider accounts whose events recovery must read.
 //
-// Unless a window is open for all orders, track also writes the heartbeat: the time from which a later recovery would
-// search for lost payments.
+// track also stores the current time as the heartbeat. If commits are lost later, recovery searches for payments made
+// since the last heartbeat. track does not store it while a window applies to all orders. It resumes when the window
+// ends, or is narrowed to the accounts and orders that are still unchecked.
 func (r *Recovery) track(ctx context.Context, node string) (lossWindow, []eventList, error) {
 	lists, names := r.listEventLists(), map[bool][]string{true: {}, false: {}}
 	for _, list := range lists {

@@ -46,9 +46,9 @@ func (o *orderSearch) run(ctx context.Context, installation string) {
 		lost := lost
 		lost.Provider = name
 		group.Go(func() error {
-			// If a request or the reconciler is waiting for this search, skip a provider whose calls have been timing
-			// out, and add it to Unchecked. Only the order's first search skips such providers, because the purpose
-			// of a later search is to query the ones in Unchecked.
+			// If this is the order's first search, and a request or the reconciler is waiting for it, skip a provider
+			// whose calls have been timing out. Add that provider to o.Unchecked, the list of providers that a later
+			// search must query.
 			skipped := name == o.except || o.isAwaited() && o.plan.Unchecked == nil && o.pacerOf(account, name).isHanging()
 			if skipped || !allHold(func() bool { return o.queryKnown(ctx, name) }, func() bool { return o.searchLost(ctx, installation, lost) }) ||
 				o.mayLag(lost, began) {
@@ -184,8 +184,11 @@ func (o *orderSearch) searchLost(ctx context.Context, installation string, lost 
 	}
 }
 
-// referenceForm describes one series of references that an order's charges may have used. payments.DeriveReference
-// builds each reference by adding a suffix to `stem`. If `first` is set, it replaces the first reference of the series.
+// referenceForm describes the references that an order's first, second and later charges may have used. For example:
+//   - With first "order1" and stem "order1_", they are "order1", "order1_<hash 2>", "order1_<hash 3>" and so on.
+//   - If first is empty, they are "order1_<hash 1>", "order1_<hash 2>" and so on.
+//
+// payments.DeriveReference appends the hashes.
 type referenceForm struct{ method, first, stem string }
 
 func listReferenceForms(provider psp.Provider, prefix string, lost payments.Movement) (forms []referenceForm) {

@@ -21,13 +21,15 @@ const (
 	// checkInTime is the timeout of one check-in (see Witness). After a database crash, each server has only a short
 	// time to check in and report that its commits survived. One unresponsive connection must not use up that time.
 	checkInTime = 3 * time.Second
-	// overdueAfter is how long a check-in stays valid. Once that time has passed, the server must check in again
-	// before it claims a key. Restoring a database takes longer than overdueAfter, so a check-in always comes between
-	// a restore and the next claim. Requests rarely wait for this, because the server checks in every second.
+	// overdueAfter is how long a check-in stays valid. A check-in verifies that the database still has this server's
+	// writes. Once the last one is older than overdueAfter, the server must check in again before it claims a key.
+	// Restoring a database takes longer than overdueAfter, so the server notices a restore before its next claim.
+	// Requests rarely wait for a check-in, because the server makes one every second.
 	overdueAfter = 3 * time.Second
 	// keptReceipts is how many of its latest writes a server remembers, to check that they survived a crash. A crash
-	// loses only the newest commits, so older writes need no check. The limit is far above the number of concurrent
-	// writes, because those may commit in a different order than the server sees their results.
+	// loses only the newest commits, so older writes need no check. But concurrent writes may commit in a different
+	// order than the server sees their results, so the newest commit is not always the last one remembered. To leave a
+	// margin, the limit is far above the number of concurrent writes.
 	keptReceipts = 8192
 
 	checkInSQL = `SELECT c.state, c.beat_at

@@ -32,9 +32,10 @@ func (t *transcoded[A]) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(toUTF8(text), &t.node)
 }
 
-// charsetFixer is a transport that adds the charset to the URL, as Alipay's own SDKs do. It also converts unsigned
-// responses to UTF-8 before the SDK parses them. Signed responses are converted later, by the type transcoded, which
-// the SDK does not use for unsigned ones.
+// charsetFixer is a transport that adds the charset to the URL, as Alipay's own SDKs do.
+//
+// It also converts unsigned responses to UTF-8 before the SDK parses them. That must happen here because the SDK
+// passes only signed responses to our other converter, the `transcoded` type.
 type charsetFixer struct{ next http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.

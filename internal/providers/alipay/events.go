@@ -81,8 +81,8 @@ func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(p
 func (p *Provider) ListLag() time.Duration { return queryLag }
 
 // readAccountLog lists the distinct entries of the period [from, to), oldest first. It skips payments that the caller
-// has already recorded. A fully refunded payment is not skipped: its refund may have no reference of its own, and can
-// then be found only by querying the payment.
+// has already recorded, except fully refunded ones. A full refund may have no reference of its own, so the only way to
+// find it may be to query its payment.
 func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]logEntry, error) {
 	var items []sdk.AccountLogItem
 	for page := 1; len(items) == (page-1)*logPageSize; page++ {

@@ -27,8 +27,11 @@ const (
 //
 // Links and QR codes get an absolute time_expire, because no API call can close a link or code that was never opened.
 //
-// A resent "create" or "pay" request must be identical to the first, so these methods avoid a time_expire computed
-// from the current time. "pay" gets a relative timeout_express. "create" gets either that or the order's own expiry.
+// A resent alipay.trade.pay or alipay.trade.create request must be identical to the first, so neither may have a
+// time_expire computed from the current time:
+//   - alipay.trade.pay gets a relative timeout_express.
+//   - alipay.trade.create gets the order's own expiry as time_expire. If the order has no expiry, or the trade must
+//     end before the order does, it gets timeout_express instead.
 func (p *Provider) setExpiry(trade *sdk.Trade, request psp.ChargeRequest) time.Time {
 	now, method := clock.Now(), methodOf(request)
 	longest, timeout := latest, request.Fields[fieldTimeout]
@@ -85,8 +88,9 @@ func payableUntil(request psp.ChargeRequest, now time.Time, longest time.Duratio
 
 // linkExpired reports whether the trade's QR code or link can no longer be opened.
 //
-// It checks the charge's age as well as trade.ExpiresAt. If the result of Charge was lost, that field may hold the
-// order's expiry instead of the link's. A link lasts at least shortestLink, even if its order expires sooner.
+// trade.ExpiresAt alone is not enough. If the result of Charge was lost, that field may hold the order's expiry
+// instead of the link's. A link lasts at least shortestLink, even if its order expires sooner, so it may still work
+// after trade.ExpiresAt. linkExpired therefore checks the charge's age too.
 func linkExpired(trade psp.Trade) bool {
 	if trade.ExpiresAt.IsZero() {
 		return clock.Now().Sub(trade.StartedAt) >= qrCodeTTL+psp.CloseGrace

@@ -116,8 +116,8 @@ func TestLinkFields(t *testing.T) {
 // Alipay cannot close a payment link that the buyer has never opened, and a link without an expiry could be paid for
 // days. So every link and QR code is sent with a fixed end time (time_expire).
 //
-// The method "create" sends time_expire only if the order has an expiry to copy. A value computed from the current
-// time would make a resent request differ from the first.
+// The payment method "create" produces neither a link nor a QR code. It sends time_expire only if the order has an
+// expiry to copy. A value computed from the current time would make a resent request differ from the first.
 func TestEachOrderEnds(t *testing.T) {
 	t.Parallel()
 	g := newGateway(t, map[string]string{

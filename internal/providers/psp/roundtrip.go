@@ -18,8 +18,8 @@ type Verifiable interface {
 type RoundTrip struct {
 	// Live means that real money may move. It is false only if the settings are certainly those of a sandbox.
 	Live bool
-	// Paid is the test charge that the buyer pays. Its currency is empty if the user must choose one. Unpaid describes
-	// a second test charge, which is closed without being paid. It takes its amount from Paid.
+	// The field Paid is the test charge that the buyer pays. Its currency is empty if the user must choose one. The
+	// field Unpaid is a second test charge, for the same amount, which is closed without a payment.
 	Paid, Unpaid ChargeRequest
 	// NeedsShop means that the test payment can be made only in the shop's own app or page, because its charge returns
 	// no QR code or link.

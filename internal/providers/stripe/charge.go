@@ -124,9 +124,9 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 		next := limitOf(intent.PaymentIntent).other()
 		p.prefersAllowedTypes.Store(next == allowedTypes)
 		if request.Fallback == "" {
-			// Stripe has two parameters that restrict an intent to cards (see cardLimit), and the confirmation token
-			// needs the one that this intent does not use. No money has moved. The intent cannot switch parameters, so
-			// ask the caller for a new charge that uses the other one.
+			// An intent is restricted to cards by either payment_method_types or allowed_payment_method_types (see
+			// cardLimit). This intent uses the wrong one for the confirmation token, and cannot be changed. No money
+			// has moved, so ask the caller for a new charge with the parameter that the token needs.
 			result.Verdict, result.Invalid, result.Repeated, result.Fallback = psp.Transient, nil, true, string(next)
 			return result
 		}

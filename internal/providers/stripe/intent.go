@@ -94,8 +94,11 @@ func intentParams(trade psp.Trade) (*sdk.PaymentIntentCreateParams, error) {
 // open creates the intent of a card charge. If an earlier call has created it, Stripe replays that call's response.
 // The response may be out of date, so open then reads the intent again.
 //
-// limit chooses the parameter that restricts a new intent to cards. It has no effect if the intent already exists. All
-// other parameters come from trade, so that Query can repeat the create call if its response was lost.
+// limit chooses the parameter that restricts a new intent to cards. It has no effect if the intent already exists.
+//
+// If the response to the create call is lost, Query must repeat the call with the same parameters, and it has only
+// trade. So all parameters except limit come from trade. Query need not know the original limit, because open tries
+// the other value if Stripe reports a mismatch.
 func (p *Provider) open(ctx context.Context, trade psp.Trade, limit cardLimit) (found, error) {
 	params, err := intentParams(trade)
 	if err != nil {

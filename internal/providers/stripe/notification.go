@@ -139,9 +139,9 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 	// A bank debit succeeds days after the buyer submitted it. Only Stripe's charge object has the submission time, so
 	// that object is fetched. If the fetch fails, the payment is normally reported without a time.
 	//
-	// The exception is a payment that saved its payment method. The merchant webhook order_confirmation must include
-	// the saved method if it is a card, and only the charge object shows whether it is. So if the fetch fails
-	// temporarily for such a payment, return an error, which makes Stripe redeliver the webhook.
+	// The exception is a payment that saved its payment method. Such a payment may have been made by card after all,
+	// and only the charge object shows that. The merchant webhook order_confirmation must include a saved card. So if
+	// the fetch fails temporarily for such a payment, return an error, which makes Stripe redeliver the webhook.
 	if !allowsOnlyCards(&intent) {
 		n.PaidAt = time.Time{}
 		if !psp.IsRecorded(ctx, number) {

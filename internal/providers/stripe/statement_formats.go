@@ -111,8 +111,9 @@ func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally)
 		e.RefundNo, e.RefundTradeNo = cmp.Or(e.RefundNo, source), source
 		fallthrough
 	case statements.Payment, statements.Dispute, statements.DisputeWon:
-		// payonce stores a payment's intent ID (pi_…), not Stripe's charge ID (ch_…). If the file has no ID that
-		// payonce stores, set MissingColumns, so that the import has to look the IDs up.
+		// payonce stores a payment's intent ID (pi_…), not Stripe's charge ID (ch_…). If this line has no ID that
+		// payonce stores, set MissingColumns. The import must then get the missing IDs from a report that it downloads
+		// from Stripe.
 		if !r.Has(statements.TradeField) && !e.HasMark || e.Kind == statements.Refund && e.RefundNo == "" {
 			e.MissingColumns = errNoIntentID
 		}
@@ -125,8 +126,9 @@ func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally)
 		}
 	}
 	e.ZoneUnknown = !r.HasColumn("created_utc") // the file does not say which time zone the column "created" is in
-	// Detail ranks the reports that list the same transaction with the same amounts: the highest Detail wins. The
-	// conditions below are ordered by importance. Each adds one bit, so it outweighs all later conditions together.
+	// Several reports may list the same transaction with the same amounts. The entry with the highest e.Detail then
+	// counts as the most exact. The conditions below are ordered by importance. Each adds one bit to e.Detail, so it
+	// outweighs all later conditions together.
 	e.Detail = 1
 	for _, present := range []bool{!e.ZoneUnknown, r.Has(statements.PaidField), e.HasMark, r.Has(statements.TradeField), r.Has(statements.TaxField)} {
 		if e.Detail *= 2; present {

@@ -66,10 +66,10 @@ type Provider struct {
 	// unclaimed means that the key belongs to a sandbox that Stripe's CLI created. Until somebody claims that sandbox,
 	// it has no dashboard in which the key can be edited.
 	unclaimed bool
-	// Stripe has two parameters that restrict a PaymentIntent to cards (see cardLimit), and a confirmation token works
-	// with only one of them. prefersAllowedTypes is the guess for the next token: true for
-	// allowed_payment_method_types, false for payment_method_types. When Stripe rejects a token because the guess was
-	// wrong, the flag is set to the parameter that was not tried.
+	// Stripe has two parameters that restrict a PaymentIntent to cards (see cardLimit). A confirmation token works
+	// with only one of them, and does not reveal which, so payonce has to guess. prefersAllowedTypes is the guess for
+	// the next token: true for allowed_payment_method_types, false for payment_method_types. When Stripe rejects a
+	// token because the guess was wrong, the guess switches to the other parameter.
 	prefersAllowedTypes atomic.Bool
 }
 

@@ -52,9 +52,12 @@ func (limit cardLimit) other() cardLimit {
 	return namedTypes
 }
 
-// chooseLimit picks the parameter that restricts a new intent to cards. The default is namedTypes, which works with an
-// older Stripe.js. If Stripe rejects a confirmation token for not matching the chosen parameter, later charges with a
-// token use the other parameter, because they probably come from the same checkout page.
+// chooseLimit picks the Stripe parameter that restricts a new intent to cards: payment_method_types (namedTypes) or
+// allowed_payment_method_types (allowedTypes). The default is payment_method_types, which works with an older
+// Stripe.js.
+//
+// If Stripe rejects a confirmation token for not matching the chosen parameter, later charges with a token switch to
+// the other parameter, because they probably come from the same checkout page.
 func (p *Provider) chooseLimit(request psp.ChargeRequest) cardLimit {
 	switch {
 	case request.Fallback != "":

@@ -288,9 +288,9 @@ func TestRefundedPaymentWasPaid(t *testing.T) {
 	require.Equal(t, sgd(1000), asked.Paid)
 }
 
-// Some codes say that the buyer paid, but not as requested: too little, for example. Such a payment needs a case, but
-// payonce opens one only if the paid amount differs from the order's. To force a case, the adapter reports zero if
-// 2C2P's amount is unreadable or equals the order's.
+// Some codes say that the buyer paid, but not as requested. Such a payment needs a case, but payonce opens one only if
+// the paid amount differs from the order's. With these codes, 2C2P's amount may still equal the order's, or be
+// unreadable. The adapter then reports a paid amount of zero, to force a case.
 //
 // A late payment (5017) counts as a normal payment (FF-51 in docs/reference/fault-patterns.md).
 func TestQueryOfAPaymentThatIsNotAsAsked(t *testing.T) {

@@ -152,8 +152,8 @@ func lookupError(err error, code string) error {
 	return fmt.Errorf("%w: %w", psp.ErrLookupFailed, cmp.Or(err, errors.New("2c2p: responded with code "+code)))
 }
 
-// refundOf finds the refund that a webhook names by 2C2P's ID, and returns our reference for it. A refund made in
-// 2C2P's portal has no such reference, so 2C2P's ID is returned instead.
+// refundOf returns our reference for the refund in a webhook. The webhook identifies the refund only by 2C2P's ID. A
+// refund made in 2C2P's portal has no reference of ours, so 2C2P's ID is returned instead.
 func (p *Provider) refundOf(ctx context.Context, reported outcome, payment message) (string, error) {
 	over, err := payment.money()
 	if err != nil {

@@ -62,8 +62,9 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 		// If a payment is still pending after its page has expired, the buyer chose to pay elsewhere, such as at a
 		// counter. Submitted tells the caller that the money may still arrive.
 		//
-		// On seeing Submitted, the caller clears the charge's ExpiresAt. The next query could then find pageExpired
-		// false, and stop reporting Submitted. To prevent that, require pageExpired both with and without ExpiresAt.
+		// The caller then clears the charge's ExpiresAt. Without ExpiresAt, pageExpired assumes that the page lasts
+		// the full tokenTTL, so the next query could find the page open again and stop reporting Submitted. To prevent
+		// that, report Submitted only if the page has expired both with and without ExpiresAt.
 		result.Submitted = pageExpired(trade) && pageExpired(psp.Trade{StartedAt: trade.StartedAt, SentAt: trade.SentAt})
 	}
 	return result
@@ -85,9 +86,12 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 	return result
 }
 
-// pageExpired reports whether the buyer can no longer start paying on any payment page of the charge. A page lasts at
-// most tokenTTL after the request that created it. ExpiresAt can end it sooner, but 2C2P may have rejected ExpiresAt
-// and applied its default expiry. So ExpiresAt counts only once the charge is also older than tokenTTL.
+// pageExpired reports whether the buyer can no longer start paying on any payment page of the charge. A resent charge
+// can have several pages, and each lasts at most tokenTTL. So normally, all pages have expired tokenTTL after the last
+// request (SentAt).
+//
+// If ExpiresAt has passed, tokenTTL is counted from the start of the charge (StartedAt) instead. ExpiresAt alone is
+// not enough, because 2C2P may have rejected it and applied its default expiry.
 func pageExpired(trade psp.Trade) bool {
 	passed := func(at time.Time) bool { return !clock.Now().Before(at.Add(psp.CloseGrace)) }
 	if !trade.ExpiresAt.IsZero() && passed(trade.ExpiresAt) {
@@ -106,9 +110,9 @@ func (p *Provider) paymentTime(payment message) time.Time {
 	return at.UTC()
 }
 
-// reportMismatch builds the result for a payment that a person must review. The caller opens a case when the paid
-// amount differs from the order's. So if 2C2P's amount is unreadable or equals the order's, reportMismatch reports an
-// amount of zero, which makes the caller open a case.
+// reportMismatch builds the result for a payment that was not made as requested, and so needs a case. The caller opens
+// a case only if the paid amount differs from the order's, but the payment may be wrong in something other than its
+// amount. To force a case, reportMismatch reports zero if 2C2P's amount equals the order's or is unreadable.
 func reportMismatch(result psp.Result, payment message, trade psp.Trade) psp.Result {
 	result.Verdict, result.Paid = psp.Succeeded, money.Money{Currency: trade.Money.Currency}
 	if amount, err := payment.money(); err == nil && amount != trade.Money {

@@ -167,9 +167,10 @@ func classifyRecord(result psp.Result, made record, request psp.RefundRequest) p
 	return classifyRefundStatus(result, made.Status, made.ReferenceNo, request)
 }
 
-// unnamedRefundDoubt is the age after which we ignore a refund that 2C2P lists without a reference. Such a refund was
-// probably made in 2C2P's portal. But if its amount equals ours, it might be our refund, so our result stays in doubt.
-// After this time, the listed refund has appeared in the settlement file, so an operator knows of it.
+// unnamedRefundDoubt is how long a refund that 2C2P lists without a reference can keep our own refund in doubt. The
+// listed refund was probably made in 2C2P's portal, but it might be ours if the amounts are equal. After
+// unnamedRefundDoubt, we ignore the listed refund: by then it has appeared in the settlement file, so an operator
+// knows of it.
 const unnamedRefundDoubt = 72 * time.Hour
 
 // couldBe reports whether a listed refund might be the requested one.

@@ -295,7 +295,9 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	if err != nil {
 		result := p.failure(ctx, askingOrder, response, err)
 		// Even if WeChat Pay does not know the order, a payment-code debit may still be in flight. Resending the debit
-		// would not show whether the first request moved money. So set Spent, which gives a retry a new reference.
+		// would not show whether the first request moved money, so set Spent, which forbids a resend. The charge stays
+		// in doubt until its failure is proven, for example because the in-flight window has passed. Only then does a
+		// retry get a new reference.
 		result.Spent = trade.Direct && result.Verdict == psp.NotFound
 		return result
 	}
@@ -329,8 +331,8 @@ func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIR
 		return awaitBuyer(result, trade, earliestReversal)
 	}
 	result.Prompting = state == stateUserPaying
-	// Here NotFound means an unpaid order (NOTPAY), which only the buyer can pay. So set Barred: no request of ours
-	// that is still in flight can move money.
+	// An order that exists but is unpaid (NOTPAY) is mapped to NotFound. Barred means that no request of ours that is
+	// still in flight can move money. That holds here, because only the buyer can pay this order.
 	result.Barred = result.Verdict == psp.NotFound
 	return result
 }
