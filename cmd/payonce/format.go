@@ -27,8 +27,8 @@ const aliasFlag = "alias"
 var formatFlags = []string{"format", formatJSON, formatCSV}
 
 // addFormatFlags adds --format, --json and --csv. Only the flags named in withVariable can also be set by an
-// environment variable. This keeps existing scripts working: a script may export PAYONCE_JSON for one command, and
-// still parse the text output of another.
+// environment variable. If every command read PAYONCE_JSON, an existing script that exports it for one command would
+// get JSON from the others too, where it expects text.
 func addFormatFlags(cmd *cobra.Command, withVariable ...string) {
 	flags := cmd.Flags()
 	flags.String("format", formatText, "output format: text, json or csv")

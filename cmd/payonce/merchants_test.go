@@ -69,9 +69,10 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	require.Contains(t, reload("tea", "Cafe"), "still has an API key")
 	require.Empty(t, applied)
 
-	// A restarted server does not remember the old merchants file. It detects a removed merchant by a recent order with
-	// listed = true, which means that the merchant was in the file when the order was created. "cafe" has no such order
-	// at first, so the check passes until the test inserts one.
+	// A restarted server does not remember the old merchants file, so CheckComplete looks at the orders instead. An
+	// order has listed = true if its merchant was in the file when the order was created. If a merchant has such a
+	// recent order but is missing from the file, the server refuses to start. Here "cafe" is missing, so CheckComplete
+	// passes only until the test inserts such an order for it.
 	require.NoError(t, merchants.Set{}.CheckComplete(t.Context(), owner, nil))
 	run(t, owner, `INSERT INTO payments.orders (merchant, order_id, listed, amount, currency, status, created_at, updated_at)
 		VALUES ('cafe', '1001', true, 100, 'CNY', 'pending', now(), now())`)

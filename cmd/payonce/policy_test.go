@@ -98,8 +98,9 @@ func TestAnInvalidPrefixIsRefusedUnlessItIsInUse(t *testing.T) {
 	_, err := s.serve("--number-prefix", "shop.eu/")
 	require.ErrorContains(t, err, "--number-prefix")
 
-	// Simulate an upgrade from a version that accepted any prefix: there are orders, but no server has stored a prefix in
-	// payments.installation yet. The first invalid prefix is then accepted, also after a restart. A different one is not.
+	// Simulate an upgrade from a version that accepted any prefix: there are orders, but no server has stored a prefix
+	// in payments.installation yet. The first server to start stores its prefix, even though it is invalid. The stored
+	// prefix is still accepted after a restart, but a different invalid prefix is rejected.
 	run(t, s.db.Conn(t), `INSERT INTO payments.orders (merchant, order_id, amount, currency, status, created_at, updated_at)
 		VALUES ('shop', '1', 100, 'CNY', 'pending', now(), now())`)
 	for range 2 {

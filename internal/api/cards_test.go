@@ -22,10 +22,10 @@ func (h *harness) buyerOf2C2P(orderID, action string) {
 	h.buyer("2c2p", orderID, action)
 }
 
-// Fault pattern FF-51: if the buyer pays too much or too little, a case opens. The right amount pays the order, even
-// if the buyer pays after the page has expired, after a decline or after an unclear result.
+// Fault pattern FF-51: if the buyer pays too much or too little, a case opens. A payment of the right amount is
+// accepted, even after the page has expired (the "late" scenario), after a decline or after an unclear result.
 //
-// The scenarios run with and without webhooks. The late payment runs only with webhooks, because payonce does not
+// The scenarios run with and without webhooks. The "late" scenario runs only with webhooks, because payonce does not
 // query a charge that has ended.
 func TestPaidOtherwiseThanAsked(t *testing.T) {
 	t.Parallel()

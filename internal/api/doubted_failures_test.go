@@ -64,8 +64,8 @@ func (p *purchase) deliverEvents() (kinds []string) {
 	}
 }
 
-// endDoubt ends the recovery window, and advances time past the in-flight window. A refund request may have been sent
-// and its record lost in the failover. After endDoubt, such a request can no longer reach the provider.
+// endDoubt ends the recovery window, and advances time past the in-flight window. After that, a refund request whose
+// record was lost in the failover can no longer reach the provider.
 func (p *purchase) endDoubt() {
 	p.t.Helper()
 	p.exec("SELECT payments.end_recovery()")

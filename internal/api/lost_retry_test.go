@@ -11,8 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
-// loseRetry simulates a failover that loses a retry of refund R1. It calls the retry function, restores the refunds to
-// their earlier state, and then runs the recovery, which looks the order up at the providers.
+// loseRetry simulates a failover that loses the retry of a refund. It saves the refund rows, calls the function retry,
+// and puts the saved rows back. It then runs the recovery, which looks the order up at the providers.
 func (p *purchase) loseRetry(retry func()) {
 	p.t.Helper()
 	p.deliver(p.takeWebhooks())
@@ -215,8 +215,9 @@ func TestLostRefundOfAnOrderPaidTwiceGoesToTheOtherPayment(t *testing.T) {
 
 	p.exec("TRUNCATE payments.orders, payments.movements, payments.outbox, payments.cases, guard.idempotency_keys CASCADE")
 	p.execOnEachNode("SELECT guard.mark_loss(now() - interval '1 minute')")
-	// The first retry gets 503 and refunds nothing, because its refund reference is already taken by the lost refund of
-	// payment A. The second retry refunds payment B.
+	// The shop retries its lost refund twice. The first retry gets 503 and refunds nothing, because the lost refund
+	// has already used the reference. The second retry gets a different reference. It refunds payment B, which the
+	// recovery has credited to the order.
 	p.expect(p.refund("k1", "R1"), http.StatusServiceUnavailable)
 	p.expect(p.refund("k1", "R1"), http.StatusCreated)
 	p.deliver(p.takeWebhooks())

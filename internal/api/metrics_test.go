@@ -132,8 +132,9 @@ func TestMetricsOfOrdersRefundsAndWebhooks(t *testing.T) {
 		FROM (VALUES ('over', interval '-1 hour'), ('next', '1 hour'), ('later', '1 day')) AS e (key, wait)`)
 	h.exec("UPDATE guard.idempotency_keys SET created_at = now() - interval '2 days', expires_at = now() - interval '1 day' WHERE key = 'ok1'")
 
-	// Two statements are overdue: Alipay's of four days ago and of two days ago. Yesterday's statements are not
-	// overdue yet. 2C2P does not count, because it has had no import for over a month.
+	// Record Alipay's statements of five and three days ago as imported. That leaves two overdue: those of four and
+	// two days ago. Yesterday's statements are not overdue yet. 2C2P does not count, because it has had no import for
+	// over a month.
 	h.exec(`INSERT INTO payments.statements (provider, day, funds, imported_at)
 		SELECT k.provider, (now() AT TIME ZONE 'UTC')::date - k.ago, k.funds, now()
 		  FROM (VALUES ('alipay', 5, false), ('alipay', 3, false), ('wechat', 2, false), ('wechat', 2, true), ('2c2p', 90, false))

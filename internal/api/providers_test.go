@@ -402,9 +402,9 @@ func (c providerCase) late(t *testing.T, provider string) {
 	require.Equal(t, 1, h.charges("order1"))
 }
 
-// again calls do until it returns 201. Use it to retry a request that the simulator is delaying. The simulator applies
-// the delayed request after the retry has succeeded. For Stripe, it applies the delayed request first, because Stripe
-// refuses a retry while the original request is running.
+// again retries a request that the simulator is delaying: it calls the function do until the status is 201. Normally,
+// the simulator applies the delayed request after the retry has succeeded. With Stripe, it applies the delayed request
+// before the retry, because Stripe refuses a retry while the original request is running.
 func (h *harness) again(provider string, do func() answer) {
 	h.t.Helper()
 	if provider == "stripe" {

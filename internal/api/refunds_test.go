@@ -157,9 +157,11 @@ func (l lateRefunds) QueryRefund(ctx context.Context, request psp.RefundRequest)
 	return l.Provider.QueryRefund(ctx, request)
 }
 
-// The provider makes a refund but responds with an error. Status queries do not find the refund, so payonce would
-// eventually release the idempotency key. A webhook reports the refund, before that release in one run and after it in
-// the other. A retry with the same key must not refund again, even though the client gave no refund ID.
+// The provider makes a refund but responds with an error. Status queries do not find the refund, but a webhook reports
+// it. A retry with the same idempotency key must not refund again, even though the client gave no refund ID.
+//
+// The test runs twice. First, the webhook arrives only after payonce has given up on the refund and released the key.
+// Then it arrives early, while payonce still holds the key.
 func TestRefundReportedAfterItsKeyWasReleased(t *testing.T) {
 	t.Parallel()
 	for _, before := range []bool{false, true} {

@@ -31,7 +31,7 @@ func newWiredPurchase(t *testing.T, method payMethod, options ...option) (*purch
 const heldKeys = "SELECT count(*) FROM guard.idempotency_keys WHERE completed_at IS NULL AND lease_until > now()"
 
 // duringStall makes a request while the database's responses are lost, so the request's claim commits but the client
-// gets 503. It then waits until the reconciler has ended that claim, long before the lease would expire.
+// gets 503. The reconciler must end that claim well before its lease expires, and duringStall waits for that.
 func (p *purchase) duringStall(w *wire, request func() answer) {
 	p.t.Helper()
 	p.connected()

@@ -149,8 +149,10 @@ func TestFF47_TwoProgramsAtOneAccount(t *testing.T) {
 			})
 			require.NoError(t, err)
 			require.Equal(t, payments.Foreign, effect)
-			// Without a prefix, both programs use the reference order-1. The other program's payment has used it up,
-			// so our charge fails, and our order goes back to pending. With a prefix, our charge stays open.
+			// Another program shares our provider account, and has taken a payment under the reference order-1.
+			// Without a NumberPrefix, our charge has the same reference, so it fails and our order is unpaid again
+			// ("pending"). With a prefix, the references differ, so our charge still waits for the buyer
+			// ("processing").
 			require.Equal(t, map[string]string{"": "pending", "t": "processing"}[prefix], h.orderStatus("order-1"))
 			require.Zero(t, h.sum("SELECT count(*) FROM payments.cases"))
 		})

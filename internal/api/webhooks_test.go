@@ -323,8 +323,8 @@ func (unclosable) Close(context.Context, psp.Trade) psp.Result {
 	return psp.Result{Verdict: psp.Pending}
 }
 
-// paidTwice creates an order with two Stripe PaymentIntents. The later one has paid the order. paidTwice returns the
-// ID of the earlier one, which a test can then report as paid too.
+// paidTwice prepares an order for a double payment. It creates two Stripe PaymentIntents: the first is not paid yet,
+// and the second pays the order. It returns the ID of the first, which a test can then report as paid too.
 func paidTwice(t *testing.T) (h *harness, unheardOf string) {
 	t.Helper()
 	h = setup(t)

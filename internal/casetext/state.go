@@ -22,9 +22,8 @@ type State struct {
 	// include refunds and disputes that have no final result yet.
 	Refunded int64 `json:"refunded,omitempty"`
 	Disputed int64 `json:"disputed,omitempty"`
-	// Later and LaterRefunds are for a case about a failed refund. Somebody may already have replaced that refund with
-	// others, usually sent later. Later is the total amount of the replacements. LaterRefunds lists their IDs, where
-	// known.
+	// If the case is about a failed refund, somebody may have refunded the buyer again to replace it. The field Later
+	// is the total amount of those replacement refunds. LaterRefunds lists their IDs, where known.
 	Later        int64    `json:"later,omitempty"`
 	LaterRefunds []string `json:"later_refunds,omitempty"`
 	// FailureCode says why the latest attempt of the case's refund failed.

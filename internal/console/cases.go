@@ -30,8 +30,8 @@ type caseCard struct {
 	Token        string
 }
 
-// advisesRefund reports whether a case advises refunding the order's own payment, as opposed to an extra payment. The
-// refund form on the order page cannot refund an extra payment.
+// advisesRefund reports whether a case advises refunding the payment that paid the order. Only that payment can be
+// refunded with the form on the order page. An extra payment, such as a second one, cannot.
 func advisesRefund(one operator.Case, action casetext.Action) bool {
 	return action == casetext.RefundAgain || action == casetext.DeliverOrRefund || one.Kind == "unknown_payment"
 }

@@ -163,9 +163,9 @@ func (c *Console) refund(v *visit) error {
 	}
 	refundID := chooseRefundID(order, form.ID, amount.Amount)
 	if chosen, _ := refundOf(order, refundID); chosen.Status == "failed" {
-		// The form would retry a failed refund. If the buyer has already received that money in another way, such as
-		// by bank transfer, the retry would be refused. So assume that the operator wants an additional refund, and
-		// use a new ID.
+		// The form would retry a failed refund. But the buyer may already have received that money in another way,
+		// such as by bank transfer. The failed refund is then settled, and a retry of it would be refused. In that
+		// case, treat the form as a request for an additional refund, and use a new ID.
 		if isReplaced, err := c.desk.IsRefundReplaced(ctx, order, refundID); err != nil {
 			return err
 		} else if isReplaced {

@@ -53,7 +53,7 @@ func (t Tally) Broken() []string {
 }
 
 // order is an order in the database of one of the compared servers. Number is the order number that the provider sees,
-// and Reference is the customer's order ID.
+// which the rest of payonce calls the reference. The field Reference is something else: the customer's order ID.
 type order struct {
 	Number, Reference string
 	Paid              bool

@@ -152,9 +152,9 @@ const ExtraQueued = "queued"
 // RefundExtra queues a refund of the extra payment that a case reports. An extra payment is one that its order did not
 // accept, such as a second payment.
 //
-// To protect against an outdated page, pass the c.State.Returned that the operator saw as `returned`. It is the amount
-// of the order's accepted payment that is refunded, being refunded or disputed. If that amount has since changed,
-// nothing is refunded.
+// The operator's page may be outdated: somebody may since have repaid the buyer from the order's accepted payment. So
+// set `returned` to the value of c.State.Returned that the page showed. That is the amount of the accepted payment
+// that is refunded, being refunded or disputed. If the amount has changed, nothing is refunded.
 func (d *Desk) RefundExtra(ctx context.Context, c Case, returned int64, actor string) (outcome, refundID string, err error) {
 	err = d.db.QueryRow(ctx, `
 		SELECT r ->> 'outcome', coalesce(r ->> 'refund_id', '')

@@ -52,7 +52,8 @@ type RecoveryWindow struct {
 //   - If Orders is 0, recovery has not yet read the list of recent events that Provider keeps for an account.
 //   - Otherwise, the look-up of some of a merchant's orders has failed. Provider may then be a comma-separated list.
 type Outstanding struct {
-	// Merchant is empty if the unread list belongs to the provider account that unlisted merchants share.
+	// Merchant is empty if the work is to read the events of a shared provider account. That account serves all
+	// merchants that are not in the merchants file.
 	Merchant string `json:"merchant"`
 	Provider string `json:"provider"`
 	// Orders is the number of orders whose look-up has failed.
@@ -169,10 +170,12 @@ func (d *Desk) OpenRecovery(ctx context.Context, since time.Time) error {
 	return wrapError("open a recovery window", d.db.QueryRow(ctx, `SELECT true FROM payments.open_recovery(p_since => $1)`, since).Scan(&done))
 }
 
-// EndRecovery records an operator's declaration that nothing was lost, and ends the open recovery window. It returns:
-//   - The kind of evidence, if the database has evidence of a loss. The window ends even then.
-//   - Otherwise TookOver if the window continued an earlier one, and Harmless if it did not.
-//   - "" if no window was open.
+// EndRecovery records an operator's declaration that nothing was lost, and ends the open recovery window. The first
+// condition that holds decides the verdict:
+//   - If no window was open, the verdict is "".
+//   - If the database shows signs of a loss, the verdict names the sign, such as MissedCommit. The window still ends.
+//   - If the window continued an earlier window, the verdict is TookOver.
+//   - Otherwise, the verdict is Harmless.
 func (d *Desk) EndRecovery(ctx context.Context) (verdict LossVerdict, err error) {
 	err = d.db.QueryRow(ctx, `SELECT coalesce(payments.judge_loss(), '')`).Scan(&verdict)
 	return verdict, wrapError("end the recovery window", err)
@@ -217,11 +220,12 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	if err != nil || report.Window == nil {
 		return report, wrapError("report on the recovery", err)
 	}
-	// The query starts an hour before the loss. A recovered charge takes its creation time from its ID, and the server
-	// that made the ID may have had a slow clock.
+	// The query's time range begins an hour before the loss. A recovered charge takes its creation time from its ID,
+	// and the server that made the ID may have had a slow clock.
 	//
-	// A refund counts as recovered if it has no refund_started journal entry, as in payments.has_adopted. The origin
-	// column alone cannot tell, because it changes when a client retries the refund.
+	// payonce writes a refund_started journal entry whenever it starts a refund. If that entry is missing, the refund
+	// was stored from the provider's report, so it counts as recovered, as in payments.has_adopted. The origin column
+	// alone cannot tell, because it changes when a client retries the refund.
 	rows, err := d.pool.Query(ctx, `
 		SELECT m.merchant, m.order_id, m.kind, m.provider, m.number, m.amount, m.currency
 		  FROM payments.movements AS m

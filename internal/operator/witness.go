@@ -7,9 +7,11 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// awaitWitness polls for about three seconds. A running payonce server writes a heartbeat every second, so a timeout
-// means that none is running. It is then safe to return: without a server to prove that nothing was lost, any database
-// crash opens a recovery window.
+// After an operator's change, awaitWitness waits for a payonce server to commit its next heartbeat. The server will
+// then notice if a database crash loses the change. These constants limit the wait to about three seconds.
+//
+// A running server commits a heartbeat every second, so a timeout means that none is running. The change cannot be
+// lost unnoticed then either: with no server running, every database crash opens a recovery window.
 const (
 	witnessPolls    = 30
 	witnessInterval = 100 * time.Millisecond

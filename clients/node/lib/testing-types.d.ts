@@ -3,8 +3,10 @@ import type { Claim, Guard } from './types'
 /**
  * Replaces the guard with a stand-in that needs none of the guard's SQL. Every request then runs its handler, with or without a key, and
  * nothing is de-duplicated. Call it before the app is built.
- * A route's transaction still commits or rolls back. But no transaction is opened if you pass `tx`, or if the route's database client is a
- * mock. The handler then gets your `tx` as `claim.tx`, or the mock if you passed no `tx`.
+ * A route's transaction still commits or rolls back, except in two cases, where no transaction is opened:
+ * - If you pass `tx`, the handler gets it as `claim.tx`.
+ * - Otherwise, if the route's database client is a mock, the handler gets that mock as `claim.tx`.
+ *
  * Returns a function that turns the stand-in off. With `NODE_ENV=production`, useStandIn throws outside a test runner.
  */
 export function useStandIn (options?: { tx?: unknown }): () => void

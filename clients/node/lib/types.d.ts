@@ -103,8 +103,8 @@ export interface RouteOptions {
   /** Set this if the handler checks `req.claim.recovered`. The handler may then run again for a key in doubt. */
   recovers?: boolean
   /**
-   * Matters only in tests that wrap a request in their own transaction. In such a test, the claim normally rolls back with the test's
-   * transaction. Set this option (or `recovers`) to commit the claim before the handler runs, as the guard always does outside such tests.
+   * Commits the claim before the handler runs, even if a test has wrapped the request in its own transaction. `recovers` does this too.
+   * Without either option, the claim normally rolls back with the test's transaction. Outside such tests, it always commits first.
    */
   durableClaim?: boolean
   /**

@@ -171,8 +171,8 @@ async function createSharedDatabase (t, name) {
 
 test("in a database that may not be the test's, reset deletes only the keys of this process", async (t) => {
   const count = captureLog(t)
-  // Each database that the loop below creates already holds somebody else's key named 'theirs'. Claim a key with that name in an
-  // unrelated database, to check that reset does not mistake their key for ours.
+  // reset must not pick the keys to delete by name alone. To check that, this process claims a key named 'theirs' in an unrelated
+  // database. Each database in the loop below has a key with the same name, which belongs to somebody else.
   await layers.pg.transact(admin, (tx) => once(tx, { scope: 'queue', key: 'theirs' }))
   for (const [name, options, kept] of [[createName('latest'), undefined, true], [createName('test'), { database: 'other' }, true], [createName('shop_test'), undefined, false]]) {
     const { guard, listKeys } = await createSharedDatabase(t, name)

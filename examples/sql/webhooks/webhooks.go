@@ -26,9 +26,9 @@ type Provider struct {
 
 var errOtherAccount = errors.New("the webhook is for another account")
 
-// Receive returns the handler for a provider's webhooks. The handler first verifies a webhook. In one transaction, it
-// then records the payment with guard.once and, if the payment is new, credits it. It acknowledges the webhook only
-// after the commit. A real shop also compares the amount and currency with its order.
+// Receive returns the handler for a provider's webhooks. The handler first verifies a webhook. Then, in one
+// transaction, it records the payment with guard.once and credits the order if the payment is new. It acknowledges the
+// webhook only after the commit. A real shop also compares the amount and currency with its order.
 func Receive(pool *pgxpool.Pool, provider Provider) http.Handler {
 	return http.MaxBytesHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx := r.Context()

@@ -21,9 +21,12 @@ type SetStatement struct {
 	Arguments int
 }
 
-// QueryRowInSet is like QueryRow, but takes two statements that do the same work. Outside a batch, the call runs the
-// sql argument. In a batch, it shares one execution of the set argument with the other calls that passed the same set.
-// Even a lone call may run as a batch of one, if too many connections are waiting for locks.
+// QueryRowInSet is like QueryRow, but takes two forms of one statement: `sql` serves one call, and `set` serves many
+// calls at once. Outside a batch, the call runs `sql`. In a batch, all calls that passed the same SetStatement share
+// one execution of it.
+//
+// If too many connections are waiting for locks, even a lone call may run `set`, as a batch of one. The reason is that
+// `set` skips locked rows, while `sql` may wait for them.
 func (q Queue) QueryRowInSet(ctx context.Context, set *SetStatement, sql string, args ...any) pgx.Row {
 	c := q.newCall(ctx, sql, args)
 	c.set = set

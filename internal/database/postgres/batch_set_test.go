@@ -139,11 +139,12 @@ func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	require.Equal(t, "55P03", guard.SQLState(err), err)
 }
 
-// This test is mainly for the race detector. While the Batcher queues a call, it may read the calls of a running batch
-// that locks the same key or order (subject). That batch's goroutine must not be modifying them.
+// This test is mainly for the race detector. A call's subject is the key or order that it locks. When a new call has
+// the same subject as a running batch, the Batcher may read that batch's data. The batch's goroutine must not be
+// modifying the data at that moment.
 //
-// To provoke this, many calls share a few subjects. The batch's statement also skips calls with an odd argument, so
-// that they are queued again.
+// To provoke such a race, many calls share a few subjects. The batch's statement also skips calls with an odd
+// argument, so that they are queued again.
 func TestCallsForFewSubjectsKeepTheirResults(t *testing.T) {
 	t.Parallel()
 	queue := postgres.NewBatcher(newBatchRig(t, pgtest.New(t)).pool, 0).Queue(postgres.Finishing, time.Minute)

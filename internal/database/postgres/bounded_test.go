@@ -44,8 +44,8 @@ func TestSlowNewConnectionRefusesACallOnlyIfNoneIsIdle(t *testing.T) {
 			held = append(held, conn)
 		}
 
-		// The call must take an idle connection promptly, and not just check for one when its wait limit expires. So
-		// the wait limit is an hour, but the context ends after 30 seconds.
+		// The call must take an idle connection promptly. If it looked for one only when its wait limit of an hour
+		// expires, the 30-second context would end first, and the test would fail.
 		wait := time.Hour
 		if released == 0 {
 			wait = 2 * time.Second

@@ -43,9 +43,10 @@ func (b *Batcher) backlogAt(now time.Time) time.Duration {
 	if len(queue) == 0 || now.Sub(b.backlogSince) <= burstTime {
 		return 0
 	}
-	// The estimate is the queue's length times the time per call. To get the time per call, divide the oldest call's
-	// wait by the number of calls that ran meanwhile. Those are the calls that were queued ahead of it, plus one batch
-	// that is assumed to have been running already.
+	// estimate = queue length * oldest call's wait / calls that ran during that wait
+	//
+	// The divisor counts the calls that were queued ahead of the oldest call, plus one batch that is assumed to have
+	// been running already.
 	oldest := queue[0]
 	return now.Sub(oldest.queuedAt) * time.Duration(len(queue)) / time.Duration(oldest.ahead+b.pace.size)
 }
@@ -93,9 +94,9 @@ func (b *Batcher) dispatch(now time.Time) {
 			b.scheduleRecheck()
 			return
 		}
-		// A lone call normally runs its own SQL, which may wait for a row lock. If too many connections are already
-		// waiting for locks, use the call's batch SQL (SetStatement) instead, if it has any. The batch SQL skips
-		// locked rows.
+		// A call may have two statements: one for running alone (sql) and one for batches (set). The first may wait
+		// for a row lock, while the second skips locked rows. So if too many connections are already waiting for
+		// locks, even a lone call uses its batch statement, if it has one.
 		size, _ := b.pace.at(now)
 		isSingle := len(calls) == 1 && (calls[0].set == nil || calls[0].priority == alone || calls[0].mayWait || size == 1 || b.hasRoomToWait(now))
 		// Sort by subject, so that all servers lock keys and orders in the same order.
@@ -178,8 +179,9 @@ func (b *Batcher) takeCalls(now time.Time) []*call {
 			}
 			if holder := b.subjects[c.subject]; holder != nil && size > 1 {
 				// Another transaction (holder) is working on c's key or order, so c would wait for holder's locks.
-				// Normally c stays in the queue. But if holder has stalled and contains only one call, c may be sent
-				// in a transaction of its own, to wait for the lock in the database.
+				// Normally c stays in the queue. But if holder has stalled, c could stay there for long. So c may be
+				// sent in a transaction of its own, where lock_timeout limits its wait. This is not done if holder is
+				// a batch of several calls, whose statements soon time out anyway (memberTimeout).
 				if len(calls) > 0 || len(holder.calls) > 1 || !b.isStalled(holder, now) || !mayGoAndWait(c) {
 					return false
 				}

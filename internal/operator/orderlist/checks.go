@@ -15,7 +15,8 @@ var scientific = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
 // checkRounding returns an error if a spreadsheet has rounded the IDs. One sign is an ID such as 2.02612E+15.
 //
 // The other sign is that every numeric ID of more than 15 digits has only zeros after the 15th. That can also happen
-// by chance, so checkRounding counts those zeros across all IDs. One to five give a warning, and six or more an error.
+// by chance, so checkRounding adds up those zero digits over all IDs. For example, 12345678901234500 adds two. A total
+// of one to five digits gives a warning, and six or more give an error.
 func checkRounding(ids []string) (warnings []string, err error) {
 	const advice = "export the file again with that column formatted as text"
 	zeros, example, intact := 0, "", false

@@ -121,9 +121,10 @@ func isSummaryHeader(row []string) bool {
 	return len(row) > 2 && strings.HasPrefix(row[0], "总") && !strings.ContainsAny(strings.Join(row, ""), digits)
 }
 
-// listShiftedCells returns the candidates for the ID in a row that has more or fewer cells than the header. surplus is
-// the number of extra cells, and is negative if cells are missing. The ID may be in any cell from column to
-// column+surplus. Adjacent cells are also returned joined, in case an unquoted separator has split the ID itself.
+// listShiftedCells returns the candidates for the ID in a row that has more or fewer cells than the header. `column`
+// is the ID's index in the header. `surplus` is the number of extra cells, and is negative if cells are missing. The
+// ID may be at any index between `column` and `column+surplus`. Adjacent cells are also returned joined, in case an
+// unquoted separator has split the ID itself.
 func listShiftedCells(row []string, column, surplus int, separator rune) (cells []string) {
 	window := row[min(len(row), max(0, column+min(0, surplus))):min(len(row), column+max(0, surplus)+1)]
 	for i, joined := range window {

@@ -47,8 +47,8 @@ def watch_errors(app: Starlette) -> None:
 
     def build_stack() -> ASGIApp:
         stack = build_plain_stack()
-        # If a tracing library has wrapped this function in turn, return Starlette's stack unchanged, because the library expects that type.
-        # add_watch_later then adds the _WatchedStack on the first ASGI call.
+        # A tracing library may have wrapped build_stack. Such a library expects an instance of Starlette's own middleware class, so
+        # return the stack unchanged. add_watch_later then adds the _WatchedStack on the first ASGI call.
         return _WatchedStack(stack) if app.build_middleware_stack is build_stack else stack
 
     def add_watch_later(app: ASGIApp) -> ASGIApp:

@@ -36,7 +36,8 @@ class Exchange:
         self.responds_early = False
         """True if the response is stored and sent as soon as it is complete, instead of when the app returns.
 
-        This is needed when the transaction uses the application's session, which a FastAPI dependency with yield may close before then.
+        This is needed when the transaction uses the application's session. A FastAPI dependency with yield may close that session before
+        the app returns.
         """
         self._scope, self._receive, self._send, self._limit, self._engine = scope, receive, send, limit, engine
         self._body = bytearray()

@@ -8,9 +8,9 @@ from typing import Any
 
 CONTRACT: dict[str, Any] = json.loads(files("payonce").joinpath("contract.json").read_bytes())
 _OWN_STATEMENTS = {
-    # Claims a key and stores the connection's current schema name with it, like open_here in contract.json. This
-    # version also appends $1 to that name (see Key.claim_here), and returns the current role, so that the guard can
-    # use the same role for later calls on its own connections.
+    # Claims a key and stores the connection's current schema name with it. It differs from open_here in contract.json in two ways:
+    # - It appends $1 to the schema name. $1 identifies other settings that select tables, such as SQLAlchemy's schema_translate_map.
+    # - It returns the current role, so that the guard can use the same role for later calls on its own connections.
     "open_under": "SELECT opened.*, here.name, pg_catalog.current_setting('role')"
     " FROM (SELECT coalesce(pg_catalog.current_schema()::text, '') || $1::text AS name) AS here,"
     " guard.open_request($2, $3, $4, $5, $6, $7, $8 AND guard.require_version(15), $9, $10, $11, here.name) AS opened",

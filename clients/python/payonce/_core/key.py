@@ -153,8 +153,9 @@ class Key:
         self._holder, role = (pool, link), self._role or link.role
 
         async def enter() -> Row:
-            # An earlier attempt may still be committing, although it no longer holds the key's lock. At READ COMMITTED, the SQL function
-            # enter_request could miss that commit. At REPEATABLE READ it waits for it.
+            # An earlier attempt may still be committing the key's row, although it no longer holds the key's lock. At READ COMMITTED, the
+            # SQL function enter_request looks for that row with a SELECT, which could miss it. At REPEATABLE READ, the function tries an
+            # INSERT instead, which waits for the earlier commit.
             script = "BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL idle_in_transaction_session_timeout = "
             script += str(int(self._options.lease * 2000) + 10_000)
             await link.execute(script + (f"; SET LOCAL ROLE {quote_name(role)}" if role else ""))

@@ -50,9 +50,11 @@ class _ProvidedLayer(Provided, Watcher):
         watch(self._connection, None)
 
     def note_statement(self, connection: Any, statement: str) -> None:
-        # A LOCK must run before the transaction takes its snapshot, but the guard's own SQL has already taken one. So self._opening records
-        # the handler's first statements, and at a LOCK it restarts the transaction and resends them.
-        # Stop recording once the handler takes a snapshot itself. Also stop at a "%", which may be a parameter: only SQL text is resent.
+        # The handler may send LOCK, which must run before the transaction takes its snapshot. But the guard's own SQL has already taken
+        # one. So self._opening records the handler's first statements. If a LOCK arrives, it restarts the transaction and resends them.
+        #
+        # Stop recording once the handler takes a snapshot itself. Also stop at a statement with "%", which may mark a parameter.
+        # Parameter values are not recorded, so such a statement could not be resent.
         if not self._opening or takes_snapshot(statement) or "%" in statement:
             self.recall()
         else:

@@ -171,9 +171,9 @@ class SessionTransaction(Transaction, Watcher):
 
     def note_end(self, connection: Any, is_commit: bool) -> None:
         self._check_driver(connection)
-        # In session.commit(), the guard checks that it still holds the key. A commit directly on the connection would skip that check.
-        # The statement SEAL makes PostgreSQL refuse such a COMMIT. Raising an exception here would stop the commit too, but would not
-        # roll back.
+        # In session.commit(), the guard checks that it still holds the key. A commit directly on the connection would skip that check. So
+        # send the statement SEAL, which makes PostgreSQL refuse the COMMIT. SEAL is used instead of an exception, because an exception
+        # would stop the commit without rolling back.
         if is_commit and not self._may_commit and connection.dialect.name == "postgresql":
             connection.exec_driver_sql(SEAL)
         self._open.pop(connection, None)
@@ -208,8 +208,8 @@ class SessionTransaction(Transaction, Watcher):
         if not self._is_used:
             self._is_used = bool(self._list_pending() - self._pending_before) or (self._has_begun and _is_failed_checkout(error))
         self._final = self._session.get_transaction()
-        # Postpone the dependency's commit and close, so that the response can be stored in this transaction. In FastAPI 0.106 to
-        # 0.117, or with scope="function", a dependency exits before the response exists.
+        # A FastAPI dependency that provides the session may exit before the response exists. That happens in FastAPI 0.106 to 0.117, or
+        # with scope="function". Postpone its calls to commit() and close(), so that the response can be stored in this transaction.
         if self._final:
             self._postpone(self._final, "commit", lambda *_, **__: None)
             if not error:
@@ -246,8 +246,9 @@ class SessionTransaction(Transaction, Watcher):
             self._may_commit, self._has_late_statement, self._is_committed = True, False, False
             if not link:
                 session.commit()
-                # REPORTED makes the guard verify the commit on another connection. Skip that inside a test's transaction: the test still
-                # holds the lock on the key's row, so the other connection would wait for it.
+                # Normally return Ending.REPORTED, so that the guard verifies the commit on another connection. But an application's test
+                # may have nested the session in its own transaction, which still locks the key's row. The other connection would wait for
+                # that lock, so in that case return Ending.CONFIRMED, which skips the check.
                 return Ending.CONFIRMED if self._is_nested else Ending.REPORTED
             with link.watch_standby() as warnings:
                 if close and is_together:

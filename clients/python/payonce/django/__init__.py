@@ -260,15 +260,15 @@ class Guard(Runner):
     ) -> Callable[[View], View]:
         """Guards a view function, or a method such as post or create. It goes below every other decorator.
 
-        scope identifies the caller. It is a constant, or a function of the request. Its value may be a tuple, such as (tenant, user).
-        transaction commits the view's writes together with the response.
-        durable_claim makes the guard always commit a row for the claim; recovers implies it. Otherwise, the guard may hold the key with
-        a lock in two cases: inside a TestCase, and when a transaction above READ COMMITTED is already open.
-        key replaces the Idempotency-Key header: a function of the request that returns the key or None.
-        optional lets a request without a key run unguarded.
-        classify decides whether a response is a success or a failure, for APIs whose status does not show that.
-        fingerprint sets how a retry's body is compared: "raw" (as bytes), "json" (as JSON), or by the result of a function.
-        wait is how long a duplicate waits for the response of the first request before it gets 409.
+        `scope` identifies the caller. It is a constant, or a function of the request. Its value may be a tuple, such as (tenant, user).
+        `transaction` commits the view's writes together with the response.
+        `durable_claim` makes the guard always commit a row for the claim, as `recovers` also does. Without either option, the guard may
+        hold the key with a lock in two cases: inside a TestCase, and when a transaction above READ COMMITTED is already open.
+        `key` replaces the Idempotency-Key header: a function of the request that returns the key or None.
+        `optional` lets a request without a key run unguarded.
+        `classify` decides whether a response is a success or a failure, for APIs whose status does not show that.
+        `fingerprint` sets how a retry's body is compared: "raw" (as bytes), "json" (as JSON), or by the result of a function.
+        `wait` is how long a duplicate waits for the response of the first request before it gets 409.
         """
         require_scope(scope)
         if not isinstance(transaction, bool):

@@ -146,8 +146,9 @@ class AtomicTransaction(Transaction):
         with link.watch_standby() if link else nullcontext(["unknown"]) as warnings, self._block:
             is_failed = transaction.get_rollback(self._using)
             if any(list_django_blocks(self._connection)) and not (is_failed or self._is_key_inside or self._claim._was_held):
-                # This transaction belongs to a TestCase and never commits, so a retry would not see a response stored in it. NEEDLESS makes the
-                # guard store the response through its own pool, where it also committed the claim.
+                # This transaction belongs to a TestCase and never commits, so a retry would not see a response stored in it. Return
+                # Ending.NEEDLESS, which means that there is nothing to commit here. The guard then stores the response through its own
+                # pool, where it also committed the claim.
                 return Ending.NEEDLESS
             if is_failed:
                 return Ending.FAILED
@@ -155,8 +156,9 @@ class AtomicTransaction(Transaction):
                 await link.commit_with(close, "COMMIT")  # Django then finds nothing left to commit, and runs the on_commit hooks
             elif close:
                 await self._fetch(close)
-        # REPORTED makes the guard verify the commit on another connection. Skip that inside an outer transaction: it still holds the lock
-        # on the key's row, so the other connection would wait for it.
+        # A warning may mean that the synchronous standby has not confirmed the commit. In that case, return Ending.REPORTED, so that the
+        # guard verifies the commit on another connection. Skip that check inside an outer transaction: the outer transaction still locks
+        # the key's row, so the other connection would wait for it.
         return Ending.REPORTED if warnings and not self._is_nested else Ending.CONFIRMED
 
     async def rollback(self) -> None:
