@@ -20,7 +20,7 @@
 -- | a request whose claim cannot commit before its work        | enter_request | store_request  |
 -- | requests from release 0.3 packages (not for new code)      | begin_request | finish_request |
 --
--- Run this file as the role that will own the "guard" schema. That role needs CREATE
+-- Run this file as the role that will own the 'guard' schema. That role needs CREATE
 -- on the database, or must already own an empty schema of that name. If the schema
 -- exists, everything is created as its owner, whoever runs the file.
 --
