@@ -25,8 +25,8 @@ BEGIN
     -- Try three refund IDs in turn, and use the first that is free:
     --   1. The refund's reference at the provider, without our prefix. If a client then requests a refund with that
     --      ID, start_refund sees that it exists.
-    --   2. For a full refund, an ID made from the charge's ID: ch_123 gives rf_123. If adopt_refund later gives the
-    --      refund a client's ID, get_movement can still find it as rf_123, by way of the charge.
+    --   2. For a full refund, an ID made from the charge's ID: ch_123 gives rf_123. get_movement can work out the
+    --      charge from rf_123, so this ID keeps working even if adopt_refund later renames the refund.
     --   3. A random ID.
     FOREACH v_ref IN ARRAY ARRAY[p_number, CASE WHEN p_amount = p_charge.amount THEN 'rf_' || substr(p_charge.movement_id, 4) END,
                                  'rf_' || replace(gen_random_uuid()::text, '-', '')] LOOP

@@ -1,8 +1,9 @@
 -- Stores a refund attempt. If the refund already has a failed attempt (p_failed), there are two possibilities:
---   - Normally, p_failed was unsent or refused. It is reopened under the same reference, because a new reference could
---     refund twice.
---   - A new attempt with a new reference supersedes p_failed if the provider accepts no further try under the old
---     reference (spent), or if it accepted the refund and the money came back (returned).
+--   - If p_failed was unsent or refused, and its reference can be used again, p_failed is reopened under that
+--     reference. A new reference could refund twice. This is the normal case.
+--   - If the reference is used up, a new attempt with a new reference supersedes p_failed. A reference is used up if
+--     the provider will not process it again (spent is true), or if the provider accepted the refund and the money
+--     came back (failure_kind is 'returned').
 --
 -- The caller holds the key and has locked the order.
 CREATE OR REPLACE FUNCTION payments.add_refund(

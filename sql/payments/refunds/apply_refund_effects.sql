@@ -16,9 +16,11 @@ BEGIN
             AND p_before.request_state = 'settled'
         THEN
             -- Our record says that the refund failed and that no request is in flight. Yet the provider reports the
-            -- refund as pending or succeeded. If the database has lost commits since the failure, assume that the
-            -- refund was retried and that the record of the retry was lost. In that case, handle the report as the
-            -- normal result of a refund that was 'processing', and not as the late success of a failed refund.
+            -- refund as pending or succeeded. There are two explanations:
+            --   - If the database has lost commits since the failure, assume that they included a retry of this
+            --     refund. The report is the normal result of that retry, so pass 'processing' as the previous status.
+            --   - Otherwise the provider applied the failed refund late, so pass 'failed'. settle_refund then checks
+            --     whether another refund was made in the meantime, which may have repaid the buyer twice.
             v_before := CASE WHEN (payments.weigh_loss(p_charge => NULL, p_refund => p_before)).lost_at > p_before.updated_at
                              THEN 'processing' ELSE 'failed' END;
         END IF;

@@ -1,9 +1,10 @@
 -- Decides whether a new refund must wait for an earlier refund of the same payment that has no result yet. Normally it
 -- must, because the new request may be the same refund under another key.
 --
--- The exception is an earlier refund that cannot be sent again under its reference (the column spent), for example
--- because Stripe keeps replaying a stored 500. No retry can resolve such a refund, so waiting for it could block all
--- refunds for a day. It therefore blocks only new refunds of the same amount. sum_repayments still reserves its amount.
+-- The exception is an earlier refund that cannot be sent again under its reference (spent is true), for example
+-- because Stripe keeps replaying a stored 500. No retry can resolve such a refund, and it may stay without a result
+-- for a day. To avoid blocking all refunds for that long, only new refunds of the same amount wait for it.
+-- sum_repayments still reserves the earlier refund's amount.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.awaits_other_refund(p_charge payments.movements, p_amount bigint)

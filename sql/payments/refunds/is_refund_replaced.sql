@@ -1,14 +1,13 @@
 -- Reports whether the buyer has received the money of a failed refund in another way, so that retrying the refund would
 -- repay the buyer twice.
 --
--- A manual repayment is money that an operator returned outside the provider, for example by bank transfer. The
--- function returns true in two situations:
---   - Manual repayments were recorded after the refund was first requested, and together they equal its amount.
---   - The failed refund is itself a manual repayment, which was reversed. The payment also has a refund of the same
---     amount through the provider, and that refund has not failed.
---
--- The first situation ignores a repayment that was stored as the next attempt of a refund (retry_of). That repayment
--- makes its own refund succeed, which already prevents a retry.
+-- A manual repayment is money that an operator returned outside the provider, for example by bank transfer. It is
+-- stored as a refund with the origin 'manual'. The result depends on how the failed refund (p_refund_id) was made:
+--   - If it went through the provider, the result is true if the manual repayments recorded since it was first
+--     requested add up to its amount. The sum leaves out any repayment stored as the next attempt of a refund
+--     (retry_of is set). A refund with such an attempt counts as succeeded, so it cannot be retried anyway.
+--   - If it was a manual repayment that was later reversed, the result is true if the payment also has a refund of the
+--     same amount through the provider, and that other refund has not failed.
 CREATE OR REPLACE FUNCTION payments.is_refund_replaced(p_merchant text, p_order_id text, p_refund_id text)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,15 +1,18 @@
 -- Reports whether the buyer may have got the same money back twice: by a refund through the provider, and by a manual
--- repayment, which an operator made outside the provider. The provider cannot prevent this, so the caller opens a
--- case. p_refund may be either the refund or the repayment. Only successful ones are compared.
+-- repayment, such as an operator's bank transfer. The provider cannot prevent this, so the caller opens a case. Both
+-- are stored as refund rows, so p_refund may be either. Only successful ones are compared.
 --
--- If p_refund is a refund through the provider, it may duplicate:
---   - a repayment of the same amount;
---   - a repayment of any amount that was recorded after p_refund was first requested, unless the operator recorded it
---     as the replacement of a failed or queued refund (retry_of is set).
+-- If p_refund is a refund through the provider, these repayments count as possible duplicates:
+--   - Any repayment of the same amount.
+--   - Any repayment recorded after p_refund was first requested, whatever its amount. This rule skips a repayment that
+--     the operator recorded as the replacement of a failed or queued refund (retry_of is set), because it is known
+--     which refund that money was for.
 --
--- If p_refund is a repayment, it may duplicate a refund of the same amount. Even a refund that succeeded before the
--- repayment was recorded counts, because the operator may have sent the money earlier still. But if the repayment
--- replaces a failed or queued refund, refunds older than the replaced one do not count.
+-- If p_refund is a repayment, refunds of the same amount count as possible duplicates:
+--   - Normally their age does not matter. An operator may send a transfer on Monday and record it on Wednesday, so a
+--     refund on Tuesday can duplicate it.
+--   - If the repayment replaces a failed or queued refund, only refunds created since that refund was first requested
+--     count.
 --
 -- The CASE below also covers a repayment that was reversed and then retried as a refund.
 --
@@ -40,10 +43,14 @@ BEGIN
         AND (m.kind = 'refund' AND m.status = 'succeeded' AND CASE
                  WHEN p_refund.origin = 'manual' THEN m.origin <> 'manual' AND m.amount = p_refund.amount
                      AND (p_refund.retry_of IS NULL OR m.created_at >= v_requested_at)
-                 -- An operator recorded a repayment while refund A was in progress, so the repayment may duplicate A.
-                 -- The repayment was then reversed and retried as refund B, so B may duplicate A as well. The test
-                 -- before the OR applies if p_refund is A, and the test after it if p_refund is B.
+                 -- This branch covers the following sequence:
+                 --   1. While refund A is in progress, an operator records a manual repayment, which may duplicate A.
+                 --   2. The repayment is reversed, so its row counts as a failed refund.
+                 --   3. That failed refund is retried through the provider, as refund B.
+                 -- B takes the repayment's place, so B may duplicate A too. The first test is for when p_refund is A
+                 -- and m is B.
                  WHEN (v_records ->> m.retry_of)::timestamptz BETWEEN v_requested_at AND p_refund.updated_at AND m.retry_of IS DISTINCT FROM p_refund.retry_of
+                     -- The second test is for when p_refund is B and m is A.
                      OR (v_records ->> p_refund.retry_of)::timestamptz BETWEEN m.created_at AND m.updated_at AND m.origin <> 'manual' THEN true
                  ELSE m.origin = 'manual' AND (m.amount = p_refund.amount OR m.retry_of IS NULL AND m.created_at >= v_requested_at) END) IS TRUE;
     RETURN FOUND;

@@ -16,9 +16,11 @@ BEGIN
     IF p_kind = 'refund_failed' THEN
         v_key := payments.derive_case_key(p_attempt => p_refund, p_kind => p_kind);
     ELSIF p_kind = 'refunded_twice' THEN
-        -- A shop records one amount per refund_id. So if p_refund and another attempt of the same refund have both
-        -- succeeded, the shop's records do not show the double refund, and v_announced is false. The case key then
-        -- gets the suffix #repeated. This opens a new case even if p_refund already had a case while it was pending.
+        -- If p_refund and another attempt of the same refund have both succeeded, open a new case, even if p_refund
+        -- already got one while it was pending. The suffix #repeated gives the new case its own key.
+        --
+        -- v_announced says whether the shop can see the double refund in its own records. A shop records one amount
+        -- per refund_id, so it cannot see that two attempts with the same refund_id have both succeeded.
         SELECT count(*) < 2 OR p_refund.status <> 'succeeded' INTO v_announced
           FROM payments.movements AS m
          WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND coalesce(m.retry_of, m.movement_id) = v_id

@@ -11,10 +11,11 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    -- A failed refund needs no new case in these situations, among others:
-    --   - Its response is stored (fence = 0), so the client can see the failure.
-    --   - Its request_state is in_flight, or the reconciler has queried it (inquiries > 0). settle_refund has then
-    --     already treated the failure as unseen, and opened the case.
+    -- Continue only if neither the client nor an operator has been told of the failure. Among other things, this
+    -- requires:
+    --   - No response is stored yet (fence <> 0). A stored response would show the failure to the client.
+    --   - The request is not in flight, and the reconciler has never queried the refund (inquiries = 0). Otherwise
+    --     settle_refund has already opened the case.
     IF (p_refund.kind = 'refund' AND p_refund.status = 'failed' AND p_refund.failure_kind <> 'unsent' AND p_refund.fence <> 0
         AND NOT p_refund.superseded AND p_refund.request_state <> 'in_flight' AND p_refund.inquiries = 0) IS NOT TRUE
     THEN

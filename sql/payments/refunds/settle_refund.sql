@@ -70,9 +70,9 @@ BEGIN
            SET resolved_at = v_now
          WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.resolved_at IS NULL AND c.detail ->> 'refund_id' = v_id
            AND (c.kind = 'refund_failed' OR c.kind = 'refund_undelivered' AND p_refund.status = 'succeeded');
-        -- This attempt may be the retry of a refund that failed. After a loss of commits, the refund_failed event for
-        -- that failure is held back in case such a retry turns up (is_event_in_doubt). Withdraw the event before it is
-        -- sent.
+        -- After a loss of commits, a refund_failed event is held back, because the refund may have had a retry whose
+        -- record was lost (see is_event_in_doubt). Here an attempt of the refund is pending, so any earlier failure no
+        -- longer stands. Withdraw that failure's event before it is sent.
         IF p_refund.status = 'pending' AND (payments.weigh_loss(p_charge => NULL, p_refund => NULL)).lost_at IS NOT NULL THEN
             UPDATE payments.outbox AS e
                SET withdrawn_at = v_now
@@ -103,12 +103,13 @@ BEGIN
                                                p_event_key => payments.derive_case_key(p_attempt => p_refund, p_kind => v_kind));
         END IF;
     ELSIF p_before <> 'failed' AND (p_refund.failure_kind <> 'unsent' OR v_unseen) THEN
-        -- Tell the shop that the refund has failed. No event is needed if the provider never applied the refund
-        -- (unsent) and the client is still waiting, because that client gets 502 or 503 and retries.
+        -- Send a refund_failed event. If the provider never applied the refund (unsent), this branch runs only if the
+        -- client may miss the result (v_unseen). A client that is still waiting needs no event, because it gets 502 or
+        -- 503 and retries.
         IF v_unseen THEN
             -- The same attempt can fail twice, because a retry sends it again under the same movement_id. emit_event
             -- would drop the second refund_failed as a duplicate, and the client might never learn of this failure.
-            -- Withdrawing the first event prevents that.
+            -- That duplicate check ignores withdrawn events, so withdraw the first event.
             UPDATE payments.outbox AS e
                SET withdrawn_at = v_now
              WHERE e.merchant = p_refund.merchant AND e.order_id = p_refund.order_id AND e.kind = 'refund_failed'

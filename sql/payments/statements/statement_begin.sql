@@ -1,6 +1,7 @@
--- Starts the import of a statement file, unless the file has been imported before. A file that a later import has
--- replaced is skipped too, so that importing a whole folder again does not bring the outdated file back. If p_download
--- is true, a replaced file is imported again.
+-- Starts the import of a statement file, unless the file has been imported before. Such a file is skipped even if a
+-- later import has replaced it, so that importing a whole folder again does not bring the outdated file back. The
+-- exception is a replaced file that has just been downloaded from the provider (p_download): it is the provider's
+-- current version, so it is imported again.
 CREATE OR REPLACE FUNCTION payments.statement_begin(p_account text, p_sha256 text, p_complete_days date[], p_download boolean)
 RETURNS TABLE (
     outcome   text,

@@ -54,11 +54,12 @@ BEGIN
         THEN
             v_matched := false; -- The day's lines were deleted, so its balances cannot be computed again and must stay.
         ELSE
-            -- Compare the payments report with the funds report only if both are complete for the day. Two kinds of
-            -- import do not count as a complete funds report:
-            --   - An import made under schema version 7 (source = 'upgrade'), which stored no funds lines for payments.
-            --   - An operator's declaration that the day was empty, as long as the account has no funds report with
-            --     any lines.
+            -- Compare the payments report with the funds report only if both are complete for the day. For the funds
+            -- report, two special rules apply:
+            --   - An import made under schema version 7 (source = 'upgrade') never counts as complete, because that
+            --     version stored no funds lines for payments.
+            --   - An operator can declare that a day was empty. That counts as a complete funds report only once the
+            --     account has at least one funds report that contains lines.
             v_matched := v_lines.incomparable IS NOT TRUE
                 AND EXISTS (SELECT 1 FROM payments.statements AS t
                              WHERE t.provider = p_provider AND t.account = p_account AND t.day = v_day AND NOT t.funds)

@@ -11,11 +11,12 @@ DECLARE
     v_sign int := CASE WHEN p_attempt.kind = 'charge' THEN 1 ELSE -1 END;
 BEGIN
     IF p_line.amount * v_sign < 0 THEN
-        -- This line reverses an earlier payment or refund.
+        -- The statement line p_line reverses an earlier payment or refund.
         --
         -- If the provider reported only a refunded total, our refund row has no trade_no and may combine several
-        -- refunds. Later lines must then refund the whole reversed amount again. For example, if this line reverses
-        -- 30.00 and later lines refund only 20.00, the buyer is still owed money, so the result is refund_failed.
+        -- refunds. The statement agrees with such a row only if its later lines refund the whole reversed amount
+        -- again. For example, if p_line reverses 30.00 and later lines refund only 20.00, the buyer is still owed
+        -- money, so the result is refund_failed.
         IF p_attempt.kind = 'refund' AND p_attempt.status = 'succeeded' AND p_attempt.trade_no IS NULL AND p_line.amount > (
             SELECT -sum(l.amount) FROM payments.statement_lines AS l
              WHERE l.movement_id = p_attempt.movement_id AND l.account = p_attempt.account AND l.in_force AND l.amount < 0 AND l.at > p_line.at)

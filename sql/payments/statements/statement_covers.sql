@@ -1,6 +1,8 @@
--- Records the days for which a complete statement has been imported, counting only active imports. Some statement
--- files cover one settlement batch, which may hold just a few of a day's payments. A day with only such files counts
--- as complete once they list at least half as many of payonce's payments as the database has for that day.
+-- Records the days for which a complete statement has been imported. Imports that were replaced or undone are ignored.
+--
+-- Some statement files cover one settlement batch, which may hold just a few of a day's payments. If a day has only
+-- such files, the number of our payments in them decides. It must be at least half the number of successful charges
+-- that payonce recorded for that day.
 CREATE OR REPLACE FUNCTION payments.statement_covers(p_provider text, p_account text, p_zone text, p_days date[])
 RETURNS void
 LANGUAGE plpgsql

@@ -1,9 +1,9 @@
 -- A line of a provider's statement can be imported several times, so it can have several versions. This function
--- chooses the version that counts, and sets its in_force. Among the versions in active imports, it prefers, in this
--- order:
---   1. one that has the same settled amount and fee as the newest version;
---   2. one from the most detailed report;
---   3. one with the earliest day.
+-- chooses the version that counts, and sets its in_force. It ignores imports that were replaced or undone, and narrows
+-- the other versions down in three steps:
+--   1. Keep those whose settled amount and fee equal the newest version's.
+--   2. Of those, keep the ones from the most detailed report.
+--   3. Of those, take the one with the earliest day.
 -- The newest import thus decides the amounts, but a less detailed report does not win just by being newer.
 CREATE OR REPLACE FUNCTION payments.statement_elect(p_import payments.statement_imports)
 RETURNS date[]
@@ -42,8 +42,9 @@ BEGIN
     )
     SELECT array_agg(DISTINCT c.day), array_agg(c.movement_id) INTO v_days, v_movements FROM changed AS c;
 
-    -- A line and its reversal are judged together. If another version of one of them has come into force, mark both as
-    -- unsettled, so that statement_settle matches them again.
+    -- A statement can list a payment or refund in one line and reverse it in another. Whether either line is a
+    -- discrepancy depends on the other. So if the query above changed which version of either line counts, both must
+    -- be matched again. The value 'unsettled' tells statement_settle to do that.
     UPDATE payments.statement_lines AS l
        SET difference = 'unsettled'
      WHERE l.movement_id = ANY (v_movements) AND l.movement_id IS NOT NULL AND l.account = p_import.account

@@ -45,10 +45,13 @@ BEGIN
         INSERT INTO payments.statement_balances (provider, account, day, currency, opening, closing)
         SELECT p_provider, p_account, p_day, p_currency, b.opening, b.closing FROM bounds AS b
     ), sides AS (
-        -- Each statement line leads from one balance to the next. Missing lines break that chain into pieces, such as
-        -- 100 -> 130 and 150 -> 120, with a gap from 130 to 150. To find the gaps, list the pieces' ends and the
-        -- pieces' starts, each in time order and without the day's opening and closing balance. The nth gap runs from
-        -- the nth end to the nth start.
+        -- Each statement line leads from one balance to the next, and missing lines break that chain into pieces. For
+        -- example, a day has a payment (100 -> 130) and later a refund (150 -> 120). Leave out the opening balance,
+        -- 100, and the closing balance, 120. That leaves one end of a piece, 130, and one start, 150, so the gap runs
+        -- from 130 to 150.
+        --
+        -- If there are more pieces, sort the ends by time, and the starts too. The nth gap runs from the nth end to
+        -- the nth start.
         SELECT e.balance, e.ids, e.first_at, n.surplus > 0 AS is_start,
                row_number() OVER (PARTITION BY n.surplus > 0 ORDER BY CASE WHEN n.surplus > 0 THEN e.first_at ELSE e.last_at END, e.balance) AS gap
           FROM loose AS e, bounds AS b,

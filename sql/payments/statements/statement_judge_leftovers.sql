@@ -2,11 +2,11 @@
 -- compared one day's payments report with that day's funds report (the changes to the balance).
 --
 -- Leftovers from all days are grouped into items. An item is a payment with its fee, or a payment's refunds with their
--- returned fees. The first rule that applies decides:
---   - The item adds up to zero, so the reports merely list it on different days: in_transit.
---   - It adds up to zero apart from its fee lines. Those lines get the state fee, and the others in_transit.
---   - Its missing part may be on a day whose reports have not been compared yet: in_transit.
---   - Otherwise the item is a discrepancy.
+-- returned fees. The first rule that applies to an item sets the state of its lines:
+--   - If the item adds up to zero, the two reports merely list it on different days. Its lines become 'in_transit'.
+--   - If it adds up to zero without its fee lines, the fee lines become 'fee' and the others 'in_transit'.
+--   - If its missing part may be on a day whose reports have not been compared yet, its lines become 'in_transit'.
+--   - Otherwise the item is a discrepancy, and the state says which kind.
 CREATE OR REPLACE FUNCTION payments.statement_judge_leftovers(p_provider text, p_account text, p_zone text, p_days date[])
 RETURNS date[]
 LANGUAGE plpgsql
@@ -20,8 +20,9 @@ DECLARE
     -- If a transaction is this close to midnight, the funds report and the payments report may list it on different
     -- days.
     c_skew     CONSTANT interval := interval '1 hour';
-    -- Some accounts have a leftover fee for every payment, which would be too many to check on every call. A leftover
-    -- fee is therefore checked again only if its day is between min(p_days) and max(p_days) + c_fee_days.
+    -- A line with the state 'fee' is a fee that has no match in the other report. Some accounts have one for
+    -- every payment, which is too many to check on every call. So such a line is checked again only if it falls within
+    -- the period being checked (p_days), or at most this many days after it.
     c_fee_days CONSTANT int := 7;
     v_matched  date[];
     v_first    date;

@@ -1,8 +1,8 @@
--- Returns each discrepancy between a provider's report of account funds and its report of payments. The rows have the
--- type of a statement line, but four columns have a special meaning:
+-- Returns each discrepancy between a provider's report of account funds and its report of payments. statement_cases
+-- opens cases from these rows. The rows have the type of a statement line, but four columns have a special meaning:
 --   amount    The amount in the funds report.
 --   known     The amount in the payments report.
---   order_id  The provider's name, as in a case that covers a whole day.
+--   order_id  The discrepancy is not linked to an order, so this holds the provider's name.
 --   line_id   Identifies the case. It depends on the size of the discrepancy, so that a resolved case does not hide a
 --             later discrepancy of another size.
 CREATE OR REPLACE FUNCTION payments.statement_list_funds_differences(p_provider text, p_account text, p_first date, p_last date)

@@ -27,9 +27,11 @@ BEGIN
         IF p_line.mark <> '' THEN
             v_owned := payments.owns_charge_id(p_charge_id => p_line.mark, p_prefix => v_prefix, p_order_id => nullif(p_line.order_id, ''));
             -- v_owned is null if the charge ID does not show which installation created it, as in the older format.
-            -- The line then counts as ours if both of these hold:
-            --   - match_attempt has not attributed it to another system.
-            --   - Its reference has our prefix (p_line.ours) or equals the charge ID, or no prefix is configured.
+            -- The line then counts as ours if match_attempt has not attributed it to another system, and one of these
+            -- holds:
+            --   - The line's reference has our prefix (p_line.ours).
+            --   - No prefix is configured.
+            --   - The line's reference equals the charge ID.
             v_foreign := NOT coalesce(v_owned, NOT v_foreign AND (p_line.ours OR v_prefix = '' OR p_line.number = p_line.mark));
             IF p_line.kind = 'payment' AND p_line.amount > 0 AND p_line.trade_no <> '' AND v_order.paid_charge_id IS NOT NULL
                 AND coalesce(v_owned, p_line.ours)
@@ -59,9 +61,10 @@ BEGIN
     ELSIF v_match.outcome = 'unknown_refund' AND p_line.difference IN ('unsettled', 'awaited')
         AND p_now < coalesce(p_line.queried_at, p_now) + c_query_time
     THEN
-        -- payonce does not know this refund. If the charge is an extra payment, an operator may have refunded it in
-        -- the provider's portal, as its case advises. Wait for a look-up at the provider, which usually records such a
-        -- refund.
+        -- payonce does not know this refund. The refunded charge may be an extra payment, on an order that another
+        -- charge paid. The case for an extra payment advises a refund, which an operator may have made in the
+        -- provider's portal. So for an extra payment only, wait until payonce has queried the provider. That query
+        -- usually records the refund.
         PERFORM 1 FROM payments.orders AS o
           WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id <> v_charge.movement_id;
         IF FOUND THEN

@@ -1,5 +1,10 @@
--- Recomputes an account's covered days, differences, balances, sums and cases from its statement lines. If a line was
--- imported in several versions, only the version marked in_force is used. This function changes no payment.
+-- Recomputes what payonce derives from an account's statement lines:
+--   - which days have a complete statement;
+--   - where the statements differ from payonce's records, and the cases for those differences;
+--   - each day's opening and closing balance;
+--   - each day's total amounts and fees.
+-- If a line was imported in several versions, only the version marked in_force is used. This function changes no
+-- payment.
 --
 -- Locks: the cases, then the attempts that need a status query.
 CREATE OR REPLACE FUNCTION payments.statement_reconcile(p_provider text, p_account text, p_days date[])

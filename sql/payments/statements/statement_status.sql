@@ -1,5 +1,7 @@
--- Returns what the reconciliation report shows besides sums and differences. Each row is one of these facts:
---   since             an account's first imported day, unless its imports end more than 31 days before the period
+-- Returns the status part of the reconciliation report for the period from p_first to p_last. Each row is one of these
+-- facts:
+--   since             an account's first imported day; this row is left out if the account's last imported day is more
+--                     than 31 days before p_first
 --   complete          a day for which the provider's list of payments is complete
 --   funds_complete    a day for which the provider's list of balance changes (funds report) is complete
 --   opening, closing  a day's opening or closing balance

@@ -1,12 +1,13 @@
--- Reads the next batch of orders, charges and refunds in the order of their creation, for background work.
+-- Reads the next batch of orders, charges and refunds, starting with the oldest. Background work uses their metadata
+-- to build the console's search terms.
 --
 -- No index covers all these rows by time, so they are found in three ways:
 --   - Charges are found by the time in their ID.
 --   - Refunds are found through the index movements_apart.
 --   - Orders are found through the index orders_exceptions, which has only those with a refunded amount or with
 --     fast_path = false.
--- The other orders need not be read: each was created together with its only charge, and the charge has the order's
--- metadata.
+-- Any other order was created together with its only charge, and that charge has the order's metadata. Reading the
+-- charge is therefore enough.
 CREATE OR REPLACE FUNCTION payments.list_started(p_from timestamptz, p_until timestamptz, p_batch int)
 RETURNS jsonb
 LANGUAGE plpgsql

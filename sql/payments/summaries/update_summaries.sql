@@ -1,10 +1,10 @@
 -- Does one batch of the background work behind the console's figures and search.
 --
--- The figures are counted per 15-minute period. To stay fast, a new charge writes nothing for them. This function
--- finds the periods to recount in three ways:
+-- The figures are counted per 15-minute period. To stay fast, a new charge does not update the figures. Instead, this
+-- function finds the periods to recount in three ways:
 --   - It recounts the periods that cover the last five minutes (c_settling).
 --   - It recounts the periods in late_changes. write_journal adds a row there when an attempt older than two minutes
---     changes. That limit is well below c_settling, to allow for a slow commit or a clock that is behind.
+--     changes. Two minutes is well below c_settling, to allow for a slow commit or a clock that is behind.
 --   - It recounts each period that has an attempt in the status processing, because the fast path of finish_attempt
 --     adds nothing to late_changes.
 --

@@ -1,8 +1,8 @@
 -- Raises a retryable error if a function of schema version 3 reads the view payments.charges or payments.refunds. Both
 -- views call it. An old function can still be running after an upgrade, if the upgrade blocked it in mid-call.
 --
--- The old functions are recognized by the values that they set for search_path and enable_seqscan. The current
--- functions set the same values, but never read these views.
+-- The current functions never read these views. So if the reader has the search_path and enable_seqscan that payonce's
+-- functions set, it must be an old function.
 CREATE OR REPLACE FUNCTION payments.readable(p_search_path text, p_seqscan text)
 RETURNS boolean
 LANGUAGE plpgsql

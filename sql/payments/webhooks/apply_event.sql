@@ -60,8 +60,9 @@ BEGIN
         v_payment.refunded_total := coalesce(p_evidence.refunded_total, p_evidence.refund_amount);
     END IF;
     v_payment.code := coalesce(p_evidence.code, p_event);
-    -- If a webhook's refunded total cannot be applied yet, the outcome is 'conflict' and the provider sends it again.
-    -- Write its journal entry only once.
+    -- A webhook may report a refunded total that payonce cannot apply yet. This function then returns 'conflict', and
+    -- the provider sends the same webhook again. So that each repeat does not add a journal entry, check whether the
+    -- webhook already has one.
     IF p_evidence.refunded_total IS NOT NULL THEN
         PERFORM 1 FROM payments.journal AS j
           WHERE j.merchant = v_charge.merchant AND j.order_id = v_charge.order_id AND j.event = 'notified' AND j.detail ->> 'key' = p_event_key;

@@ -45,9 +45,9 @@ BEGIN
     IF p_event = 'refund_full' AND v_refund.movement_id IS NULL AND p_charge.rechecks > 0
         AND p_charge.provider = ANY (payments.list_providers(p_trait => 'reports_cancel_refunds'))
     THEN
-        -- The charge is still being rechecked, because a late cancel request may reverse it (see needs_rechecks). This
-        -- provider reports such a reversal as a full refund. If no known refund of the charge explains the event,
-        -- assume that the cancel request caused it.
+        -- A cancel request that arrives late may still reverse this charge, which is why the reconciler keeps querying
+        -- it (rechecks > 0, see needs_rechecks). This provider reports such a reversal as a full refund. So treat the
+        -- event as that reversal, unless a known refund of the charge explains the event.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
             AND m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual';

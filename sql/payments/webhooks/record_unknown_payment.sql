@@ -16,8 +16,9 @@ DECLARE
     v_ours     boolean := payments.owns_charge_id(p_charge_id => p_evidence.mark, p_prefix => p_prefix, p_order_id => p_evidence.order_id);
     v_merchant text;
 BEGIN
-    -- The webhook matched no charge of this provider account. So if the charge exists, it belongs to another account
-    -- of this installation. That account's webhook URL receives the same webhook, so ignore this copy.
+    -- The caller searched only the charges of this provider account. The charge ID in the webhook (mark) may name a
+    -- charge of another account of this installation. That account's webhook URL receives the same webhook, so ignore
+    -- this copy.
     IF v_ours THEN
         PERFORM 1 FROM payments.movements AS m WHERE m.movement_id = p_evidence.mark;
         IF FOUND THEN

@@ -20,9 +20,10 @@ DECLARE
     -- heartbeat of any server. Servers send a heartbeat (check_in) before they move money, so an inactive server was
     -- not moving money at the crash.
     c_silence    CONSTANT interval := interval '30 seconds';
-    -- If even the newest heartbeat is this old, the database may have been restored from an old copy. In that copy,
-    -- payments.servers lacks the servers that started later, so nobody would wait for their checks. A loss is
-    -- therefore assumed.
+    -- After a crash, payonce normally waits for each active server in payments.servers to check that its commits
+    -- survived. But if even the newest heartbeat is this old, the database may have been restored from an old copy.
+    -- That copy does not list the servers that started later, so their lost commits could go unnoticed. payonce then
+    -- assumes a loss without waiting.
     c_max_outage CONSTANT interval := interval '15 minutes';
     v_now        timestamptz := clock_timestamp();
     v_signal     guard.continuity;
@@ -50,8 +51,9 @@ BEGIN
       FROM payments.servers AS s
      WHERE s.server_id > '' AND s.beat_at > v_last_beat - c_silence
     HAVING bool_and((s.can_prove AND s.lineage = v_signal.lineage) IS TRUE);
-    -- If a provisional window is still open, the database has crashed again before the servers finished checking. They
-    -- can no longer prove that the first crash lost nothing, so open a final window at once.
+    -- A recovery window is provisional while the servers check whether their commits survived a crash. If such a
+    -- window is still open, the database has crashed again during that check. The servers can no longer prove that the
+    -- first crash lost nothing, so assume a loss and open a full recovery window at once.
     PERFORM 1 FROM payments.recoveries AS r WHERE r.ended_at IS NULL AND r.awaited IS NOT NULL;
     IF (NOT FOUND AND v_signal.restart_only AND v_awaited IS NOT NULL AND v_last_beat > v_now - c_max_outage) IS NOT TRUE THEN
         RETURN payments.add_recovery(p_detected_at => v_signal.loss_detected_at, p_since => v_settings.heartbeat_at);

@@ -21,8 +21,9 @@ BEGIN
     IF FOUND THEN
         RETURN true;
     END IF;
-    -- A refund was adopted if the journal has no refund_started entry for it. Testing for origin = 'external' would
-    -- miss some, because the origin changes to 'client' when a client's retry takes the refund over.
+    -- Look for an adopted refund: one that payonce stored from a provider's report because it had no row for it. Such
+    -- a refund has no refund_started entry in the journal. Testing for origin = 'external' would miss some, because
+    -- the origin changes to 'client' when a client's retry is linked to the refund.
     PERFORM 1 FROM payments.movements AS m
       WHERE m.created_at >= p_since AND m.kind = 'refund' AND m.origin IN ('external', 'client')
         AND NOT EXISTS (SELECT 1 FROM payments.journal AS j

@@ -1,8 +1,10 @@
 -- Records an operator's declaration that no commits were lost, and ends the recovery window. The window gets the
--- verdict 'harmless', unless the database has evidence of a loss or the window continued an earlier one.
+-- verdict 'harmless', with two exceptions:
+--   - If the database has evidence of a loss, the verdict names that evidence.
+--   - Otherwise, if the window opened while an earlier one was still open, the verdict is 'took_over'.
 --
--- That verdict can be overturned: check_in, adopt_charge and link_lost_retries overwrite it if they later find proof
--- of a loss.
+-- The verdict 'harmless' can be overturned: check_in, adopt_charge and link_lost_retries overwrite it if they later
+-- find proof of a loss.
 --
 -- Locks: the row of guard.continuity, then the recovery windows.
 CREATE OR REPLACE FUNCTION payments.judge_loss(p_adopted boolean DEFAULT NULL)

@@ -33,11 +33,12 @@ BEGIN
       INTO ask_first, lost_at
       FROM payments.recoveries AS r
      WHERE r.detected_at > '-infinity';
-    -- in_flight_until: a refund request whose record was lost may still be on its way to the provider. Such a request
-    -- must be for a payment from before the loss. Two kinds of charge can have such a payment:
-    --   - A charge created before the loss.
-    --   - A charge created within c_wait after the loss, if the provider never reported our charge ID with the payment
-    --     (unmarked). The charge may have reused a lost charge's reference, and so taken over that charge's payment.
+    -- in_flight_until is the time until which a refund request whose record was lost may still reach the provider.
+    -- Such a request can only refund money that was paid before the loss, so the time is set in two situations:
+    --   - p_charge was created before the loss.
+    --   - p_charge was created within c_wait after the loss, and the provider never reported its charge ID (unmarked
+    --     is true). p_charge may have reused the reference of a lost charge. The money that it shows as paid would
+    --     then be the lost charge's, from before the loss.
     in_flight_until := CASE WHEN p_charge.created_at < lost_at OR p_charge.unmarked AND p_charge.created_at < lost_at + c_wait
                             THEN lost_at + c_wait END;
     needs_client := (p_refund.origin = 'client' AND p_refund.created_at < lost_at) IS TRUE;

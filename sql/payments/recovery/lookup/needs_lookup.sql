@@ -25,10 +25,13 @@ BEGIN
     SELECT * INTO v_row FROM payments.order_lookups AS l WHERE l.merchant = p_merchant AND l.order_id = p_order_id;
 
     -- narrowed_at is set if the recovery window has passed its minimum length but still has work left. An order then
-    -- needs a look-up in only two cases: it is still queued for one (due_at), or a required event list of its provider
-    -- account is unread. A list is required if it is the only way to find the account's lost payments. max() picks the
-    -- merchant's own provider account if there is one, and otherwise '', the account that merchants share.
+    -- needs a look-up in only two situations:
+    --   - The order is still queued for a look-up (due_at is set).
+    --   - The merchant uses a provider account whose lost payments can be found only in the provider's list of events
+    --     (required is true), and payonce has not finished reading that list.
     IF v_window.narrowed_at IS NOT NULL AND v_row.due_at IS NULL THEN
+        -- Prefer the merchant's own provider account to the shared account, which is named ''. max() does this because
+        -- '' sorts before any merchant's name.
         SELECT max(l.account) INTO v_account FROM payments.recovery_lists AS l WHERE l.detected_at = v_window.detected_at AND l.account IN ('', p_merchant);
         PERFORM 1 FROM payments.recovery_lists AS l
           WHERE l.detected_at = v_window.detected_at AND l.account = v_account AND p_provider IN (l.provider, '*') AND l.required AND NOT l.is_read;
@@ -46,8 +49,9 @@ BEGIN
         END IF;
         RETURN true;
     ELSIF v_row.unchecked IS NULL OR p_provider = ANY (v_row.unchecked) OR p_provider = '*' AND v_row.unchecked <> '{}' THEN
-        -- The order still needs a look-up at the providers. The caller will try one, but its request may time out
-        -- first. So also move the order up in the queue of background look-ups, unless it is waiting to retry one.
+        -- The caller is about to look the order up at the providers, but may time out before it finishes. So also move
+        -- the order up in the queue of background look-ups. If a background look-up has failed and its retry is
+        -- scheduled for later (due_at > v_now), keep that time.
         v_due_at := payments.rank_lookup(p_reason => CASE WHEN p_provider IS NULL THEN 'named' ELSE 'waiting' END);
         UPDATE payments.order_lookups AS l SET due_at = v_due_at
          WHERE l.merchant = p_merchant AND l.order_id = p_order_id AND l.due_at > v_due_at AND l.due_at <= v_now;

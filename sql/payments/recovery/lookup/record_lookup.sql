@@ -18,13 +18,15 @@ AS $function$
 DECLARE
     v_due_at timestamptz := CASE WHEN p_unchecked <> '{}' THEN payments.rank_lookup(p_reason => 'named') END;
 BEGIN
-    -- Ignore the look-up if the open window has changed since it began. For example, the database may have lost
-    -- commits again, and the look-up proves nothing about that newer loss.
+    -- Ignore the look-up if its recovery window (p_detected_at) is no longer open. For example, the database may have
+    -- lost commits again during the look-up, which opens a new window. The look-up proves nothing about that newer
+    -- loss.
     IF (payments.get_recovery()).detected_at IS DISTINCT FROM p_detected_at THEN
         RETURN false;
     END IF;
-    -- If a provider did not respond, queue the order for a background look-up with the priority 'named' (v_due_at).
-    -- If the order is already queued for a retry of such a look-up (tries > 0), keep the time of that retry.
+    -- If a provider did not respond, queue the order for a background look-up. The queue is sorted by due_at, so
+    -- v_due_at is an artificial time that encodes a priority (see rank_lookup). If a background look-up has already
+    -- been tried (tries > 0) and its retry is scheduled, keep the time of that retry.
     INSERT INTO payments.order_lookups AS l (order_id, merchant, detected_at, unchecked, error, due_at)
     VALUES (p_order_id, p_merchant, coalesce(p_detected_at, '-infinity'), p_unchecked, left(p_error, 300), v_due_at)
     ON CONFLICT (order_id, merchant) DO UPDATE

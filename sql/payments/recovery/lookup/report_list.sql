@@ -1,9 +1,10 @@
 -- After a loss of commits, a server reads each provider account's list of events to find lost payments. This function
 -- records that server's progress, and extends or ends its lease on the list.
 --
--- A payment takes some time to appear in the list. So if the server began too soon after the loss was detected, a
--- second pass is scheduled (see claim_list). Until that pass is done, the list counts as unread: the debits and
--- refunds that need it keep waiting, and so does `payonce recover --wait`.
+-- A payment takes some time to appear in the list. If the server began reading very soon after the loss was detected,
+-- it may have missed the last payments before the loss. A second pass is then scheduled (see claim_list). Until that
+-- pass is done, the list counts as unread: the debits and refunds that need it keep waiting, and so does
+-- `payonce recover --wait`.
 --
 -- Locks: the recovery window, then the list's row. track_recovery locks them in the same order.
 CREATE OR REPLACE FUNCTION payments.report_list(
