@@ -7,11 +7,9 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 )
 
-// After an operator's change, awaitWitness waits for a payonce server to commit its next heartbeat. The server will
-// then notice if a database crash loses the change. These constants limit the wait to about three seconds.
-//
-// A running server commits a heartbeat every second, so a timeout means that none is running. The change cannot be
-// lost unnoticed then either: with no server running, every database crash opens a recovery window.
+// awaitWitness waits about three seconds for a payonce server's next heartbeat. A running server commits one every
+// second, so a timeout means that none is running. It is then safe to return: with no server running, every database
+// crash opens a recovery window, so the operator's change cannot be lost unnoticed.
 const (
 	witnessPolls    = 30
 	witnessInterval = 100 * time.Millisecond

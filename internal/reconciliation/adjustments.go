@@ -133,7 +133,7 @@ func (a *AccountReport) getTotal(currency string) Day {
 }
 
 // getBalance returns the balance in one currency, for comparison with the figures that were saved when the month was
-// signed off (locked). It clears PreviousDay, which marks the previous closing balance as unknown. A change to that
+// signed off (locked). It marks the previous closing balance as unknown by clearing PreviousDay. A change to that
 // balance belongs to an earlier month, so it must not affect the comparison.
 func (a *AccountReport) getBalance(currency string) Balance {
 	at := slices.IndexFunc(a.Balances, func(b Balance) bool { return b.Currency == currency })

@@ -146,8 +146,9 @@ func (a *AccountReport) History(locale i18n.Locale) []string {
 // describeFigures returns a sentence about the figures that were stored when a month was signed off (locked), and a
 // map that fills the sentence's placeholders. The argument inForce means that the month has not been reopened since.
 //
-// The map is nil if no sentence is needed. This happens in two situations:
-//   - The stored figures are empty.
+// A sign-off that stored no figures gets a sentence that says so. Otherwise the map is nil, because no sentence is
+// needed, in two situations:
+//   - The stored figures have no totals.
 //   - inForce is true, so the report already shows the figures.
 func (s SignOff) describeFigures(locale i18n.Locale, inForce bool) (i18n.Text, i18n.Facts) {
 	switch {
