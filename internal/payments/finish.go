@@ -50,9 +50,9 @@ func (a *attempt) finish(ctx context.Context, r *report) Result {
 	a.log.ErrorContext(ctx, "could not store a payment's outcome; will keep trying", "error", err)
 	result = Result{Outcome: LeftInDoubt, Movement: a.movement, RetryAfter: time.Second}
 	if a.movement.Kind == Refund && r != nil && !a.inFlight && (r.Verdict == psp.Transient || r.Verdict == psp.Terminal) {
-		// The refund failed at the provider, and payonce relies on this response to tell the client. The database may
-		// have stored the failure despite the error. If so, it has opened no case, and a merchant webhook may never be
-		// sent.
+		// The refund failed at the provider, and payonce relies on this response to tell the client. The database call
+		// returned an error, but it may still have stored the failure. If so, it has opened no case, and a merchant
+		// webhook may never be sent.
 		//
 		// The usual response to a database error here is 504 (outcome unknown), after which the client might wait for
 		// a webhook forever. So return an error that makes the client retry.

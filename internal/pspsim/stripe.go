@@ -248,8 +248,8 @@ func (a *stripeAPI) serve(endpoint stripeEndpoint) http.HandlerFunc {
 // key.
 //
 // The argument "execute" performs the request. It returns the response, and true if an injected fault cuts the
-// connection. After a cut, once stores nothing and the key stays in progress, because the request may still be
-// applied later. Whenever the request is applied, execute calls "store", which saves the response under the key.
+// connection. A request whose connection is cut may still be applied later. So its key stays in progress until
+// execute calls "store", which saves the response under the key.
 func (a *stripeAPI) once(r *http.Request, id string, execute func(store func(answer)) (answer, bool)) (answer, bool) {
 	key := r.Header.Get("Idempotency-Key")
 	if key == "" || r.Method != http.MethodPost {

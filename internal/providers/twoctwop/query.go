@@ -62,9 +62,9 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 		// If a payment is still pending after its page has expired, the buyer chose to pay elsewhere, such as at a
 		// counter. Submitted tells the caller that the money may still arrive.
 		//
-		// The caller then clears the charge's ExpiresAt. Without ExpiresAt, pageExpired assumes that the page lasts
-		// the full tokenTTL, so the next query could find the page open again and stop reporting Submitted. To prevent
-		// that, report Submitted only if the page has expired both with and without ExpiresAt.
+		// The caller then clears the charge's ExpiresAt. Without ExpiresAt, pageExpired counts from the last request
+		// instead of the first, so the next query could find the page open again and stop reporting Submitted. To
+		// prevent that, report Submitted only if the page has expired both with and without ExpiresAt.
 		result.Submitted = pageExpired(trade) && pageExpired(psp.Trade{StartedAt: trade.StartedAt, SentAt: trade.SentAt})
 	}
 	return result
@@ -110,9 +110,9 @@ func (p *Provider) paymentTime(payment message) time.Time {
 	return at.UTC()
 }
 
-// reportMismatch builds the result for a payment that was not made as requested, and so needs a case. The caller opens
-// a case only if the paid amount differs from the order's, but the payment may be wrong in something other than its
-// amount. To force a case, reportMismatch reports zero if 2C2P's amount equals the order's or is unreadable.
+// reportMismatch builds the result for a payment that needs a case: it was not made as requested, or its status has
+// been unclear for too long. The caller opens a case only if the paid amount differs from the order's. To force a
+// case, reportMismatch reports zero if 2C2P's amount equals the order's or is unreadable.
 func reportMismatch(result psp.Result, payment message, trade psp.Trade) psp.Result {
 	result.Verdict, result.Paid = psp.Succeeded, money.Money{Currency: trade.Money.Currency}
 	if amount, err := payment.money(); err == nil && amount != trade.Money {
