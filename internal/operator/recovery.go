@@ -223,9 +223,9 @@ func (d *Desk) ReportRecovery(ctx context.Context) (report RecoveryReport, err e
 	// The query's time range begins an hour before the loss. A recovered charge takes its creation time from its ID,
 	// and the server that made the ID may have had a slow clock.
 	//
-	// payonce writes a refund_started journal entry whenever it starts a refund. If that entry is missing, the refund
-	// was stored from the provider's report, so it counts as recovered, as in payments.has_adopted. The origin column
-	// alone cannot tell, because it changes when a client retries the refund.
+	// payonce writes a refund_started journal entry when it starts a client's refund. A client's or external refund
+	// without that entry was stored from the provider's report, so it counts as recovered, as in payments.has_adopted.
+	// The origin column alone cannot tell, because it changes when a client retries the refund.
 	rows, err := d.pool.Query(ctx, `
 		SELECT m.merchant, m.order_id, m.kind, m.provider, m.number, m.amount, m.currency
 		  FROM payments.movements AS m

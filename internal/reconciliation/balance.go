@@ -39,8 +39,8 @@ func (b Balance) Unexplained() statements.Amount {
 type Transit struct {
 	Day                                       time.Time
 	Kind, Number, TradeNo, RefundNo, Currency string
-	// Arrived says which of the two events falls in the report's period. True means the provider's booking of the
-	// money. False means the payment or refund itself; its money was booked in another period, or not yet.
+	// Arrived is true if the provider booked the money in the report's period, for a payment or refund of another
+	// period. It is false if the payment or refund is in this period, but its money was booked in another, or not yet.
 	Arrived bool
 	// Amount is the change in the balance when the money is booked, in minor units.
 	Amount int64

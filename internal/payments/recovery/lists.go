@@ -117,7 +117,7 @@ func awaitReading(ctx context.Context, done <-chan singleflight.Result) bool {
 // startList reads a provider's event list in the background, if the list is due and no other server is reading it.
 //
 // Providers list events with a delay, so the list is complete only if it is read at least list.lag after the loss of
-// commits. The channel receives true if the complete list has been read and its events applied.
+// commits was detected. The channel receives true if the complete list has been read and its events applied.
 func (r *Recovery) startList(window lossWindow, list eventList) <-chan singleflight.Result {
 	key := fmt.Sprint(window.DetectedAt.UnixMicro(), list.name())
 	return r.lists.running.DoChan(key, func() (any, error) {

@@ -89,9 +89,9 @@ type trade struct {
 	reversedLate bool
 	// returnedByOperator means that the operator refunded this payment because a case called it an extra payment.
 	//
-	// If a buyer submits a payment and the order is cancelled afterwards, payonce must keep the payment. The simulation
-	// reports a violation if it is returned. The operator's refund is exempt from this rule, because payonce may not
-	// know when the buyer paid.
+	// If a buyer submits an order's only payment on a payment page and the order is cancelled afterwards, payonce must
+	// keep the payment. The simulation reports a violation if it is returned. The operator's refund is exempt from
+	// this rule, because payonce may not know when the buyer paid.
 	returnedByOperator bool
 }
 

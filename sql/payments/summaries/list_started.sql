@@ -1,5 +1,5 @@
--- Reads the next batch of orders, charges and refunds, starting with the oldest. Background work uses their metadata
--- to build the console's search terms.
+-- Reads the next batch of orders, charges and refunds, starting with the oldest. update_summaries builds the console's
+-- search terms from their metadata, and erase_old_orders uses them to find old orders.
 --
 -- No index covers all these rows by time, so they are found in three ways:
 --   - Charges are found by the time in their ID.
