@@ -70,9 +70,9 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	require.Empty(t, applied)
 
 	// A restarted server does not remember the old merchants file, so CheckComplete looks at the orders instead. An
-	// order has listed = true if its merchant was in the file when the order was created. If a merchant has such a
-	// recent order but is missing from the file, the server refuses to start. Here "cafe" is missing, so CheckComplete
-	// passes only until the test inserts such an order for it.
+	// order has listed = true if its merchant was in the file when the order was created. The server refuses to start
+	// if a merchant with such a recent order is missing from the file and still has a valid API key. Here "cafe" is
+	// missing, so CheckComplete passes only until the test inserts such an order for it.
 	require.NoError(t, merchants.Set{}.CheckComplete(t.Context(), owner, nil))
 	run(t, owner, `INSERT INTO payments.orders (merchant, order_id, listed, amount, currency, status, created_at, updated_at)
 		VALUES ('cafe', '1001', true, 100, 'CNY', 'pending', now(), now())`)

@@ -129,7 +129,8 @@ func (w *world) importAfterLoss(wait time.Duration) time.Duration {
 	return min(clock.Now().Sub(start), wait)
 }
 
-// refundedOnlyExtraPayment reports whether refund i is in this situation:
+// refundedOnlyExtraPayment reports whether refund i has returned nothing from the payment that pays the order after a
+// loss of commits. For example:
 //  1. The refund returns money from payment A.
 //  2. The database loses A and the refund.
 //  3. payonce credits the order with payment B instead, and the refund has returned nothing from B.

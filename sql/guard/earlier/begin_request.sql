@@ -28,7 +28,7 @@ DECLARE
     v_claim guard.result;
 BEGIN
     -- The old packages that call this function set p_recovers for two kinds of route: those that can recover an
-    -- unfinished attempt, and those that run in one transaction. A server with a newer package runs the second kind
+    -- unfinished attempt, and those that run in one transaction. A server with a newer package may run the second kind
     -- through enter_request, which takes advisory locks instead of writing a row for the key. Such a server may be
     -- running this same request, so check those locks.
     IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN

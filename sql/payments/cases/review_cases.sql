@@ -52,8 +52,8 @@ BEGIN
         ELSIF v_case.kind = 'refunded_at_provider' AND v_sums.refunded = 0 THEN
             -- The case says that the provider refunded the payment, but v_sums includes no refund. v_sums leaves out
             -- failed refunds, so there are two possibilities:
-            --   - The refund's row exists, so the refund has failed. Resolve this case, because the failure has its
-            --     own.
+            --   - The refund's row exists, so the refund has failed. Resolve this case, because the failure has a
+            --     case of its own.
             --   - The refund's row does not exist yet. Keep the case open.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = p_charge_id
