@@ -20,9 +20,9 @@
 -- | a request whose claim cannot commit before its work        | enter_request | store_request  |
 -- | requests from release 0.3 packages (not for new code)      | begin_request | finish_request |
 --
--- Run this file as the role that will own the schema guard. That role needs CREATE
--- on the database, or must already own an empty schema guard. If the schema exists,
--- everything is created as its owner, whoever runs the file.
+-- Run this file as the role that will own the 'guard' schema. That role needs CREATE
+-- on the database, or must already own an empty schema of that name. If the schema
+-- exists, everything is created as its owner, whoever runs the file.
 --
 -- The file creates the role payonce_app. If you lack the right to create roles, only
 -- the schema's owner can use the guard. To let other roles use it, ask an
@@ -1152,8 +1152,9 @@ $function$;
 COMMENT ON FUNCTION guard.hold_request(text, text, text) IS
 'The same as hold, for a claim that open_request made.';
 
--- Locks: the same as guard.claim. With p_transactional, it may first take some of the advisory locks that lock_key
--- describes. The short lock_timeout keeps a blocked call from claiming the key long after its caller gave up.
+-- Locks: the same as guard.claim. With p_transactional, open_request may first take advisory locks on the key, to
+-- detect a duplicate that is running through enter_request (see lock_key). The short lock_timeout keeps a blocked call
+-- from claiming the key long after its caller gave up.
 CREATE OR REPLACE FUNCTION guard.open_request(
     p_scope            text,
     p_key              text,
@@ -1220,7 +1221,7 @@ BEGIN
                 RETURN;
             END IF;
         -- With p_transactional, another session may be running this request through enter_request. That session would
-        -- hold the advisory lock that lock_key calls "presence", so insert the row only if that lock is free.
+        -- hold the key's "presence" advisory lock (see lock_key), so insert the row only if that lock is free.
         ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
             v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (
@@ -1499,9 +1500,10 @@ DECLARE
     v_path  text := guard.request_path(p_target);
     v_claim guard.result;
 BEGIN
-    -- If p_recovers is set, the route may run in one transaction: the old packages that call this function set it for
-    -- such routes too. A server with a newer package may be running the same request through enter_request, which takes
-    -- advisory locks instead of writing a row for the key. So check those locks.
+    -- The old packages that call this function set p_recovers for two kinds of route: those that can recover an
+    -- unfinished attempt, and those that run in one transaction. A server with a newer package may run the second kind
+    -- through enter_request, which takes advisory locks instead of writing a row for the key. Such a server may be
+    -- running this same request, so check those locks.
     IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
         v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     END IF;
@@ -1551,8 +1553,9 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 BEGIN
-    -- Callers of finish_request expect the lease to end after a timeout status (408, 503 or 504). With p_recovers,
-    -- end_request would leave the lease running, so pass it the result 'unknown', which ends the lease.
+    -- Callers of finish_request expect the lease to end after a timeout status (408, 503 or 504). But if p_recovers is
+    -- true (the route can recover an unfinished attempt), end_request keeps the lease for these statuses. Passing
+    -- 'unknown' as p_result makes end_request end the lease.
     RETURN guard.end_request(
         p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
         p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
@@ -1849,10 +1852,12 @@ COMMENT ON FUNCTION guard.mark_loss(timestamptz) IS
 -- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
 -- builds these indexes only if the table is small. For a large table, `payonce migrate` or an operator builds them.
 --
--- A lookup of one key must always use the primary key, so these indexes are defined in ways that the planner cannot use
--- for such a lookup. The two partial indexes have a condition on response_status, but lookups filter on completed_at.
--- The third index stores the scope in the collation POSIX. POSIX sorts like the "C" that lookups use, but the planner
--- treats the two as different.
+-- A lookup of one key must always use the primary key, so these indexes are defined in ways that the planner cannot
+-- use for such a lookup:
+--   - The two partial indexes have a condition on response_status. Lookups filter on completed_at instead, so the
+--     planner cannot prove that the index condition holds.
+--   - The third index stores the scope in the POSIX collation, and lookups use the C collation. Both sort alike, but
+--     the planner uses an index only if its collation is the same as the query's.
 --
 -- No index is on an expression, because PostgreSQL would prepare that expression again for every INSERT of a key.
 CREATE OR REPLACE FUNCTION guard.missing_indexes()
@@ -2061,8 +2066,10 @@ BEGIN
         v_where := v_where || format($$ AND starts_with(k.key || '', %L)$$, p_prefix);
     END IF;
     IF guard.is_distributed() THEN
-        -- Skip the recursive query below, which Citus cannot run across shards. If a scope is given, repeat its
-        -- condition without COLLATE, so that Citus reads only that scope's shard.
+        -- Skip the recursive query below, which Citus cannot run across shards.
+        --
+        -- The scope filter above uses COLLATE, which keeps Citus from picking a single shard. So if a scope is given,
+        -- add a plain k.scope = ... too. Citus then reads only that scope's shard.
         v_where := v_where || coalesce(' AND k.scope = ' || quote_literal(p_scope), '');
     ELSIF p_scope IS NOT NULL OR p_prefix <> '' THEN
         -- The primary key is (scope, key), so keys with the same prefix are adjacent only within a scope. Search the
@@ -2565,18 +2572,19 @@ BEGIN
     END IF;
 
     IF v_claim.recovered THEN
-        -- An attempt that commits work sets has_effects on the key's row (see record_commit). The takeover has locked
-        -- that row, so the value read here is up to date.
+        -- Unless p_recovers is set, a transactional request may run again only if the earlier attempt committed no
+        -- work. An attempt that commits work sets has_effects on the key's row (see record_commit). The takeover has
+        -- locked that row, so the value read here is up to date.
         SELECT * INTO v_row
           FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key;
         IF v_row.app_schema <> p_schema OR (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
-            -- guard.claim has already taken the key over, but this request is not allowed to run. So undo the
-            -- takeover: end the new lease and restore the previous fencing token. An earlier attempt that was only
-            -- paused can then still finish.
+            -- guard.claim has already taken the key over, but this request is not allowed to run. So end the new
+            -- lease. Also restore the previous fencing token, so that an earlier attempt that was only paused can
+            -- still finish.
             --
-            -- If the key's TTL had expired, keep the new fencing token. The takeover may have put a different request
-            -- in the row, so the earlier attempt must not be able to complete it.
+            -- Exception: keep the new fencing token if the key's TTL had expired. An expired key can be reused for a
+            -- different request, so the row may describe a request that the earlier attempt must not complete.
             UPDATE guard.idempotency_keys AS k
                SET lease_until = k.locked_at,
                    fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
@@ -2586,9 +2594,10 @@ BEGIN
             v_claim.fence := NULL;
             RETURN v_claim;
         END IF;
-        -- Taking over a key whose TTL had expired resets created_at, so the row looks like a first claim.
-        -- cancel_request deletes a first claim, but this row must stay, because the earlier attempt is still in doubt.
-        -- So do not store p_token, by which cancel_request would find the row.
+        -- If the key's TTL had expired, return without storing p_token, or cancel_request could find this row by that
+        -- token and delete it. The row must stay: the earlier attempt never finished, so it is still in doubt.
+        -- cancel_request cannot see that, because taking over an expired key resets created_at, which makes the row
+        -- look like a first claim.
         IF v_row.created_at = v_row.locked_at THEN
             RETURN v_claim;
         END IF;
@@ -2662,8 +2671,9 @@ BEGIN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- Call claim_request only if the dry run above succeeded. The row may hold another attempt's claim token, and
-    -- claim_request erases that token even when its outcome is in_doubt.
+    -- Call claim_request only if the dry run above succeeded. The row may hold another attempt's claim token.
+    -- claim_request would erase that token even if it then returned in_doubt, and the other attempt could no longer
+    -- recognize the row as its own.
     IF v_claim.outcome = 'claimed' THEN
         v_claim := guard.claim_request(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
@@ -2883,21 +2893,24 @@ $function$;
 COMMENT ON FUNCTION guard.find_downstream_key(text, text, text, bytea, bytea, boolean) IS
 'Internal: returns the downstream key for the hash under which the key was claimed.';
 
--- enter_request writes no row for its key, so it keeps duplicates out with the advisory locks that this function
--- manages. If two attempts run despite these locks, the primary key lets only one of them commit.
+-- Takes and checks the advisory locks that keep duplicates of a request from running together. enter_request needs
+-- these locks because it writes no row for its key. If two attempts run despite the locks, the primary key lets only
+-- one of them commit.
 --
--- The session that holds a key (the holder) has four kinds of lock:
+-- The session that holds a key (the holder) has four kinds of advisory lock. Each lock is identified by a numeric ID.
 --
---   period    Keeps duplicates out. Time is divided into periods, each one lease long, and the key has a lock for each
---             period. The holder locks the period that contains p_at and the next one. Concurrent duplicates with the
---             same lease length compete for at least one of these locks, so only one of them gets both. Later requests
---             lock later periods, so a frozen holder stops blocking them after one to two leases.
---   presence  Shows that a session is using the key. It is a shared lock that depends only on the key, so attempts see
---             each other even if their leases or clocks differ. open_request may take it exclusively to insert a row.
---   deadline  Shows when the holder's lease ends. It is a shared lock, and the lower 32 bits of its number are that
---             time in hundredths of a second. Other sessions read the number from pg_locks.
+--   period    Keeps duplicates out, but only for a limited time, like a lease. Time is divided into periods, each one
+--             lease long, and the key has a separate lock for each period. The holder locks the period that contains
+--             p_at and the next one. For example, a holder that starts in period 7 locks 7 and 8. A duplicate with the
+--             same lease length is refused in period 8 too, because it needs 8 and 9. In period 9 it needs 9 and 10,
+--             which are free. So a frozen holder stops blocking duplicates after one to two leases.
+--   presence  Shows that a session is using the key. It is a shared lock whose ID depends only on the key, so attempts
+--             see each other even if their leases or clocks differ. open_request may take it exclusively to insert a
+--             row.
+--   deadline  Shows when the holder's lease ends. It is a shared lock, and the lower 32 bits of its ID are that time
+--             in hundredths of a second. Other sessions read the ID from pg_locks.
 --   marker    Shows which request the holder is running, to tell a duplicate from a different request with the same
---             key. Its two numbers are hashes of the key and of the request.
+--             key. Its ID has two parts: a hash of the key and a hash of the request.
 CREATE OR REPLACE FUNCTION guard.lock_key(
     p_scope         text,
     p_key           text,
@@ -2950,9 +2963,10 @@ BEGIN
         IF NOT pg_try_advisory_xact_lock_shared(v_key, v_request) THEN
             RETURN true;
         END IF;
-        -- No session holds the marker lock for this request. That does not prove a mismatch, because the holder takes
-        -- and releases its locks one by one. So return false (a mismatch) only if pg_locks shows a marker lock for
-        -- this key and a different request. A false mismatch would tell the client to pay under a new key.
+        -- A marker lock shows which request the key's holder is running, and no session has the one for this request.
+        -- That does not prove that the holder is running a different request, because the holder takes and releases
+        -- its locks one by one. So report a mismatch (return false) only if pg_locks shows a marker lock for this key
+        -- and a different request. A wrongly reported mismatch would tell the client to pay under a new key.
         RETURN NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
              WHERE l.locktype = 'advisory' AND l.mode = 'ExclusiveLock' AND l.objsubid = 2
@@ -2964,10 +2978,12 @@ BEGIN
     -- Usually no other session holds the presence lock. To check that without reading pg_locks, try to take the lock
     -- exclusively. The same expression releases it again, so that a cancelled query cannot leave it held.
     ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
-        -- Look at the other sessions that have the presence lock. There are two kinds:
-        --   - A session that also has a deadline lock holds the key. Return false unless its lease has expired.
-        --   - A session without a deadline lock is writing the key's row. It blocks only the action 'take', whose
-        --     caller (enter_request) would not see the uncommitted row.
+        -- Another session may be using the key. Every such session has the key's presence lock, so look for that lock
+        -- in pg_locks. Return false (the key is busy) in either of these situations:
+        --   - The other session is running a request, and its lease has not expired. Such a session also has a
+        --     deadline lock, whose ID says when the lease ends.
+        --   - The other session has no deadline lock, which means that it is only writing the key's row, and p_action
+        --     is 'take'. The caller of 'take' (enter_request) would not see the uncommitted row.
         v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
         v_locked := NOT EXISTS (
             SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
@@ -3618,9 +3634,10 @@ BEGIN
     IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN
-        -- This attempt has failed, but a retry holds the key's advisory locks and may still succeed. Claiming the key
-        -- to store the failure would shut that retry out. So store the failure only if this attempt has already
-        -- written the key's row, in which case the row has this attempt's claim token.
+        -- This attempt has failed, and its advisory locks on the key have been released or have lapsed. A retry has
+        -- locked the key since, and may still succeed. Claiming the key to store the failure would shut that retry
+        -- out. So store the failure only if no new claim is needed, because this attempt has already written the key's
+        -- row. The row then has this attempt's claim token.
         v_token := decode(left(p_ticket, 32), 'hex');
         SELECT k.fence INTO v_claim.fence
           FROM guard.idempotency_keys AS k
@@ -3651,7 +3668,8 @@ If open does not complete, or if a call or its commit fails, roll back and call 
 That call also returns completed if a commit that seemed lost went through.
 Raises the errors of enter_request and close_request, IK017 for an invalid ticket, and 55P03 after waiting 2 s for a lock.';
 
--- Undoes a claim whose result was lost. It is kept for earlier releases of the packages and the proxy.
+-- Undoes a claim that committed although its caller got no reply. This function exists only for earlier releases of
+-- the packages and the proxy.
 -- Locks: the key's row. If another transaction is still committing a claim of the key, this call waits for it.
 CREATE OR REPLACE FUNCTION guard.unclaim(p_scope text, p_key text, p_ttl interval)
 RETURNS boolean
@@ -3675,8 +3693,11 @@ COMMENT ON FUNCTION guard.unclaim(text, text, interval) IS
 identified by its p_ttl alone, which must therefore have random microseconds. Returns false, and changes nothing, if there
 is no such claim. Raises IK001, IK002, and IK006 for a TTL of whole seconds.';
 
--- Undoes a claim whose caller never received the fencing token. cancel_request identifies the claim by its random
--- claim token (p_token) instead, and the older function unclaim identifies it by its exact TTL (p_ttl).
+-- Undoes a claim whose caller never received the fencing token, so the claim must be identified in another way. Two
+-- functions call undo_claim:
+--   - cancel_request passes the claim's random token (p_token).
+--   - The older unclaim passes the claim's exact TTL (p_ttl). Its callers add random microseconds to each TTL, so that
+--     the TTL identifies one claim.
 --
 -- Locks: the key's row. If another transaction is still committing a claim of the key, this call waits for it.
 CREATE OR REPLACE FUNCTION guard.undo_claim(p_scope text, p_key text, p_token bytea, p_ttl interval)

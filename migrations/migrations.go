@@ -37,7 +37,7 @@ func count(files fs.FS) int32 {
 }
 
 // Apply migrates the database to the newest schema, grants the server's role its privileges again and revokes those of
-// other roles. Every change that a server would notice is in one transaction, so an interrupted upgrade changes
+// PUBLIC. Every change that a server would notice is in one transaction, so an interrupted upgrade changes
 // nothing. It is safe to repeat, and to call from several processes at once.
 func Apply(ctx context.Context, conn *pgx.Conn) error {
 	if err := refuseWorker(ctx, conn); err != nil {

@@ -183,8 +183,8 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * Logs an error if the guard's SQL is missing or too old. The check uses the DataSource in the field {@code transaction}. It is skipped if that
-     * field is null, because startup should not open a connection in the guard's own pool.
+     * Logs an error if the guard's SQL is missing or too old. The check runs only if the application has supplied its own DataSource, in the field
+     * {@link #transaction}. Without one, the check would have to use the guard's own pool, which should open no connection at startup.
      */
     @Override
     public void init(FilterConfig config) throws ServletException {
@@ -494,8 +494,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Remembers whether the handler has used the transaction. Call it before a rollback, which erases that information. A {@link StandInAttempt} does
-         * not need the answer, and is skipped because its {@code route} is null.
+         * Remembers whether the handler has used the transaction. Call this method before a rollback, because the rollback erases that information. Does
+         * nothing for a {@link StandInAttempt} (the fake for tests), whose {@code route} is null.
          */
         final void noteUse() {
             if (connection != null && route != null) {
@@ -1012,7 +1012,10 @@ public class IdempotencyGuard implements Filter {
                 + "in a test, use GuardTesting.startStandIn()");
         }
 
-        /** Declares that this attempt had no effect, so a retry runs the handler again. If {@link #abandon} was called earlier, this call is ignored. */
+        /**
+         * Declares that this attempt had no effect, so a retry runs the handler again. If {@link #abandon} was called earlier, this call is ignored.
+         * The key can stay in doubt anyway, if the handler has already committed the route's transaction or the claim is {@code recovered}.
+         */
         public void release() {
             if (declared == null) {
                 declared = Result.NO_EFFECT;
@@ -1041,8 +1044,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Call this before committing work outside the request's transaction. From then on, a failure or a crash leaves
-         * the key in doubt instead of running the handler again. It throws if another attempt has taken over.
+         * Call this method before committing work outside the request's transaction. From then on, a failure or a crash leaves the key in doubt, so a
+         * retry does not run the handler again. This method throws if another attempt has taken the key over.
          */
         public void recordEffects() throws SQLException {
             if (key != null) {
@@ -2195,12 +2198,17 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Seals the transaction, so that the handler cannot commit. Above READ COMMITTED or with an idle timeout, sealing is postponed until the
-         * handler's first statement, provided that the handler's statements go through this wrapper.
+         * Sends the seal, a statement that makes the handler's COMMIT fail.
+         *
+         * <p>An early seal is harmful in two cases. Above READ COMMITTED, it would fix the transaction's snapshot. With an idle timeout, it would start
+         * the idle timer. In these cases, the seal is postponed until the handler's first statement. If the caller has already sent the seal, this method
+         * rolls the transaction back to remove it.
+         *
+         * <p>The seal can be postponed only if the handler's statements go through this wrapper.
          *
          * @param settings the transaction's isolation level and idle timeout
          * @param wasIdle whether only the guard has used the transaction so far
-         * @param isSealed whether the caller has already sent the seal; if sealing must be postponed, this method rolls that seal back
+         * @param isSealed whether the caller has already sent the seal
          * @return whether sealing was postponed
          */
         boolean placeSeal(Row settings, boolean wasIdle, boolean isSealed) throws SQLException {
@@ -2762,11 +2770,12 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Tells the driver to use a server-side prepared statement from the first execution, but only on a direct connection. A connection pooler may run
-         * the next execution on another backend.
+         * Tells the driver to prepare the statement on the server, starting with its first execution. Behind a connection pooler, it turns server-side
+         * preparing off instead, because the pooler may run the next execution on another backend.
          *
-         * <p>The first call for a connection runs a query to detect a pooler. That query takes the transaction's snapshot, so pass false for mayQuery if
-         * it is too early for the snapshot. This call then assumes a pooler, unless an earlier call has checked the connection.
+         * <p>To detect a pooler, this method runs one query per connection and remembers the result. That query fixes the transaction's snapshot. Pass
+         * false for mayQuery if that must not happen yet, for example because the handler may still set the isolation level. With false, the method
+         * assumes a pooler unless it has already checked the connection.
          */
         static void prepareIfDirect(Connection db, Statement statement, boolean mayQuery) throws SQLException {
             requireDriver();
@@ -3096,8 +3105,8 @@ public class IdempotencyGuard implements Filter {
     public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
             Classifier classify, boolean store408, boolean durableClaim) {
         /**
-         * Creates a route with durableClaim set to true. For such a route, the default methods of {@link Transaction} are enough, so an adapter need not
-         * override them.
+         * Creates a route with durableClaim set to true: the guard commits the claim on its own pool before the handler's transaction begins. An adapter
+         * that uses such a route need not override the default methods of {@link Transaction}.
          */
         public Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store, Classifier classify, boolean store408) {
             this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
@@ -3185,9 +3194,10 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Affects only a job with a transaction. By default, the guard usually commits the claim on the transaction's connection. In rare cases it
-         * commits no claim, and only locks the key while the job runs. Set this option to always commit the claim on the guard's own pool, before the
-         * transaction begins.
+         * Makes the guard always commit the claim on its own pool, before the job's transaction begins. Has no effect on a job without a transaction.
+         *
+         * <p>Without this option, the guard normally commits the claim in a separate transaction on the job's connection. In rare cases it only locks the
+         * key while the job runs. Unlike a committed claim, that lock does not survive a crash.
          */
         public RunOptions durableClaim(boolean value) {
             return change(copy -> copy.durableClaim = value);
@@ -3301,8 +3311,8 @@ public class IdempotencyGuard implements Filter {
     /** The application's transaction, in which the guard stores the response. Adapters implement it for one request. */
     public interface Transaction {
         /**
-         * Begins the transaction and returns its connection. If it throws, nothing is left to roll back. It may be called again after {@link #close}. If
-         * the key has not been claimed yet, claim is null, and {@link #attach} supplies it later.
+         * Begins the transaction and returns its connection. If this method throws, it must leave no transaction open. The guard may call this method
+         * again after {@link #close}. If the key has not been claimed yet, claim is null, and {@link #attach} supplies it later.
          */
         Connection begin(Claim claim) throws SQLException;
 
@@ -3339,8 +3349,11 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Makes the handler use {@code view}, the guard's wrapper of the connection. Returns false if that is not possible. The wrapper tells the guard
-         * when the handler sends its first statement, so the guard can avoid taking the transaction's snapshot before then.
+         * Makes the handler use {@code view}, the guard's wrapper of the connection. Returns false if that is not possible.
+         *
+         * <p>The wrapper tells the guard when the handler sends its first statement, so the guard can hold back its own SQL until then. This matters
+         * above READ COMMITTED, where the first query fixes the transaction's snapshot. If the guard's SQL ran earlier, the handler could read stale
+         * rows.
          */
         default boolean lend(Connection view) {
             return false;

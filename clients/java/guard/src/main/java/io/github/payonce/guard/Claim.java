@@ -54,7 +54,10 @@ public class Claim {
             + "in a test, use GuardTesting.startStandIn()");
     }
 
-    /** Declares that this attempt had no effect, so a retry runs the handler again. If {@link #abandon} was called earlier, this call is ignored. */
+    /**
+     * Declares that this attempt had no effect, so a retry runs the handler again. If {@link #abandon} was called earlier, this call is ignored.
+     * The key can stay in doubt anyway, if the handler has already committed the route's transaction or the claim is {@code recovered}.
+     */
     public void release() {
         if (declared == null) {
             declared = Result.NO_EFFECT;
