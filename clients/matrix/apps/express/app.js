@@ -1,0 +1,68 @@
+'use strict'
+// The fault matrix's shop in Express. ../README.md describes its routes.
+
+const express = require('express')
+const { Guard } = require('payonce')
+const { Pool } = require('pg')
+
+const { DATABASE_URL: connectionString, FORMAT, POOL_SIZE, PORT, PROVIDER } = process.env
+const INSERT = 'INSERT INTO orders (order_id) VALUES ($1)'
+const INSERT_ONCE = `INSERT INTO orders (order_id)
+  SELECT $1::text WHERE NOT EXISTS (SELECT FROM orders WHERE order_id = $1)`
+const OUTCOMES = {
+  InProgressError: 'in_progress', UnavailableError: 'unavailable', InDoubtError: 'in_doubt', MismatchError: 'mismatch'
+}
+
+const pool = new Pool({ connectionString, max: Number(POOL_SIZE), connectionTimeoutMillis: 2000 })
+pool.on('error', (error) => console.warn(error.message))
+const guard = new Guard({ connectionString })
+const forms = {
+  default: {},
+  recovers: { recovers: true },
+  transaction: { transaction: pool },
+  'transaction-recovers': { transaction: pool, recovers: true }
+}
+
+/** @type {(method: string, query: Record<string, string>, expected: number[]) => Promise<number>} */
+async function callProvider (method, query, expected) {
+  const response = await fetch(`http://${PROVIDER}/charges?${new URLSearchParams(query)}`, { method })
+  await response.arrayBuffer()
+  if (!expected.includes(response.status)) throw new Error(`the provider responded ${response.status}`)
+  return response.status
+}
+
+/** @param {string} form @param {import('payonce').Claim} claim @param {{ order_id: string, write_first: boolean }} body */
+async function buy (form, claim, { order_id: order, write_first: writeFirst }) {
+  const write = () => pool.query(form === 'recovers' ? INSERT_ONCE : INSERT, [order])
+  if (writeFirst) await write()
+  const isCharged = forms[form].recovers && claim.recovered && await callProvider('GET', { order }, [200, 404]) === 200
+  if (!isCharged) await callProvider('POST', { order, key: claim.downstreamKey }, [201])
+  if (!writeFirst) await write()
+  return order
+}
+
+const app = express().use(express.json(), async (req, res, next) => {
+  if (req.get('X-Login') === 'query') await pool.query('SELECT 1')
+  next()
+})
+for (const form of Object.keys(forms)) {
+  const options = { lease: 4, ...forms[form] }
+  app.post(`/routes/${form}`, guard.express({ scope: 'shop', ...options }), async (req, res) => {
+    res.status(201).json({ order_id: await buy(form, req.claim, req.body) })
+  })
+  if (Number(FORMAT) < 6) continue
+  app.post(`/jobs/${form}`, async ({ body }, res) => {
+    const job = guard.run('shop', body.order_id, body.order_id, (claim) => buy(form, claim, body), options)
+    res.json({ outcome: await job.then(() => 'done', (error) => OUTCOMES[error.name] ?? 'error') })
+  })
+}
+app.post('/occupy', async (req, res) => {
+  await pool.query('SELECT pg_advisory_xact_lock_shared(1)')
+  res.sendStatus(204)
+})
+
+const server = app.listen(Number(PORT), '127.0.0.1')
+process.once('SIGTERM', () => {
+  server.close()
+  pool.end()
+})
