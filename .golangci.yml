@@ -148,14 +148,14 @@ linters:
         path: internal/(payments|proxy|database/localpg|demo|pspsim|suites|testkit)/
       # The test apps take each context from the request, which contextcheck cannot follow into a closure.
       - linters: [contextcheck]
-        path: clients/(conformance/(apps|released)|go/internal/integration)/
+        path: clients/(conformance/(apps|released)|matrix/apps|go/internal/integration)/
       # Tests use fixed weak secrets, start programs by variable paths and read files that they made.
       - linters: [gosec]
         path: _test\.go$
         text: G(101|107|115|122|204|30[1246]|40[14]|505|602|70[23])
       # The middleware replays what its shop answered, and the shop calls the provider that its settings name.
       - linters: [gosec]
-        path: (clients/go|clients/conformance|examples/checkout)/
+        path: (clients/go|clients/conformance|clients/matrix/apps|examples/checkout)/
         text: G70[45]
       # Its cookie is Secure wherever the shop has TLS, which a shop on one's own machine has not.
       # The client_secret of a payment is made for the buyer's browser.
