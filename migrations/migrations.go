@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"regexp"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -35,6 +37,12 @@ func count(files fs.FS) int32 {
 	}
 	return int32(len(found)) //nolint:gosec // a handful
 }
+
+var guardMigration = regexp.MustCompile(`^\d+_guard(_\w+)?\.sql$`)
+
+// IsGuard reports whether the named migration creates or alters the guard's tables, types or roles. Every install of
+// the guard alone runs these migrations again, so they must be idempotent.
+func IsGuard(name string) bool { return guardMigration.MatchString(name) }
 
 // Apply migrates the database to the newest schema, grants the server's role its privileges again and revokes those of
 // PUBLIC. Every change that a server would notice is in one transaction, so an interrupted upgrade changes
@@ -113,7 +121,33 @@ func makeIndexes(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
+// refuseForeignSchemas checks a database that was never migrated, before tern leaves its version table in it.
+func refuseForeignSchemas(ctx context.Context, conn *pgx.Conn) error {
+	if have, _, err := Versions(ctx, conn); err != nil || have > 0 {
+		return err
+	}
+	return pgx.BeginTxFunc(ctx, conn, upgradeOptions, func(pgx.Tx) error {
+		if err := execAll(ctx, conn, sql.Before(sql.GuardVersion, "guard", "payments")); err != nil {
+			return err
+		}
+		// Another process may have migrated the database while this one waited for the lock.
+		if have, _, err := Versions(ctx, conn); err != nil || have > 0 {
+			return err
+		}
+		var taken bool
+		err := conn.QueryRow(ctx, "SELECT pg_catalog.to_regnamespace('payments') IS NOT NULL").Scan(&taken)
+		if taken {
+			return fmt.Errorf("schema payments exists, but %s does not show that payonce created it: "+
+				"nothing was changed; give payonce a database of its own", VersionTable)
+		}
+		return err
+	})
+}
+
 func apply(ctx context.Context, conn *pgx.Conn, tables, functions fs.FS) error {
+	if err := refuseForeignSchemas(ctx, conn); err != nil {
+		return fmt.Errorf("prepare migrations: %w", err)
+	}
 	migrator, err := migrate.NewMigrator(ctx, conn, VersionTable)
 	if err != nil {
 		return fmt.Errorf("prepare migrations: %w", err)
@@ -121,7 +155,11 @@ func apply(ctx context.Context, conn *pgx.Conn, tables, functions fs.FS) error {
 	if err := migrator.LoadMigrations(tables); err != nil {
 		return fmt.Errorf("load migrations: %w", err)
 	}
-	install, err := sql.Install(functions, count(tables), sql.GuardVersion, "guard", "payments")
+	var steps strings.Builder
+	for _, step := range migrator.Migrations {
+		steps.WriteString(step.UpSQL + "\n")
+	}
+	install, err := sql.Install(functions, steps.String(), count(tables), sql.GuardVersion, "guard", "payments")
 	if err != nil {
 		return err
 	}
@@ -138,7 +176,7 @@ func apply(ctx context.Context, conn *pgx.Conn, tables, functions fs.FS) error {
 }
 
 // A migration waits at most a second for a table's lock, because requests queue behind it meanwhile. It then pauses for
-// lockPause to let them run, and tries up to lockTries times.
+// lockPause to let them run, and tries up to lockTries times. For the guard's tables, see sql.YieldToClaims.
 const (
 	lockPause = time.Second
 	lockTries = 60
@@ -151,6 +189,7 @@ const begin = `
 SELECT pg_catalog.set_config('citus.multi_shard_modify_mode', 'sequential', true); -- or Citus refuses
 SELECT pg_catalog.pg_advisory_xact_lock(9628173550095224);
 SET LOCAL lock_timeout = '1s';
+SET LOCAL payonce.grantee = 'payonce_app';
 DO $do$
 DECLARE
     v_owners text[];
@@ -192,14 +231,18 @@ func upgrade(ctx context.Context, conn *pgx.Conn, steps []*migrate.Migration, in
 		if _, err := tx.Exec(ctx, holdCalls(have)); err != nil {
 			return fmt.Errorf("wait for running calls: %w", err)
 		}
-		var onCitus bool
-		if err := tx.QueryRow(ctx, hasCitus).Scan(&onCitus); err != nil {
+		var onCitus, hadGuard bool
+		const hasGuard = "pg_catalog.to_regnamespace('guard') IS NOT NULL"
+		if err := tx.QueryRow(ctx, hasCitus+", "+hasGuard).Scan(&onCitus, &hadGuard); err != nil {
 			return err
 		}
 		for _, step := range steps[have:] {
 			statements := []string{step.UpSQL}
 			if onCitus {
 				statements = sql.Split(step.UpSQL)
+			}
+			if IsGuard(step.Name) && hadGuard {
+				statements = append([]string{sql.YieldToClaims}, statements...)
 			}
 			if err := execAll(ctx, conn, statements...); err != nil {
 				return fmt.Errorf("migration %s: %w", step.Name, err)

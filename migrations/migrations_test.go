@@ -3,6 +3,7 @@ package migrations_test
 import (
 	"fmt"
 	"os/exec"
+	"path"
 	"regexp"
 	"strings"
 	"sync"
@@ -54,6 +55,8 @@ func next(t *testing.T, migration string, changed map[string]string) (tables, fu
 	tables, functions = upgrade.Copy(migrations.Files), upgrade.Copy(sql.Files)
 	tables[fmt.Sprintf("%03d_next.sql", migrations.Newest+1)] = &fstest.MapFile{Data: []byte(migration)}
 	for name, body := range changed {
+		functions["retired.txt"].Data = fmt.Appendf(functions["retired.txt"].Data,
+			"payments.%s\n", strings.TrimSuffix(path.Base(name), ".sql"))
 		delete(functions, name)
 		if body != "" {
 			functions[name] = &fstest.MapFile{Data: []byte(body)}

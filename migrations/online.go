@@ -167,8 +167,11 @@ func insist(ctx context.Context, do func() error) error {
 	for tries := 1; ; tries++ {
 		err := do()
 		var refused *pgconn.PgError
-		if tries == lockTries || !errors.As(err, &refused) || refused.Code != "55P03" && refused.Code != "40P01" {
+		if !errors.As(err, &refused) || refused.Code != "55P03" && refused.Code != "40P01" {
 			return err
+		}
+		if tries == lockTries {
+			return fmt.Errorf("another transaction, such as a backup, keeps a table locked; try again later: %w", err)
 		}
 		if stopped := pause(ctx, lockPause); stopped != nil {
 			return errors.Join(err, stopped)

@@ -22,8 +22,11 @@ BEGIN
         SELECT n.nspname AS name
           FROM pg_catalog.pg_namespace AS n
          WHERE n.nspname = ANY (ARRAY[{{schemas}}])
-           AND pg_catalog.to_regclass(pg_catalog.format(
-                   '%I.%I', n.nspname, CASE n.nspname WHEN 'payments' THEN 'orders' ELSE 'idempotency_keys' END)) IS NULL
+           AND NOT EXISTS (
+               SELECT FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_attribute AS a ON a.attrelid = c.oid
+                WHERE c.relnamespace = n.oid AND a.attname = 'fence'
+                  AND CASE n.nspname WHEN 'guard' THEN c.relname = 'idempotency_keys'
+                      ELSE c.relname IN ('charges', 'movements') END)
            AND (EXISTS (SELECT FROM pg_catalog.pg_class AS c WHERE c.relnamespace = n.oid)
                 OR EXISTS (SELECT FROM pg_catalog.pg_proc AS p WHERE p.pronamespace = n.oid)
                 OR EXISTS (SELECT FROM pg_catalog.pg_type AS t WHERE t.typnamespace = n.oid))
@@ -41,13 +44,20 @@ BEGIN
         END IF;
     END IF;
     PERFORM pg_catalog.set_config('payonce.had', coalesce((
-        SELECT pg_catalog.string_agg(o.oid::text, ' ')
+        SELECT pg_catalog.array_agg(o.oid)::text
           FROM (SELECT n.oid, n.oid FROM pg_catalog.pg_namespace AS n
                 UNION ALL
                 SELECT p.oid, p.pronamespace FROM pg_catalog.pg_proc AS p
                 UNION ALL
                 SELECT c.oid, c.relnamespace FROM pg_catalog.pg_class AS c) AS o (oid, namespace)
           JOIN pg_catalog.pg_namespace AS n ON n.oid = o.namespace
-         WHERE n.nspname = ANY (ARRAY[{{schemas}}])), ''), true);
+         WHERE n.nspname = ANY (ARRAY[{{schemas}}])), '{}'), true);
+    -- The stubs of retired functions are left out, because they are not SECURITY DEFINER.
+    PERFORM pg_catalog.set_config('payonce.had_grants', coalesce((
+        SELECT pg_catalog.jsonb_agg(g)::text
+          FROM (SELECT p.pronamespace, p.proname, e.grantee, e.is_grantable
+                  FROM pg_catalog.pg_proc AS p
+                  JOIN pg_catalog.pg_namespace AS n ON n.oid = p.pronamespace, pg_catalog.aclexplode(p.proacl) AS e
+                 WHERE n.nspname = ANY (ARRAY[{{schemas}}]) AND (p.prosecdef OR p.prokind = 'p')) AS g), '[]'), true);
 END;
 $do$;

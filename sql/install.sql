@@ -1,117 +1,126 @@
--- Runs after this version's functions are created, in the same transaction, for each schema that received
--- some. The functions that were just installed are recognized by their xmin, which is this transaction's
--- ID.
+-- Runs after this version's functions are created, in the same transaction. It changes only the objects in its own
+-- lists, which are generated from the source files.
 DO $do$
 DECLARE
-    c_now    CONSTANT pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
-    c_gone   CONSTANT text := 'Gone since version {{version}}.';
-    -- The role payonce_app is missing if the guard was installed by an owner who may not create roles.
-    c_app    CONSTANT pg_catalog.oid := (SELECT r.oid FROM pg_catalog.pg_roles AS r WHERE r.rolname = 'payonce_app');
-    v_schema text;
-    v_old    record;
-    v_type   pg_catalog.regtype;
+    c_schemas  CONSTANT text[] := ARRAY[{{schemas}}];
+    c_routines CONSTANT pg_catalog.regprocedure[] := {{routines}};
+    -- The functions that only earlier releases have.
+    c_retired  CONSTANT text[] := {{retired}};
+    -- The tables, views and types.
+    c_tables   CONSTANT text[] := {{tables}};
+    c_gone     CONSTANT text := 'Gone since version {{version}}.';
+    c_had      CONSTANT pg_catalog.oid[] := pg_catalog.current_setting('payonce.had');
+    -- The service's role, or null if this install grants nothing to a new role.
+    c_app      CONSTANT pg_catalog.oid := (
+        SELECT r.oid FROM pg_catalog.pg_roles AS r WHERE r.rolname = pg_catalog.current_setting('payonce.grantee'));
+    -- If only the guard of a payment server is installed, the server's older functions may still call the old guard.
+    c_partial  CONSTANT boolean := pg_catalog.cardinality(c_schemas) = 1
+        AND EXISTS (SELECT FROM pg_catalog.pg_class AS c WHERE c.relname = 'payonce_schema_version');
+    v_routines pg_catalog.regprocedure[] := c_routines;
+    v_object   record;
+    v_role     pg_catalog.regrole;
 BEGIN
-    FOR v_schema IN
-        SELECT n.nspname
-          FROM pg_catalog.pg_namespace AS n
-         WHERE n.nspname IN ('guard', 'payments')
-           AND EXISTS (SELECT FROM pg_catalog.pg_proc AS p WHERE p.pronamespace = n.oid AND p.xmin = c_now)
+    -- Retire the functions that this version no longer has. Servers of the old version may still call them. A function
+    -- is dropped if the same call resolves to its successor. Otherwise it is replaced with a stub that raises the
+    -- retryable error 57P03, and the next version drops the stub.
+    FOR v_object IN
+        SELECT p.oid::pg_catalog.regprocedure AS name,
+               pg_catalog.format('%I.%I(%s) RETURNS %s', n.nspname, p.proname,
+                   pg_catalog.pg_get_function_arguments(p.oid), pg_catalog.pg_get_function_result(p.oid)) AS head,
+               coalesce(pg_catalog.obj_description(p.oid, 'pg_proc'), '') AS comment,
+               p.prorettype = 'pg_catalog.trigger'::pg_catalog.regtype
+                   OR p.pronargs BETWEEN s.pronargs - s.pronargdefaults AND s.pronargs
+                   AND (s.proargtypes::oid[])[0:p.pronargs - 1] = (p.proargtypes::oid[])[0:p.pronargs - 1]
+                   AND s.proargnames[1:p.pronargs] IS NOT DISTINCT FROM p.proargnames[1:p.pronargs] AS needless
+          FROM pg_catalog.pg_proc AS p
+          JOIN pg_catalog.pg_namespace AS n ON n.oid = p.pronamespace AND n.nspname = ANY (c_schemas)
+          LEFT JOIN pg_catalog.pg_proc AS s
+            ON s.pronamespace = p.pronamespace AND s.proname = p.proname AND s.oid = ANY (c_routines::oid[])
+         WHERE p.oid <> ALL (c_routines::oid[])
+           AND (s.oid IS NOT NULL OR n.nspname || '.' || p.proname = ANY (c_retired))
+           AND p.prokind = 'f' AND p.proconfig @> ARRAY['search_path=pg_catalog, pg_temp']
     LOOP
-        -- Retire the functions that this version no longer has. Servers of the old version may still call them. A
-        -- function is dropped if the same call resolves to its successor. Otherwise it is replaced with a stub that
-        -- raises the retryable error 57P03, and the next version drops the stub. Functions without our search_path are
-        -- not ours, and are skipped. If only the guard was installed in a database that has the payments schema,
-        -- nothing is retired, because the older payments functions may still call the old guard functions.
-        FOR v_old IN
-            SELECT pg_catalog.format('%I.%I(%s)', v_schema, p.proname, pg_catalog.pg_get_function_identity_arguments(p.oid)) AS name,
-                   pg_catalog.format('%I.%I(%s) RETURNS %s', v_schema, p.proname, pg_catalog.pg_get_function_arguments(p.oid),
-                                     pg_catalog.pg_get_function_result(p.oid)) AS head,
-                   coalesce(pg_catalog.obj_description(p.oid, 'pg_proc'), '') AS comment,
-                   p.prorettype = 'pg_catalog.trigger'::pg_catalog.regtype OR EXISTS (
-                       SELECT FROM pg_catalog.pg_proc AS s
-                        WHERE s.pronamespace = p.pronamespace AND s.proname = p.proname AND s.xmin = c_now
-                          AND p.pronargs BETWEEN s.pronargs - s.pronargdefaults AND s.pronargs
-                          AND (s.proargtypes::oid[])[0:p.pronargs - 1] = (p.proargtypes::oid[])[0:p.pronargs - 1]
-                          AND s.proargnames[1:p.pronargs] IS NOT DISTINCT FROM p.proargnames[1:p.pronargs]) AS needless
-              FROM pg_catalog.pg_proc AS p
-             WHERE p.pronamespace = v_schema::pg_catalog.regnamespace
-               AND p.prokind = 'f' AND p.xmin <> c_now AND p.proconfig @> ARRAY['search_path=pg_catalog, pg_temp']
-               AND NOT EXISTS (
-                   SELECT FROM pg_catalog.pg_proc AS o
-                    WHERE o.pronamespace = pg_catalog.to_regnamespace('payments')
-                   HAVING pg_catalog.count(*) > 0 AND pg_catalog.count(*) FILTER (WHERE o.xmin = c_now) = 0)
-        LOOP
-            IF v_old.needless OR v_old.comment LIKE 'Gone since version %' AND v_old.comment <> c_gone THEN
-                EXECUTE 'DROP FUNCTION ' || v_old.name;
-            ELSE
-                EXECUTE pg_catalog.format(
-                    'CREATE OR REPLACE FUNCTION %s LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS %L', v_old.head,
-                    $body$BEGIN RAISE EXCEPTION 'payonce was upgraded, and this function is gone' USING ERRCODE = '57P03'; END$body$);
-                EXECUTE pg_catalog.format('COMMENT ON FUNCTION %s IS %L', v_old.name, c_gone);
-            END IF;
-        END LOOP;
-
-        -- Drop a retired table once no function uses its row type any more.
-        FOR v_old IN
-            SELECT pg_catalog.format('%I.%I', v_schema, c.relname) AS name
-              FROM pg_catalog.pg_class AS c
-             WHERE c.relnamespace = v_schema::pg_catalog.regnamespace AND c.relkind = 'r'
-               AND pg_catalog.obj_description(c.oid, 'pg_class') LIKE 'Gone since version %'
-               AND NOT EXISTS (SELECT FROM pg_catalog.pg_depend AS d
-                                WHERE d.refobjid = c.reltype AND d.classid = 'pg_catalog.pg_proc'::pg_catalog.regclass)
-        LOOP
-            EXECUTE 'DROP TABLE ' || v_old.name || ' CASCADE';
-        END LOOP;
-
-        -- Reset the privileges: a new function starts with EXECUTE for PUBLIC, and a restored dump may
-        -- have other grants. grants.sql then grants what the server needs.
-        EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM PUBLIC', v_schema);
-        EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM PUBLIC', v_schema);
-        -- The functions run as the owner, who must keep all rights even if it is also the service's role.
-        IF c_app <> (SELECT n.nspowner FROM pg_catalog.pg_namespace AS n WHERE n.nspname = v_schema) THEN
-            EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM payonce_app', v_schema);
-            EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM payonce_app', v_schema);
+        IF v_object.needless
+            OR NOT c_partial AND v_object.comment LIKE 'Gone since version %' AND v_object.comment <> c_gone
+        THEN
+            EXECUTE pg_catalog.format('DROP FUNCTION %s', v_object.name);
+            CONTINUE;
         END IF;
-        -- Default privileges (ALTER DEFAULT PRIVILEGES) may have granted the new objects to other roles,
-        -- so revoke those grants. Grants on objects that existed before this install are kept.
-        FOR v_old IN
-            SELECT o.name, pg_catalog.pg_get_userbyid(a.grantee) AS grantee
-              FROM (SELECT p.oid, p.proowner, p.proacl, 'ROUTINE ' || p.oid::pg_catalog.regprocedure
-                      FROM pg_catalog.pg_proc AS p
-                     WHERE p.pronamespace = v_schema::pg_catalog.regnamespace
-                    UNION ALL
-                    SELECT c.oid, c.relowner, c.relacl, c.oid::pg_catalog.regclass::text
-                      FROM pg_catalog.pg_class AS c
-                     WHERE c.relnamespace = v_schema::pg_catalog.regnamespace AND c.relkind IN ('r', 'v')
-                    UNION ALL
-                    SELECT n.oid, n.nspowner, n.nspacl, pg_catalog.format('SCHEMA %I', n.nspname)
-                      FROM pg_catalog.pg_namespace AS n
-                     WHERE n.nspname = v_schema) AS o (oid, owner, acl, name),
-                   LATERAL (SELECT DISTINCT e.grantee FROM pg_catalog.aclexplode(o.acl) AS e) AS a
-             WHERE a.grantee NOT IN (0, o.owner)
-               AND o.oid::text <> ALL (pg_catalog.string_to_array(pg_catalog.current_setting('payonce.had'), ' '))
+        v_routines := v_routines || v_object.name;
+        CONTINUE WHEN c_partial;
+        EXECUTE pg_catalog.format(
+            'CREATE OR REPLACE FUNCTION %s LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS %L', v_object.head,
+            'BEGIN RAISE EXCEPTION ''payonce was upgraded, and this function is gone'' USING ERRCODE = ''57P03''; END');
+        EXECUTE pg_catalog.format('COMMENT ON FUNCTION %s IS %L', v_object.name, c_gone);
+    END LOOP;
+
+    -- Drop a retired table once no function uses its row type any more.
+    FOR v_object IN
+        SELECT t.name
+          FROM pg_catalog.unnest(c_tables) AS t (name)
+          JOIN pg_catalog.pg_class AS c ON c.oid = pg_catalog.to_regclass(t.name) AND c.relkind = 'r'
+         WHERE pg_catalog.obj_description(c.oid, 'pg_class') LIKE 'Gone since version %'
+           AND NOT EXISTS (SELECT FROM pg_catalog.pg_depend AS d
+                            WHERE d.refobjid = c.reltype AND d.classid = 'pg_catalog.pg_proc'::pg_catalog.regclass)
+    LOOP
+        EXECUTE 'DROP TABLE ' || v_object.name || ' CASCADE';
+    END LOOP;
+
+    -- A new routine starts with EXECUTE for PUBLIC, and so does one from a dump without privileges.
+    EXECUTE pg_catalog.format('REVOKE ALL ON ROUTINE %s FROM PUBLIC', pg_catalog.array_to_string(v_routines, ', '));
+    -- "private" marks the objects that the service's role must not keep. grants.sql grants again what it needs.
+    FOR v_object IN
+        SELECT 'ROUTINE' AS kind, p.oid::pg_catalog.regprocedure::text AS name, p.oid, p.proowner AS owner,
+               p.proacl AS acl, p.pronamespace <> 'guard'::pg_catalog.regnamespace
+                   OR pg_catalog.obj_description(p.oid, 'pg_proc') LIKE 'Internal:%' AS private
+          FROM pg_catalog.pg_proc AS p
+         WHERE p.oid = ANY (c_routines::oid[])
+        UNION ALL
+        SELECT 'TABLE', t.name, c.oid, c.relowner, c.relacl, true
+          FROM pg_catalog.unnest(c_tables) AS t (name)
+          JOIN pg_catalog.pg_class AS c ON c.oid = pg_catalog.to_regclass(t.name) AND c.relkind <> 'c'
+        UNION ALL
+        SELECT 'SCHEMA', pg_catalog.quote_ident(n.nspname), n.oid, n.nspowner, n.nspacl, false
+          FROM pg_catalog.pg_namespace AS n
+         WHERE n.nspname = ANY (c_schemas)
+    LOOP
+        IF v_object.kind = 'TABLE' THEN
+            EXECUTE pg_catalog.format('REVOKE ALL ON TABLE %s FROM PUBLIC', v_object.name);
+        END IF;
+        -- Any grant on a new object comes from ALTER DEFAULT PRIVILEGES, and is revoked.
+        FOR v_role IN
+            SELECT DISTINCT e.grantee
+              FROM pg_catalog.aclexplode(v_object.acl) AS e
+             WHERE e.grantee NOT IN (0, v_object.owner)
+               AND (v_object.oid <> ALL (c_had) OR v_object.private AND e.grantee = c_app)
         LOOP
-            EXECUTE pg_catalog.format('REVOKE ALL ON %s FROM %I', v_old.name, v_old.grantee);
+            EXECUTE pg_catalog.format('REVOKE ALL ON %s %s FROM %s', v_object.kind, v_object.name, v_role);
         END LOOP;
-        FOR v_old IN
-            SELECT p.oid::pg_catalog.regprocedure AS name
-              FROM pg_catalog.pg_proc AS p
-             WHERE p.pronamespace = v_schema::pg_catalog.regnamespace AND pg_catalog.obj_description(p.oid, 'pg_proc') = c_gone
-               AND c_app IS NOT NULL
-        LOOP
-            EXECUTE pg_catalog.format('GRANT EXECUTE ON FUNCTION %s TO payonce_app', v_old.name);
-        END LOOP;
-        FOR v_type IN
-            SELECT c.reltype FROM pg_catalog.pg_class AS c
-             WHERE c.relnamespace = v_schema::pg_catalog.regnamespace AND c.relkind = 'c'
-            UNION ALL
-            SELECT t.oid FROM pg_catalog.pg_type AS t WHERE t.typnamespace = v_schema::pg_catalog.regnamespace AND t.typtype IN ('d', 'e')
-        LOOP
-            EXECUTE pg_catalog.format('REVOKE USAGE ON TYPE %1$s FROM PUBLIC', v_type);
-            IF c_app IS NOT NULL THEN
-                EXECUTE pg_catalog.format('GRANT USAGE ON TYPE %1$s TO payonce_app', v_type);
-            END IF;
-        END LOOP;
+    END LOOP;
+
+    -- A routine whose signature has changed inherits the grants of its predecessor.
+    FOR v_object IN
+        SELECT p.oid::pg_catalog.regprocedure AS name, g.grantee::pg_catalog.regrole, g.is_grantable
+          FROM pg_catalog.jsonb_to_recordset(pg_catalog.current_setting('payonce.had_grants')::jsonb)
+               AS g (pronamespace oid, proname name, grantee oid, is_grantable boolean)
+          JOIN pg_catalog.pg_proc AS p USING (pronamespace, proname)
+         WHERE p.oid = ANY (c_routines::oid[]) AND p.oid <> ALL (c_had) AND g.grantee NOT IN (0, p.proowner)
+           AND (g.grantee IS DISTINCT FROM c_app OR p.pronamespace = 'guard'::pg_catalog.regnamespace)
+    LOOP
+        EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO %s %s', v_object.name, v_object.grantee,
+                                  CASE WHEN v_object.is_grantable THEN 'WITH GRANT OPTION' END);
+    END LOOP;
+
+    FOR v_object IN
+        SELECT t.name
+          FROM pg_catalog.unnest(c_tables) AS t (name)
+          JOIN pg_catalog.pg_type AS y ON y.oid = pg_catalog.to_regtype(t.name)
+         WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_class AS c WHERE c.oid = y.typrelid AND c.relkind <> 'c')
+    LOOP
+        EXECUTE pg_catalog.format('REVOKE USAGE ON TYPE %s FROM PUBLIC', v_object.name);
+        IF c_app IS NOT NULL THEN
+            EXECUTE pg_catalog.format('GRANT USAGE ON TYPE %s TO %s', v_object.name, c_app::pg_catalog.regrole);
+        END IF;
     END LOOP;
 END;
 $do$;
@@ -130,15 +139,20 @@ $do$;
 -- Otherwise `payonce migrate` or an operator builds them afterwards.
 DO $do$
 DECLARE
+    c_timeout   CONSTANT text := pg_catalog.current_setting('lock_timeout');
+    c_is_new    CONSTANT boolean := 'guard.idempotency_keys'::pg_catalog.regclass::oid
+        <> ALL (pg_catalog.current_setting('payonce.had')::oid[]);
     v_statement text;
 BEGIN
-    SET LOCAL lock_timeout = '1ms';
     FOR v_statement IN SELECT m.m FROM guard.missing_indexes() AS m LOOP
         BEGIN
             IF guard.table_pages() > 8192 THEN
                 RAISE EXCEPTION USING ERRCODE = 'lock_not_available';
             END IF;
+            -- Restore the timeout afterwards, because any write to a catalog may have to wait for a moment.
+            PERFORM pg_catalog.set_config('lock_timeout', CASE WHEN c_is_new THEN c_timeout ELSE '1ms' END, true);
             EXECUTE pg_catalog.replace(v_statement, ' CONCURRENTLY', '');
+            PERFORM pg_catalog.set_config('lock_timeout', c_timeout, true);
         EXCEPTION
             WHEN lock_not_available THEN
                 RAISE WARNING 'for a fast purge, run this when it suits, outside a transaction: %;', v_statement;

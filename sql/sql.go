@@ -23,8 +23,14 @@ const GuardVersion = 15
 
 // Files holds the SQL source of the functions, in one folder per schema.
 //
-//go:embed before.sql install.sql guard payments
+//go:embed before.sql install.sql retired.txt guard payments
 var Files embed.FS
+
+// YieldToClaims is the SQL that must precede any change to the guard's tables. The rest of the transaction then fails
+// with 55P03 instead of making claims wait for long, and the caller tries again.
+//
+//go:embed yield.sql
+var YieldToClaims string
 
 // Before returns the SQL that runs before the tables of the given schemas are created. It must run in the same
 // transaction as their creation and as the SQL of Install.
@@ -33,15 +39,19 @@ func Before(guardVersion int, schemas ...string) string {
 	if err != nil {
 		panic(err) // the file is embedded, so this cannot fail
 	}
-	return strings.NewReplacer("{{schemas}}", "'"+strings.Join(schemas, "', '")+"'", "{{guard_version}}", strconv.Itoa(guardVersion)).Replace(string(body))
+	return strings.NewReplacer("{{schemas}}", formatSchemas(schemas), "{{guard_version}}", strconv.Itoa(guardVersion)).Replace(string(body))
 }
+
+func formatSchemas(schemas []string) string { return "'" + strings.Join(schemas, "', '") + "'" }
 
 // Install returns the SQL that installs all functions of the given schemas, to run in one transaction. The SQL also
 // drops the installed functions that this version no longer has, or replaces them with stubs (see install.sql).
-func Install(files fs.FS, version int32, guardVersion int, schemas ...string) (string, error) {
+// "migrations" is the text of the migrations that create the schemas' tables. The transaction must name the service's
+// role in the setting payonce.grantee.
+func Install(files fs.FS, migrations string, version int32, guardVersion int, schemas ...string) (string, error) {
 	// Skip the check of function bodies, so that the functions can be created in any order.
 	parts := []string{"SET LOCAL check_function_bodies = off;"}
-	var last []string
+	var last, routines []string
 	for _, schema := range schemas {
 		err := fs.WalkDir(files, schema, func(name string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() {
@@ -52,6 +62,7 @@ func Install(files fs.FS, version int32, guardVersion int, schemas ...string) (s
 				last = append(last, string(body))
 			} else {
 				parts = append(parts, string(body))
+				routines = append(routines, ListSignatures(string(body))...)
 			}
 			return err
 		})
@@ -63,7 +74,17 @@ func Install(files fs.FS, version int32, guardVersion int, schemas ...string) (s
 	if err != nil {
 		return "", fmt.Errorf("read the end of the install: %w", err)
 	}
+	retired, err := fs.ReadFile(files, "retired.txt")
+	if err != nil {
+		return "", fmt.Errorf("read the list of retired functions: %w", err)
+	}
 	parts = append(append(parts, string(end)), last...)
-	versions := strings.NewReplacer("{{version}}", strconv.Itoa(int(version)), "{{guard_version}}", strconv.Itoa(guardVersion))
-	return versions.Replace(strings.Join(parts, "\n")), nil
+	return strings.NewReplacer(
+		"{{version}}", strconv.Itoa(int(version)),
+		"{{guard_version}}", strconv.Itoa(guardVersion),
+		"{{schemas}}", formatSchemas(schemas),
+		"{{routines}}", formatNames(routines, schemas),
+		"{{retired}}", formatNames(strings.Fields(string(retired)), schemas),
+		"{{tables}}", formatNames(listTablesAndTypes(migrations), schemas),
+	).Replace(strings.Join(parts, "\n")), nil
 }

@@ -1,25 +1,28 @@
--- Grants the functions that members of payonce_app may call. The members have no other rights in this schema. The role
--- does not exist if the schema's owner may not create roles. Only the owner can then use the guard.
+-- Gives the service's role its access. The role payonce_app is missing if the schema's owner may not create roles.
 DO $do$
 DECLARE
-    v_function pg_catalog.regprocedure;
+    c_grantee CONSTANT text := pg_catalog.current_setting('payonce.grantee');
+    v_grant   record;
 BEGIN
-    IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles AS r WHERE r.rolname = 'payonce_app') THEN
-        RETURN;
+    PERFORM guard.grant_access(r.rolname::text) FROM pg_catalog.pg_roles AS r WHERE r.rolname = c_grantee;
+    -- Later installs read this comment. Unlike a grant, it is in every dump.
+    IF c_grantee <> 'payonce_app' THEN
+        COMMENT ON SCHEMA guard IS 'Idempotency keys, for named roles only. Start with \df+ guard.*';
     END IF;
-    EXECUTE 'GRANT USAGE ON SCHEMA guard TO payonce_app';
-    FOR v_function IN
-        SELECT p.oid
-          FROM pg_catalog.pg_proc AS p
-         WHERE p.pronamespace = 'guard'::pg_catalog.regnamespace
-           AND p.proname IN (
-               'claim', 'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'stats', 'sqlstates',
-               'version', 'purge_job', 'purge_batch', 'table_pages', 'purge', 'begin_request', 'finish_request', 'once',
-               'detect_loss', 'is_recovering', 'is_distributed', 'open_request', 'close_request', 'record_commit',
-               'extend_request', 'hold_request', 'cancel_request', 'open_requests', 'close_requests',
-               'enter_request', 'store_request', 'record_claim', 'pin_claim', 'require_version')
+    -- A role that already had a kind of access also gets the routines that this version adds to that kind.
+    FOR v_grant IN
+        WITH had AS (
+            SELECT g.proname, g.grantee
+              FROM pg_catalog.jsonb_to_recordset(pg_catalog.current_setting('payonce.had_grants')::jsonb)
+                   AS g (pronamespace oid, proname text, grantee oid)
+             WHERE g.pronamespace = 'guard'::pg_catalog.regnamespace AND g.grantee <> 0)
+        SELECT DISTINCT added.routine, had.grantee::pg_catalog.regrole
+          FROM had
+          JOIN guard.list_access() AS held ON held.name = had.proname AND held.is_entry
+          JOIN guard.list_access() AS added ON added.access = held.access
+         WHERE added.name NOT IN (SELECT h.proname FROM had AS h)
     LOOP
-        EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO payonce_app', v_function);
+        EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO %s', v_grant.routine, v_grant.grantee);
     END LOOP;
 END;
 $do$;

@@ -32,7 +32,7 @@ BEGIN
                     ORDER BY d.runid DESC
                     LIMIT 1) AS r ON true
              WHERE j.jobname = %1$L AND j.username = current_user
-            $query$, 'payonce-purge', 'payonce-purge-log')
+            $query$, guard.purge_job_name(), 'payonce-purge-log')
            INTO schedule, active, last_status, last_message, last_run_at, log_rows;
     END IF;
     RETURN NEXT;

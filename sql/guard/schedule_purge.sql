@@ -22,6 +22,7 @@ DECLARE
     c_trim_at  CONSTANT text := '17 4 * * *';
     v_place    text;
     v_database text;
+    v_name     text;
     v_job      bigint;
 BEGIN
     IF p_schedule IS NULL OR p_schedule = '' THEN
@@ -31,9 +32,10 @@ BEGIN
     SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
     CASE v_place
         WHEN 'elsewhere' THEN
-            -- Job names are unique per user across the cluster, so the name includes the database. Only a superuser may
-            -- schedule a job for another role, and a job of the superuser's own would run the owner's code with
-            -- superuser rights. The hint therefore switches to the owner's role before it schedules the jobs.
+            -- Job names are unique per user across the cluster, so the name includes the database, and the schema
+            -- unless that has its default name. Only a superuser may schedule a job for another role, and a job of the
+            -- superuser's own would run the owner's code with superuser rights. The hint therefore switches to the
+            -- owner's role before it schedules the jobs.
             RAISE EXCEPTION 'pg_cron is not in database %: nothing is scheduled', current_database()
                 USING ERRCODE = 'IK012',
                       HINT = concat_ws(E'\n',
@@ -47,8 +49,8 @@ BEGIN
                           format('GRANT EXECUTE ON FUNCTION cron.schedule_in_database TO %I;', current_user),
                           format('SET ROLE %I;', current_user),
                           format('SELECT cron.schedule_in_database(%L, %L, %L, %L);',
-                                 'payonce-purge-' || current_database(), p_schedule, 'CALL guard.purge()',
-                                 current_database()),
+                                 concat('payonce-purge-', current_database(), nullif(':' || 'guard', ':guard')),
+                                 p_schedule, 'CALL guard.purge()', current_database()),
                           format('SELECT cron.schedule(%L, %L, %L);', 'payonce-purge-log', c_trim_at, c_trim),
                           'RESET ROLE;');
         WHEN 'not_created' THEN
@@ -75,12 +77,13 @@ BEGIN
                   HINT = format('Run as an administrator: ALTER ROLE %I LOGIN;', current_user);
     END IF;
 
+    v_name := guard.purge_job_name();
     -- Scheduling an inactive job again does not reactivate it.
     EXECUTE format('SELECT count(cron.unschedule(j.jobid)) FROM cron.job AS j'
                    ' WHERE j.jobname IN (%L, %L) AND j.username = current_user AND NOT j.active',
-                   'payonce-purge', 'payonce-purge-log');
+                   v_name, 'payonce-purge-log');
     EXECUTE format('SELECT cron.schedule(%L, %L, %L)', 'payonce-purge-log', c_trim_at, c_trim);
-    EXECUTE format('SELECT cron.schedule(%L, %L, %L)', 'payonce-purge', p_schedule, 'CALL guard.purge()') INTO v_job;
+    EXECUTE format('SELECT cron.schedule(%L, %L, %L)', v_name, p_schedule, 'CALL guard.purge()') INTO v_job;
     RETURN v_job;
 END;
 $function$;
@@ -88,6 +91,7 @@ $function$;
 COMMENT ON FUNCTION guard.schedule_purge(text) IS
 'Makes pg_cron call guard.purge() as the owner of this schema, and delete that job''s run log after 7 days. p_schedule is a
 cron expression, in GMT unless cron.timezone is set; the default is 03:00 every night. Call it again to change the schedule.
-Returns the ID of the job payonce-purge. The owner needs LOGIN, and USAGE on schema cron.
+Returns the ID of the job, which is named payonce-purge, or payonce-purge:SCHEMA if the schema has another name.
+The owner needs LOGIN, and USAGE on schema cron.
 Raises IK011 for an empty schedule, 22023 for an invalid one, and IK012 if pg_cron is not in this database. The hint of
 IK012 has the statements to run.';

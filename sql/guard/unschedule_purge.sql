@@ -10,6 +10,8 @@ AS $function$
 DECLARE
     v_place    text;
     v_database text;
+    v_name     text;
+    v_log      text;
     v_done     boolean;
 BEGIN
     SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
@@ -26,12 +28,18 @@ BEGIN
         RETURN false;
     END IF;
 
+    v_name := guard.purge_job_name();
+    -- All guards of one owner share the job that trims the run log, so only the last one removes it.
+    EXECUTE format('SELECT %1$L WHERE NOT EXISTS (SELECT FROM cron.job AS j WHERE j.username = current_user'
+                   ' AND starts_with(j.jobname, %2$L) AND j.jobname NOT IN (%1$L, %3$L))',
+                   'payonce-purge-log', 'payonce-purge', v_name)
+       INTO v_log;
     EXECUTE format('DELETE FROM cron.job_run_details AS d USING cron.job AS j'
                    ' WHERE j.jobid = d.jobid AND j.jobname IN (%L, %L) AND j.username = current_user',
-                   'payonce-purge', 'payonce-purge-log');
+                   v_name, v_log);
     EXECUTE format('SELECT count(cron.unschedule(j.jobid)) > 0 FROM cron.job AS j'
                    ' WHERE j.jobname IN (%L, %L) AND j.username = current_user',
-                   'payonce-purge', 'payonce-purge-log')
+                   v_name, v_log)
        INTO v_done;
     RETURN v_done;
 END;

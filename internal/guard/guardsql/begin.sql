@@ -19,3 +19,25 @@ BEGIN
     END IF;
 END;
 $do$;
+
+-- Choose the role that gets access. The default, payonce_app, has members throughout the cluster, so it is not added
+-- to a guard that was installed for named roles. Before 0.7.0, only the grants of such a guard show this.
+DO $do$
+DECLARE
+    c_named  CONSTANT text := pg_catalog.current_setting('payonce.grantee');
+    c_schema CONSTANT pg_catalog.oid := pg_catalog.to_regnamespace('guard');
+BEGIN
+    IF c_named <> '' THEN
+        IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles AS r WHERE r.rolname = c_named) THEN
+            RAISE EXCEPTION 'role % does not exist', c_named USING ERRCODE = 'undefined_object';
+        END IF;
+    ELSIF (pg_catalog.obj_description(c_schema, 'pg_namespace') LIKE '%for named roles only%' OR (
+        SELECT pg_catalog.bool_and(pg_catalog.pg_get_userbyid(e.grantee) <> 'payonce_app')
+          FROM pg_catalog.pg_proc AS p, pg_catalog.aclexplode(p.proacl) AS e
+         WHERE p.pronamespace = c_schema AND p.proname = 'claim' AND e.grantee NOT IN (0, p.proowner)
+           AND NOT pg_catalog.has_function_privilege('public', p.oid, 'EXECUTE'))) IS NOT TRUE
+    THEN
+        PERFORM pg_catalog.set_config('payonce.grantee', 'payonce_app', true);
+    END IF;
+END;
+$do$;

@@ -2,7 +2,7 @@
 package guardsql
 
 import (
-	_ "embed" // for head.sql and begin.sql
+	_ "embed" // for the parts of the script
 	"fmt"
 	"io"
 	"io/fs"
@@ -23,9 +23,10 @@ var head string
 //go:embed begin.sql
 var begin string
 
-// guardMigration matches the file names of the migrations that create the guard's tables, types and roles. Every
-// install runs them again, so they must be idempotent.
-var guardMigration = regexp.MustCompile(`^\d+_guard(_\w+)?\.sql$`)
+// frame wraps the install in a single DO statement, which is atomic whichever tool runs it.
+//
+//go:embed frame.sql
+var frame string
 
 // downMigration is the line in a tern migration file that separates the upgrade from the downgrade.
 const downMigration = "---- create above / drop below ----"
@@ -35,7 +36,7 @@ type Options struct {
 	// Schema is the name under which the guard's schema is installed, if the default name "guard" is taken.
 	Schema string
 	// Role is the role that is granted the rights that a service needs. It must already exist. If Role is empty,
-	// the role payonce_app is created and used.
+	// the role payonce_app is created and used, unless the guard was installed for another role before.
 	Role string
 	// NoTransaction omits BEGIN and COMMIT, so that the file can run inside the transaction of the user's own
 	// migration.
@@ -48,59 +49,21 @@ func Print(w io.Writer, options Options) error {
 	return write(w, migrations.Files, sql.Files, Version, options)
 }
 
-const (
-	transaction = `
-BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE;
-
-SET LOCAL client_min_messages = warning;
-SET LOCAL standard_conforming_strings = on;
-
-%s
-COMMIT;
-`
-	// statement wraps the install in a single DO statement, which is atomic whichever tool runs it. It restores the
-	// settings that it changed, so that a surrounding transaction is unaffected.
-	statement = `
-DO $payonce$
-DECLARE
-    c_names  CONSTANT text[] := ARRAY['role', 'client_min_messages', 'standard_conforming_strings', 'check_function_bodies', 'lock_timeout'];
-    v_before text[];
-BEGIN
-    FOR v_i IN 1..pg_catalog.cardinality(c_names) LOOP
-        v_before[v_i] := pg_catalog.current_setting(c_names[v_i]);
-    END LOOP;
-    PERFORM pg_catalog.set_config('client_min_messages', 'warning', true),
-            pg_catalog.set_config('standard_conforming_strings', 'on', true);
-    EXECUTE $install$
-%s
-$install$;
-    FOR v_i IN 1..pg_catalog.cardinality(c_names) LOOP
-        PERFORM pg_catalog.set_config(c_names[v_i], v_before[v_i], true);
-    END LOOP;
-END;
-$payonce$;
-`
-)
-
 func write(w io.Writer, migrations, functions fs.FS, version int, options Options) error {
 	tables, err := tables(migrations)
 	if err != nil {
 		return err
 	}
-	install, err := sql.Install(functions, int32(version), version, "guard") //nolint:gosec // a small number
+	install, err := sql.Install(functions, tables, int32(version), version, "guard") //nolint:gosec // a small number
 	if err != nil {
 		return err
 	}
-	frame := transaction
-	if options.NoTransaction {
-		frame = statement
+	steps := sql.Before(version, "guard") + begin + sql.YieldToClaims + makeRoleOptional(tables) + install
+	script := strings.Replace(frame, "{{install}}", steps, 1)
+	if !options.NoTransaction {
+		script = "\nBEGIN ISOLATION LEVEL READ COMMITTED READ WRITE;\n" + script + "\nCOMMIT;\n"
 	}
-	before := sql.Before(version, "guard")
-	if options.Role != "" {
-		before += findRole
-	}
-	file := head + fmt.Sprintf(frame, before+begin+makeRoleOptional(tables)+install)
-	file, err = options.rename(strings.ReplaceAll(file, "{{version}}", strconv.Itoa(version)))
+	file, err := options.rename(strings.ReplaceAll(head+script, "{{version}}", strconv.Itoa(version)))
 	if err != nil {
 		return err
 	}
@@ -119,29 +82,10 @@ var (
 	possibleRole = regexp.MustCompile(`^[^'"\\%$\x00-\x1f]{1,63}$`)
 )
 
-// findRole raises an error if Options.Role, which replaces payonce_app in this SQL, does not exist. Without this
-// check, the install would create the role, and a mistyped name would go unnoticed.
-const findRole = `DO $do$
-BEGIN
-    IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = 'payonce_app') THEN
-        RAISE EXCEPTION 'role payonce_app does not exist' USING ERRCODE = 'undefined_object';
-    END IF;
-END;
-$do$;
-`
+// roleMarker is the expression in frame.sql that installers replace with the name of a role.
+const roleMarker = "pg_catalog.current_setting('payonce.role', true)"
 
 func (o Options) rename(file string) (string, error) {
-	if o.Role != "" {
-		if !possibleRole.MatchString(o.Role) {
-			return "", fmt.Errorf("%q is not the name of a role", o.Role)
-		}
-		identifier := o.Role
-		if !plainName.MatchString(identifier) {
-			identifier = `"` + identifier + `"`
-		}
-		file = strings.ReplaceAll(file, "'payonce_app'", "'"+o.Role+"'")
-		file = strings.ReplaceAll(file, "payonce_app", identifier)
-	}
 	if o.Schema != "" {
 		if !plainName.MatchString(o.Schema) || strings.HasPrefix(o.Schema, "pg_") {
 			return "", fmt.Errorf("%q cannot be the name of the schema: use small letters, digits and underscores, and do not begin with pg_", o.Schema)
@@ -150,15 +94,27 @@ func (o Options) rename(file string) (string, error) {
 			return strings.Replace(found, "guard", o.Schema, 1)
 		})
 	}
+	if o.Role != "" {
+		if !possibleRole.MatchString(o.Role) {
+			return "", fmt.Errorf("%q is not the name of a role", o.Role)
+		}
+		file = strings.Replace(file, roleMarker, "'"+o.Role+"'", 1)
+	}
 	return file, nil
 }
 
-// makeRoleOptional lets a role without CREATEROLE install the guard for its own use. The first migration raises an
-// error if it cannot create the role payonce_app, which only the payment server requires. A released migration cannot
-// be edited, so this function replaces RAISE EXCEPTION with RAISE NOTICE in the generated copy.
+// makeRoleOptional edits the generated copy of the first migration, which is frozen. That migration insists on the role
+// payonce_app, which only the payment server requires. The copy creates the role only if the install will use it, and
+// continues if it may not create roles.
 func makeRoleOptional(tables string) string {
-	const complaint = ` 'role payonce_app does not exist and % may not create it'`
-	return strings.Replace(tables, "RAISE EXCEPTION"+complaint, "RAISE NOTICE"+complaint, 1)
+	const (
+		missing   = `NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = 'payonce_app')`
+		complaint = ` 'role payonce_app does not exist and % may not create it'`
+	)
+	return strings.NewReplacer(
+		missing, "pg_catalog.current_setting('payonce.grantee') = 'payonce_app'\n        AND "+missing,
+		"RAISE EXCEPTION"+complaint, "RAISE NOTICE"+complaint,
+	).Replace(tables)
 }
 
 // tables joins the guard's migrations, oldest first.
@@ -169,7 +125,7 @@ func tables(files fs.FS) (string, error) {
 	}
 	var joined strings.Builder
 	for _, entry := range entries {
-		if !guardMigration.MatchString(entry.Name()) {
+		if !migrations.IsGuard(entry.Name()) {
 			continue
 		}
 		body, err := fs.ReadFile(files, entry.Name())

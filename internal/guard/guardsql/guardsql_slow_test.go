@@ -3,6 +3,7 @@
 package guardsql
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,14 +29,18 @@ func TestInstallWithFewRights(t *testing.T) {
 
 	// A managed database often provides only one role, which may not create other roles. The install must work for it.
 	for _, options := range []Options{{}, {NoTransaction: true}, {Role: "plain"}} {
-		install(t, plain, printed(t, options))
+		output, err = psql(t, plain, printed(t, options))
+		require.NoError(t, err, output)
+		require.Equal(t, options.Role == "", strings.Contains(output, "role payonce_app does not exist"), output)
 		output, err = psql(t, plain, `SELECT outcome FROM guard.enter_request('s', 'k', 'POST /', sha256(''));
 			SELECT guard.once('s', 'k'); DELETE FROM guard.idempotency_keys`)
 		require.NoError(t, err, output)
 		require.Contains(t, output, "claimed")
 	}
 
+	// An install for a named role does not create payonce_app, even if it may.
+	install(t, server.Empty(t).URL, printed(t, Options{Role: "plain"}))
 	exec1(t, conn, "CREATE ROLE payonce_app NOLOGIN")
-	install(t, plain, current(t))
+	install(t, plain, printed(t, Options{Role: "payonce_app"}))
 	exec1(t, conn, "SET ROLE payonce_app; SELECT guard.once('s', 'k')")
 }

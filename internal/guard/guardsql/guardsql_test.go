@@ -202,7 +202,7 @@ func TestUpgradeInPlace(t *testing.T) {
 
 	before := dump(t, db)
 	output, err := psql(t, db.URL, current(t))
-	require.Error(t, err, "an older file")
+	require.NoError(t, err, "an older file")
 	require.Contains(t, output, fmt.Sprintf("guard version %d is installed", sql.GuardVersion+1))
 	require.Equal(t, before, dump(t, db))
 
@@ -219,7 +219,7 @@ func next(t *testing.T, version int) string {
 	t.Helper()
 	tables, functions := upgrade.Copy(migrations.Files), upgrade.Copy(sql.Files)
 	tables["998_guard_next.sql"] = &fstest.MapFile{Data: []byte(`
-ALTER TABLE guard.idempotency_keys ADD COLUMN IF NOT EXISTS note text;
+ALTER TABLE guard.idempotency_keys ADD COLUMN IF NOT EXISTS added text;
 DO $do$
 BEGIN
     IF NOT pg_catalog.pg_get_function_result(pg_catalog.to_regprocedure('guard.stats()')) LIKE '%version%' THEN
@@ -235,6 +235,7 @@ DROP SCHEMA guard CASCADE;`)}
 		functions[name] = &fstest.MapFile{Data: []byte(strings.Replace(body, from, to, 1))}
 	}
 	delete(functions, "guard/is_held.sql")
+	edit("retired.txt", "\n", "\nguard.is_held\n")
 	edit("guard/stats.sql", "total                 bigint", "version               int,\n    total                 bigint")
 	edit("guard/stats.sql", "    total := held", "    version := guard.version();\n    total := held")
 	edit("guard/extend.sql", "RETURN FOUND;", "RETURN FOUND; -- by this release")

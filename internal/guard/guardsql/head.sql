@@ -24,13 +24,13 @@
 -- on the database, or must already own an empty schema of that name. If the schema
 -- exists, everything is created as its owner, whoever runs the file.
 --
--- The file creates the role payonce_app. If you lack the right to create roles, only
--- the schema's owner can use the guard. To let other roles use it, ask an
--- administrator to create payonce_app, and then run the file again.
+-- The file grants access to the role payonce_app, which it creates if it may. That role
+-- spans the cluster. To grant access to your service's role instead, first run
+-- SET payonce.role = 'my_service'. Upgrades keep that choice.
 --
 -- The file runs in one transaction and is safe to run again. It upgrades an older
--- guard in place while requests continue, and keeps every key. It refuses to replace
--- a newer version.
+-- guard in place while requests continue, and keeps every key and grant. If a newer
+-- version is installed, it changes nothing.
 --
 -- Uninstall: SELECT guard.unschedule_purge();  -- where pg_cron runs the purge
 --            DROP SCHEMA guard CASCADE;        -- with every key and response

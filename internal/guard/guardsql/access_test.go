@@ -1,0 +1,77 @@
+package guardsql
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+)
+
+func mayCall(t *testing.T, conn *pgx.Conn, role, function string) (may bool) {
+	t.Helper()
+	require.NoError(t, conn.QueryRow(t.Context(), `
+		SELECT has_schema_privilege($1, 'guard', 'USAGE') AND has_function_privilege($1, oid, 'EXECUTE')
+		  FROM pg_proc WHERE pronamespace = 'guard'::regnamespace AND proname = $2 AND prosecdef`,
+		role, function).Scan(&may))
+	return may
+}
+
+func listErrors(t *testing.T, conn *pgx.Conn, role string) (codes []string) {
+	t.Helper()
+	require.NoError(t, conn.QueryRow(t.Context(),
+		"SELECT array_agg(code) FROM guard.check_installation($1) WHERE severity = 'error'", role).Scan(&codes))
+	return codes
+}
+
+func TestANamedRoleKeepsTheGuardToItself(t *testing.T) {
+	t.Parallel()
+	service := newOwner(t).name
+	require.Equal(t, 1, strings.Count(current(t), roleMarker))
+	for name, script := range map[string]string{
+		"by a setting": "SET payonce.role = " + service + ";" + current(t),
+		"as the owner": "CREATE SCHEMA guard AUTHORIZATION " + service + ";" + printed(t, Options{Role: service}),
+		"afterwards": current(t) + printed(t, Options{Role: service}) +
+			"REVOKE USAGE ON SCHEMA guard FROM payonce_app",
+	} {
+		db := pgtest.Empty(t)
+		conn := db.Conn(t)
+		install(t, db.URL, script)
+		exec1(t, conn, "DROP FUNCTION guard.once") // The next version then seems to add it.
+		install(t, db.URL, next(t, Version+1))
+		require.Empty(t, listErrors(t, conn, service), name)
+		require.False(t, mayCall(t, conn, "payonce_app", "claim"), name)
+	}
+}
+
+func TestAnUpgradeKeepsNarrowGrants(t *testing.T) {
+	t.Parallel()
+	monitor := newOwner(t).name
+	db := pgtest.Empty(t)
+	conn := db.Conn(t)
+	install(t, db.URL, current(t))
+	exec1(t, conn, "GRANT USAGE ON SCHEMA guard TO "+monitor+"; GRANT EXECUTE ON FUNCTION guard.stats TO "+monitor)
+	exec1(t, conn, "GRANT EXECUTE ON FUNCTION guard.operator_list TO payonce_app; DROP FUNCTION guard.once")
+	install(t, db.URL, next(t, Version+1))
+	require.True(t, mayCall(t, conn, monitor, "stats"), "the upgrade dropped and created this function")
+	require.False(t, mayCall(t, conn, monitor, "once"))
+	require.True(t, mayCall(t, conn, "payonce_app", "operator_list"))
+}
+
+func TestInstallRepairsARestoreWithoutPrivileges(t *testing.T) {
+	t.Parallel()
+	original, restored := pgtest.Empty(t), pgtest.Empty(t)
+	install(t, original.URL, current(t))
+	const restore = `pg_dump --no-acl "$0" | psql -Xq -v ON_ERROR_STOP=1 "$1"`
+	output, err := exec.CommandContext(t.Context(), "sh", "-c", restore, original.URL, restored.URL).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	conn := restored.Conn(t)
+	require.Equal(t, []string{"grants_missing", "open_to_public"}, listErrors(t, conn, "payonce_app"))
+	require.True(t, mayCall(t, conn, "pg_read_all_data", "operator_forget"))
+	install(t, restored.URL, current(t))
+	require.Empty(t, listErrors(t, conn, "payonce_app"))
+	require.False(t, mayCall(t, conn, "pg_read_all_data", "operator_forget"))
+}

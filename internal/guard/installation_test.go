@@ -1,0 +1,70 @@
+package guard_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+)
+
+func TestCheckInstallationFindsEachProblemAndItsRemedyWorks(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t)
+	owner, app := db.Conn(t), db.AppConn(t)
+	run(t, app, "SET synchronous_commit = on")
+	const problems = " FROM guard.check_installation() WHERE code NOT IN ('fsync_off', 'full_page_writes_off')"
+	require.ElementsMatch(t, rows(t, app, `
+		SELECT name || '_off' FROM pg_settings WHERE name IN ('fsync', 'full_page_writes') AND setting = 'off'`),
+		rows(t, app, "SELECT code FROM guard.check_installation()"))
+
+	for _, test := range []struct{ code, damage, repair string }{
+		{"grants_missing", "REVOKE EXECUTE ON FUNCTION guard.close_request FROM payonce_app", ""},
+		{"keys_unlogged", "ALTER TABLE guard.idempotency_keys SET UNLOGGED", ""},
+		{"indexes_missing", "DROP INDEX guard.idempotency_keys_expiry", ""},
+		{"open_to_public", "GRANT DELETE ON guard.idempotency_keys TO PUBLIC",
+			"REVOKE ALL ON guard.idempotency_keys FROM PUBLIC"},
+		{"not_purged", "SELECT guard.once('s', 'k'); UPDATE guard.idempotency_keys SET " + longAgo,
+			"SELECT guard.purge_expired()"},
+	} {
+		pgtest.RunScript(t, owner, test.damage)
+		require.Equal(t, []string{test.code}, rows(t, app, "SELECT code"+problems))
+		if test.repair == "" {
+			_, test.repair, _ = strings.Cut(rows(t, app, "SELECT remedy"+problems)[0], ": ")
+		}
+		run(t, owner, test.repair)
+		require.Empty(t, rows(t, app, "SELECT problem"+problems))
+	}
+	run(t, app, "SET synchronous_commit = off")
+	require.Equal(t, []string{"synchronous_commit_off"}, rows(t, app, "SELECT code"+problems))
+}
+
+var longAgo = pgtest.Backdate("40 days", "created_at", "locked_at", "lease_until", "completed_at", "expires_at")
+
+func TestPurgeExpiredWorksInBatches(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t)
+	owner, app := db.Conn(t), db.AppConn(t)
+	run(t, app, "SELECT guard.once('s', n::text) FROM generate_series(0, 1001) AS n")
+	run(t, app, "SELECT guard.claim('s', 'in doubt', 'POST /', sha256(''), p_ttl => '30 days')")
+	run(t, owner, "UPDATE guard.idempotency_keys SET "+longAgo+" WHERE key <> '0'")
+	batches := []string{"1000", "1", "0"}
+	if pgtest.OnCitus() { // The limit applies to each shard.
+		batches[1] = "0"
+		batches[0] = "1001"
+	}
+	for _, deleted := range batches {
+		require.Equal(t, []string{deleted}, rows(t, app, "SELECT guard.purge_expired()::text"))
+	}
+	require.Equal(t, []string{"0", "in doubt"}, rows(t, owner, "SELECT key FROM guard.idempotency_keys ORDER BY 1"))
+}
+
+func TestGrantAccessRefusesBadArguments(t *testing.T) {
+	t.Parallel()
+	conn := pgtest.New(t).Conn(t)
+	for arguments, code := range map[string]string{"'public'": "42704", "NULL": "42704", "user, 'all'": "IK014"} {
+		_, err := conn.Exec(t.Context(), "SELECT guard.grant_access("+arguments+")")
+		require.ErrorContains(t, err, code)
+	}
+}

@@ -1,0 +1,29 @@
+-- Decides who may call what. Only the owner may call a routine that is not listed here.
+CREATE OR REPLACE FUNCTION guard.list_access()
+RETURNS TABLE (access text, name text, routine regprocedure, is_entry boolean)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+ROWS 50
+AS $function$
+BEGIN
+    RETURN QUERY
+    SELECT a.kind, p.proname::text COLLATE "default", p.oid::regprocedure, p.proname = ANY (a.entries)
+      FROM (VALUES
+               ('service', ARRAY['claim', 'open_request'], ARRAY[
+                   'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'once',
+                   'close_request', 'record_commit', 'extend_request', 'renew_request', 'hold_request',
+                   'cancel_request', 'open_requests', 'close_requests', 'begin_request', 'finish_request',
+                   'enter_request', 'store_request', 'record_claim', 'pin_claim',
+                   'purge', 'purge_batch', 'purge_expired', 'purge_job', 'table_pages',
+                   'version', 'require_version', 'check_installation', 'stats', 'sqlstates',
+                   'detect_loss', 'is_recovering', 'is_distributed'])
+           ) AS a (kind, entries, others)
+      JOIN pg_proc AS p ON p.pronamespace = 'guard'::regnamespace AND p.proname = ANY (a.entries || a.others)
+     WHERE p.prosecdef OR p.prokind = 'p'; -- This leaves out the stubs of retired functions.
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.list_access() IS
+'Internal: the routines of each kind of access. An upgrade takes a grant on an entry routine to mean that kind.';
