@@ -24,13 +24,13 @@
 -- on the database, or must already own an empty schema of that name. If the schema
 -- exists, everything is created as its owner, whoever runs the file.
 --
--- The file creates the role payonce_app. If you lack the right to create roles, only
--- the schema's owner can use the guard. To let other roles use it, ask an
--- administrator to create payonce_app, and then run the file again.
+-- The file grants access to the role payonce_app, which it creates if it may. That role
+-- spans the cluster. To grant access to your service's role instead, first run
+-- SET payonce.role = 'my_service'. Upgrades keep that choice.
 --
 -- The file runs in one transaction and is safe to run again. It upgrades an older
--- guard in place while requests continue, and keeps every key. It refuses to replace
--- a newer version.
+-- guard in place while requests continue, and keeps every key and grant. If a newer
+-- version is installed, it changes nothing.
 --
 -- Uninstall: SELECT guard.unschedule_purge();  -- where pg_cron runs the purge
 --            DROP SCHEMA guard CASCADE;        -- with every key and response
@@ -38,15 +38,24 @@
 
 DO $payonce$
 DECLARE
-    c_names  CONSTANT text[] := ARRAY['role', 'client_min_messages', 'standard_conforming_strings', 'check_function_bodies', 'lock_timeout'];
-    v_before text[];
+    c_role     CONSTANT text := pg_catalog.current_setting('payonce.role', true);
+    c_deadline CONSTANT timestamptz := pg_catalog.clock_timestamp()
+        + coalesce(nullif(pg_catalog.current_setting('lock_timeout'), '0'), '1min')::interval;
+    -- These settings are restored at the end, so that a surrounding transaction is unaffected.
+    c_settings CONSTANT jsonb := (
+        SELECT pg_catalog.jsonb_object_agg(s.name, pg_catalog.current_setting(s.name, true))
+          FROM pg_catalog.unnest(ARRAY[
+                   'role', 'client_min_messages', 'standard_conforming_strings', 'check_function_bodies',
+                   'lock_timeout', 'citus.enable_ddl_propagation', 'citus.enable_unsafe_triggers']) AS s (name));
+    v_detail   text;
+    v_hint     text;
 BEGIN
-    FOR v_i IN 1..pg_catalog.cardinality(c_names) LOOP
-        v_before[v_i] := pg_catalog.current_setting(c_names[v_i]);
-    END LOOP;
-    PERFORM pg_catalog.set_config('client_min_messages', 'warning', true),
-            pg_catalog.set_config('standard_conforming_strings', 'on', true);
-    EXECUTE $install$
+    LOOP
+        BEGIN
+            PERFORM pg_catalog.set_config('client_min_messages', 'warning', true),
+                    pg_catalog.set_config('standard_conforming_strings', 'on', true),
+                    pg_catalog.set_config('payonce.grantee', coalesce(c_role, ''), true);
+            EXECUTE $install$
 -- Runs before the tables and functions are created, in the same transaction. It refuses to install into a schema that
 -- is not payonce's. It also records which objects already exist, so that install.sql can keep their grants.
 DO $do$
@@ -71,8 +80,11 @@ BEGIN
         SELECT n.nspname AS name
           FROM pg_catalog.pg_namespace AS n
          WHERE n.nspname = ANY (ARRAY['guard'])
-           AND pg_catalog.to_regclass(pg_catalog.format(
-                   '%I.%I', n.nspname, CASE n.nspname WHEN 'payments' THEN 'orders' ELSE 'idempotency_keys' END)) IS NULL
+           AND NOT EXISTS (
+               SELECT FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_attribute AS a ON a.attrelid = c.oid
+                WHERE c.relnamespace = n.oid AND a.attname = 'fence'
+                  AND CASE n.nspname WHEN 'guard' THEN c.relname = 'idempotency_keys'
+                      ELSE c.relname IN ('charges', 'movements') END)
            AND (EXISTS (SELECT FROM pg_catalog.pg_class AS c WHERE c.relnamespace = n.oid)
                 OR EXISTS (SELECT FROM pg_catalog.pg_proc AS p WHERE p.pronamespace = n.oid)
                 OR EXISTS (SELECT FROM pg_catalog.pg_type AS t WHERE t.typnamespace = n.oid))
@@ -90,14 +102,21 @@ BEGIN
         END IF;
     END IF;
     PERFORM pg_catalog.set_config('payonce.had', coalesce((
-        SELECT pg_catalog.string_agg(o.oid::text, ' ')
+        SELECT pg_catalog.array_agg(o.oid)::text
           FROM (SELECT n.oid, n.oid FROM pg_catalog.pg_namespace AS n
                 UNION ALL
                 SELECT p.oid, p.pronamespace FROM pg_catalog.pg_proc AS p
                 UNION ALL
                 SELECT c.oid, c.relnamespace FROM pg_catalog.pg_class AS c) AS o (oid, namespace)
           JOIN pg_catalog.pg_namespace AS n ON n.oid = o.namespace
-         WHERE n.nspname = ANY (ARRAY['guard'])), ''), true);
+         WHERE n.nspname = ANY (ARRAY['guard'])), '{}'), true);
+    -- The stubs of retired functions are left out, because they are not SECURITY DEFINER.
+    PERFORM pg_catalog.set_config('payonce.had_grants', coalesce((
+        SELECT pg_catalog.jsonb_agg(g)::text
+          FROM (SELECT p.pronamespace, p.proname, e.grantee, e.is_grantable
+                  FROM pg_catalog.pg_proc AS p
+                  JOIN pg_catalog.pg_namespace AS n ON n.oid = p.pronamespace, pg_catalog.aclexplode(p.proacl) AS e
+                 WHERE n.nspname = ANY (ARRAY['guard']) AND (p.prosecdef OR p.prokind = 'p')) AS g), '[]'), true);
 END;
 $do$;
 DO $do$
@@ -118,6 +137,40 @@ BEGIN
      WHERE n.nspname = 'guard' AND pg_catalog.pg_get_userbyid(n.nspowner) <> current_user;
     IF FOUND THEN
         EXECUTE pg_catalog.format('SET LOCAL ROLE %I', v_owner);
+    END IF;
+END;
+$do$;
+
+-- Choose the role that gets access. The default, payonce_app, has members throughout the cluster, so it is not added
+-- to a guard that was installed for named roles. Before 0.7.0, only the grants of such a guard show this.
+DO $do$
+DECLARE
+    c_named  CONSTANT text := pg_catalog.current_setting('payonce.grantee');
+    c_schema CONSTANT pg_catalog.oid := pg_catalog.to_regnamespace('guard');
+BEGIN
+    IF c_named <> '' THEN
+        IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles AS r WHERE r.rolname = c_named) THEN
+            RAISE EXCEPTION 'role % does not exist', c_named USING ERRCODE = 'undefined_object';
+        END IF;
+    ELSIF (pg_catalog.obj_description(c_schema, 'pg_namespace') LIKE '%for named roles only%' OR (
+        SELECT pg_catalog.bool_and(pg_catalog.pg_get_userbyid(e.grantee) <> 'payonce_app')
+          FROM pg_catalog.pg_proc AS p, pg_catalog.aclexplode(p.proacl) AS e
+         WHERE p.pronamespace = c_schema AND p.proname = 'claim' AND e.grantee NOT IN (0, p.proowner)
+           AND NOT pg_catalog.has_function_privilege('public', p.oid, 'EXECUTE'))) IS NOT TRUE
+    THEN
+        PERFORM pg_catalog.set_config('payonce.grantee', 'payonce_app', true);
+    END IF;
+END;
+$do$;
+-- Runs before the guard's tables are altered. Claims queue behind an ALTER TABLE that waits for its lock, and they fail
+-- after 250 ms. So the install gives up sooner, and tries again later.
+DO $do$
+BEGIN
+    -- This lock blocks no claim. Autovacuum gives it up only to a session that has waited for deadlock_timeout.
+    IF pg_catalog.to_regclass('guard.idempotency_keys') IS NOT NULL THEN
+        SET LOCAL lock_timeout = '3s';
+        EXECUTE 'LOCK TABLE guard.idempotency_keys IN SHARE UPDATE EXCLUSIVE MODE';
+        SET LOCAL lock_timeout = '50ms';
     END IF;
 END;
 $do$;
@@ -145,7 +198,8 @@ COMMENT ON SCHEMA guard IS
 -- right now, hence two errors to ignore.
 DO $do$
 BEGIN
-    IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = 'payonce_app') THEN
+    IF pg_catalog.current_setting('payonce.grantee') = 'payonce_app'
+        AND NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = 'payonce_app') THEN
         CREATE ROLE payonce_app NOLOGIN;
     END IF;
 EXCEPTION
@@ -1761,6 +1815,149 @@ COMMENT ON FUNCTION guard.inspect(text, text) IS
 'Returns one key without its stored body, or no row. The state is held (an attempt is running), in_doubt (the lease ended
 without a response), completed, or expired (completed and past its TTL).';
 
+-- PostgreSQL evaluates a parameter's default as the caller, so p_role is the caller's role and not the owner's.
+CREATE OR REPLACE FUNCTION guard.check_installation(p_role text DEFAULT current_user)
+RETURNS TABLE (code text, severity text, problem text, remedy text)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+AS $function$
+DECLARE
+    c_schema  CONSTANT text := 'guard';
+    -- A nightly purge may miss one run.
+    c_overdue CONSTANT interval := interval '2 days';
+    v_indexes text := (SELECT string_agg(m.m || ';', ' ') FROM guard.missing_indexes() AS m);
+    v_denied  text[];
+    v_open    text[];
+    v_expired timestamptz;
+BEGIN
+    SELECT array_agg(a.name ORDER BY a.name) INTO v_denied
+      FROM guard.list_access() AS a
+     WHERE a.access = 'service'
+       AND NOT (has_schema_privilege(p_role, c_schema, 'USAGE')
+                AND has_function_privilege(p_role, a.routine, 'EXECUTE'));
+    SELECT array_agg(o.name ORDER BY o.name) INTO v_open
+      FROM (SELECT p.proname::text FROM pg_proc AS p
+             WHERE p.pronamespace = c_schema::regnamespace AND p.prosecdef
+               AND has_function_privilege('public', p.oid, 'EXECUTE')
+            UNION ALL
+            SELECT c.relname::text FROM pg_class AS c
+             WHERE c.relnamespace = c_schema::regnamespace AND c.relkind = 'r'
+               AND has_table_privilege('public', c.oid, 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE')) AS o (name);
+    -- Without its index, this query would read the whole table.
+    IF v_indexes IS NULL THEN
+        SELECT min(k.expires_at) INTO v_expired
+          FROM guard.idempotency_keys AS k
+         WHERE k.response_status IS NOT NULL AND k.expires_at < now() - c_overdue;
+    END IF;
+
+    RETURN QUERY
+    SELECT f.name, f.level, f.finding, f.advice
+      FROM guard.purge_job() AS job, LATERAL (VALUES
+        (v_denied IS NOT NULL, 'grants_missing', 'error',
+         format('The role %I may not call %s of the guard''s routines, such as guard.%s.',
+                p_role, cardinality(v_denied), v_denied[1]),
+         format('Run as the owner: SELECT guard.grant_access(%L);', p_role)),
+        (v_open IS NOT NULL, 'open_to_public', 'error',
+         format('PUBLIC has privileges on %s of the guard''s objects, such as guard.%s.',
+                cardinality(v_open), v_open[1]),
+         'Run the guard''s install script again.'),
+        (current_setting('synchronous_commit') = 'off', 'synchronous_commit_off', 'warning',
+         'synchronous_commit is off, so a crash can lose a claim, and its retry then charges again.',
+         'Set synchronous_commit = on for the connections that call the guard.'),
+        (current_setting('fsync') = 'off' AND guard.detect_platform() IS NULL, 'fsync_off', 'warning',
+         'fsync is off, so a power failure can lose keys.', 'Set fsync = on in production.'),
+        (current_setting('full_page_writes') = 'off' AND guard.detect_platform() IS NULL,
+         'full_page_writes_off', 'warning', 'full_page_writes is off, so a power failure can corrupt keys.',
+         'Set full_page_writes = on, unless the file system prevents partial writes.'),
+        ((SELECT c.relpersistence = 'u' FROM pg_class AS c WHERE c.oid = 'guard.idempotency_keys'::regclass),
+         'keys_unlogged', 'warning', 'The table of keys is unlogged, so a crash empties it.',
+         'Run as the owner: ALTER TABLE guard.idempotency_keys SET LOGGED;'),
+        (v_indexes IS NOT NULL, 'indexes_missing', 'warning',
+         'An index is missing, so purging and listing keys read the whole table.',
+         'Run as the owner, outside a transaction: ' || v_indexes),
+        (v_expired IS NOT NULL, 'not_purged', 'warning',
+         format('Nothing has purged a key that expired %s days ago.', date_part('day', now() - v_expired)),
+         'Schedule your package''s purge, or CALL guard.purge(), at least daily.'),
+        (job.last_status = 'failed' OR NOT job.active, 'purge_job_failing', 'warning',
+         CASE WHEN job.active THEN format('The last purge by pg_cron failed: %s.', btrim(job.last_message, chr(10)))
+              ELSE 'The purge job of pg_cron is inactive.' END,
+         CASE WHEN job.active THEN 'If it cannot connect, set cron.use_background_workers = on, or provide a .pgpass.'
+              ELSE 'Run as the owner: SELECT guard.schedule_purge();' END)
+      ) AS f (applies, name, level, finding, advice)
+     WHERE f.applies;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.check_installation(text) IS
+'Returns one row for each problem of this installation, with its remedy. It checks the settings of the current session,
+and the grants of p_role, which is the caller by default. The codes, by severity:
+  error    grants_missing, open_to_public
+  warning  synchronous_commit_off, fsync_off, full_page_writes_off, keys_unlogged, indexes_missing, purge_job_failing,
+           not_purged (a key expired more than two days ago)';
+
+CREATE OR REPLACE FUNCTION guard.grant_access(p_role text, p_access text DEFAULT 'service')
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_routine regprocedure;
+BEGIN
+    -- This also refuses the name "public", which GRANT would read as every role.
+    IF NOT EXISTS (SELECT FROM pg_roles AS r WHERE r.rolname = p_role) THEN
+        RAISE EXCEPTION 'role % does not exist', p_role USING ERRCODE = 'undefined_object';
+    END IF;
+    FOR v_routine IN SELECT a.routine FROM guard.list_access() AS a WHERE a.access = p_access LOOP
+        EXECUTE format('GRANT EXECUTE ON ROUTINE %s TO %I', v_routine, p_role);
+    END LOOP;
+    IF NOT FOUND THEN
+        RAISE EXCEPTION 'p_access must be %',
+            (SELECT string_agg(DISTINCT a.access, ' or ') FROM guard.list_access() AS a) USING ERRCODE = 'IK014';
+    END IF;
+    EXECUTE format('GRANT USAGE ON SCHEMA guard TO %I', p_role);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.grant_access(text, text) IS
+'Lets a role use this installation, now and after upgrades. Call it as the owner. With the p_access service, the role can
+guard requests and purge. To take all access away, revoke USAGE on the schema.
+Raises 42704 if the role does not exist, and IK014 for an unknown p_access.';
+
+-- Decides who may call what. Only the owner may call a routine that is not listed here.
+CREATE OR REPLACE FUNCTION guard.list_access()
+RETURNS TABLE (access text, name text, routine regprocedure, is_entry boolean)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+ROWS 50
+AS $function$
+BEGIN
+    RETURN QUERY
+    SELECT a.kind, p.proname::text COLLATE "default", p.oid::regprocedure, p.proname = ANY (a.entries)
+      FROM (VALUES
+               ('service', ARRAY['claim', 'open_request'], ARRAY[
+                   'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'once',
+                   'close_request', 'record_commit', 'extend_request', 'renew_request', 'hold_request',
+                   'cancel_request', 'open_requests', 'close_requests', 'begin_request', 'finish_request',
+                   'enter_request', 'store_request', 'record_claim', 'pin_claim',
+                   'purge', 'purge_batch', 'purge_expired', 'purge_job', 'table_pages',
+                   'version', 'require_version', 'check_installation', 'stats', 'sqlstates',
+                   'detect_loss', 'is_recovering', 'is_distributed'])
+           ) AS a (kind, entries, others)
+      JOIN pg_proc AS p ON p.pronamespace = 'guard'::regnamespace AND p.proname = ANY (a.entries || a.others)
+     WHERE p.prosecdef OR p.prokind = 'p'; -- This leaves out the stubs of retired functions.
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.list_access() IS
+'Internal: the routines of each kind of access. An upgrade takes a grant on an entry routine to mean that kind.';
+
 -- Citus sends a whole function call to the worker that stores the key only if the call is alone in its transaction.
 -- Code that would batch several calls therefore first asks is_distributed whether the keys are on workers.
 CREATE OR REPLACE FUNCTION guard.is_distributed()
@@ -2367,6 +2564,23 @@ COMMENT ON FUNCTION guard.purge_batch(int, timestamptz, interval) IS
 'Internal: deletes at most p_batch keys that expired at p_from or later, oldest first, for the procedure purge. Returns how many
 it deleted and when the last of them expired. On Citus, p_batch applies to each shard.';
 
+-- Locks: the same as purge_batch.
+CREATE OR REPLACE FUNCTION guard.purge_expired()
+RETURNS int
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN (guard.purge_batch(p_batch => 1000, p_from => '-infinity', p_in_doubt_grace => '30 days')).deleted;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.purge_expired() IS
+'Deletes at most 1000 of the keys that purge would delete (on Citus, per shard), and returns their number. Commit and
+repeat until it returns 0. Unlike purge, it also works inside a transaction.';
+
 -- This reads pg_cron's whole run log, so it is too slow to call for each request.
 CREATE OR REPLACE FUNCTION guard.purge_job()
 RETURNS TABLE (
@@ -2401,7 +2615,7 @@ BEGIN
                     ORDER BY d.runid DESC
                     LIMIT 1) AS r ON true
              WHERE j.jobname = %1$L AND j.username = current_user
-            $query$, 'payonce-purge', 'payonce-purge-log')
+            $query$, guard.purge_job_name(), 'payonce-purge-log')
            INTO schedule, active, last_status, last_message, last_run_at, log_rows;
     END IF;
     RETURN NEXT;
@@ -2414,6 +2628,34 @@ look for the job in the returned database, which is null if the owner of this sc
 schedule is null if there is no job, and active shows whether pg_cron runs it. last_status (succeeded or failed),
 last_message and last_run_at describe the newest finished run; pg_cron before 1.6.3 records no time if it cannot connect.
 log_rows counts the rows that both jobs have in pg_cron''s run log.';
+
+-- pg_cron replaces a job that has the same name and owner, so each schema needs a name of its own. Releases before
+-- 0.7.0 used payonce-purge for any schema, so an existing job is recognized by its command.
+CREATE OR REPLACE FUNCTION guard.purge_job_name()
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    c_short CONSTANT text := 'payonce-purge';
+    c_long  CONSTANT text := c_short || ':' || 'guard';
+    v_owner text := current_user::text;
+    v_ours  boolean;
+    v_long  boolean;
+BEGIN
+    EXECUTE format('SELECT bool_or(strpos(j.command, %L) > 0) FILTER (WHERE j.jobname = %L), bool_or(j.jobname = %L)'
+                   ' FROM cron.job AS j WHERE j.username = %L', ' guard.purge(', c_short, c_long, v_owner)
+       INTO v_ours, v_long;
+    -- If the short name is free, only the schema with the default name takes it.
+    RETURN CASE WHEN coalesce(v_ours, v_long IS NOT TRUE AND c_long = 'payonce-purge:guard') THEN c_short
+                ELSE c_long END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.purge_job_name() IS
+'Internal: the name of this schema''s pg_cron job. pg_cron must be in this database.';
 
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.release(p_scope text, p_key text, p_fence bigint)
@@ -3165,6 +3407,7 @@ DECLARE
     c_trim_at  CONSTANT text := '17 4 * * *';
     v_place    text;
     v_database text;
+    v_name     text;
     v_job      bigint;
 BEGIN
     IF p_schedule IS NULL OR p_schedule = '' THEN
@@ -3174,9 +3417,10 @@ BEGIN
     SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
     CASE v_place
         WHEN 'elsewhere' THEN
-            -- Job names are unique per user across the cluster, so the name includes the database. Only a superuser may
-            -- schedule a job for another role, and a job of the superuser's own would run the owner's code with
-            -- superuser rights. The hint therefore switches to the owner's role before it schedules the jobs.
+            -- Job names are unique per user across the cluster, so the name includes the database, and the schema
+            -- unless that has its default name. Only a superuser may schedule a job for another role, and a job of the
+            -- superuser's own would run the owner's code with superuser rights. The hint therefore switches to the
+            -- owner's role before it schedules the jobs.
             RAISE EXCEPTION 'pg_cron is not in database %: nothing is scheduled', current_database()
                 USING ERRCODE = 'IK012',
                       HINT = concat_ws(E'\n',
@@ -3190,8 +3434,8 @@ BEGIN
                           format('GRANT EXECUTE ON FUNCTION cron.schedule_in_database TO %I;', current_user),
                           format('SET ROLE %I;', current_user),
                           format('SELECT cron.schedule_in_database(%L, %L, %L, %L);',
-                                 'payonce-purge-' || current_database(), p_schedule, 'CALL guard.purge()',
-                                 current_database()),
+                                 concat('payonce-purge-', current_database(), nullif(':' || 'guard', ':guard')),
+                                 p_schedule, 'CALL guard.purge()', current_database()),
                           format('SELECT cron.schedule(%L, %L, %L);', 'payonce-purge-log', c_trim_at, c_trim),
                           'RESET ROLE;');
         WHEN 'not_created' THEN
@@ -3218,12 +3462,13 @@ BEGIN
                   HINT = format('Run as an administrator: ALTER ROLE %I LOGIN;', current_user);
     END IF;
 
+    v_name := guard.purge_job_name();
     -- Scheduling an inactive job again does not reactivate it.
     EXECUTE format('SELECT count(cron.unschedule(j.jobid)) FROM cron.job AS j'
                    ' WHERE j.jobname IN (%L, %L) AND j.username = current_user AND NOT j.active',
-                   'payonce-purge', 'payonce-purge-log');
+                   v_name, 'payonce-purge-log');
     EXECUTE format('SELECT cron.schedule(%L, %L, %L)', 'payonce-purge-log', c_trim_at, c_trim);
-    EXECUTE format('SELECT cron.schedule(%L, %L, %L)', 'payonce-purge', p_schedule, 'CALL guard.purge()') INTO v_job;
+    EXECUTE format('SELECT cron.schedule(%L, %L, %L)', v_name, p_schedule, 'CALL guard.purge()') INTO v_job;
     RETURN v_job;
 END;
 $function$;
@@ -3231,7 +3476,8 @@ $function$;
 COMMENT ON FUNCTION guard.schedule_purge(text) IS
 'Makes pg_cron call guard.purge() as the owner of this schema, and delete that job''s run log after 7 days. p_schedule is a
 cron expression, in GMT unless cron.timezone is set; the default is 03:00 every night. Call it again to change the schedule.
-Returns the ID of the job payonce-purge. The owner needs LOGIN, and USAGE on schema cron.
+Returns the ID of the job, which is named payonce-purge, or payonce-purge:SCHEMA if the schema has another name.
+The owner needs LOGIN, and USAGE on schema cron.
 Raises IK011 for an empty schedule, 22023 for an invalid one, and IK012 if pg_cron is not in this database. The hint of
 IK012 has the statements to run.';
 
@@ -3746,6 +3992,8 @@ AS $function$
 DECLARE
     v_place    text;
     v_database text;
+    v_name     text;
+    v_log      text;
     v_done     boolean;
 BEGIN
     SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
@@ -3762,12 +4010,18 @@ BEGIN
         RETURN false;
     END IF;
 
+    v_name := guard.purge_job_name();
+    -- All guards of one owner share the job that trims the run log, so only the last one removes it.
+    EXECUTE format('SELECT %1$L WHERE NOT EXISTS (SELECT FROM cron.job AS j WHERE j.username = current_user'
+                   ' AND starts_with(j.jobname, %2$L) AND j.jobname NOT IN (%1$L, %3$L))',
+                   'payonce-purge-log', 'payonce-purge', v_name)
+       INTO v_log;
     EXECUTE format('DELETE FROM cron.job_run_details AS d USING cron.job AS j'
                    ' WHERE j.jobid = d.jobid AND j.jobname IN (%L, %L) AND j.username = current_user',
-                   'payonce-purge', 'payonce-purge-log');
+                   v_name, v_log);
     EXECUTE format('SELECT count(cron.unschedule(j.jobid)) > 0 FROM cron.job AS j'
                    ' WHERE j.jobname IN (%L, %L) AND j.username = current_user',
-                   'payonce-purge', 'payonce-purge-log')
+                   v_name, v_log)
        INTO v_done;
     RETURN v_done;
 END;
@@ -3793,120 +4047,204 @@ $function$;
 COMMENT ON FUNCTION guard.version() IS
 'The version of the installed guard. An install refuses to replace a newer one.';
 
--- Runs after this version's functions are created, in the same transaction, for each schema that received
--- some. The functions that were just installed are recognized by their xmin, which is this transaction's
--- ID.
+-- Runs after this version's functions are created, in the same transaction. It changes only the objects in its own
+-- lists, which are generated from the source files.
 DO $do$
 DECLARE
-    c_now    CONSTANT pg_catalog.xid := pg_catalog.pg_current_xact_id()::pg_catalog.xid;
-    c_gone   CONSTANT text := 'Gone since version 15.';
-    -- The role payonce_app is missing if the guard was installed by an owner who may not create roles.
-    c_app    CONSTANT pg_catalog.oid := (SELECT r.oid FROM pg_catalog.pg_roles AS r WHERE r.rolname = 'payonce_app');
-    v_schema text;
-    v_old    record;
-    v_type   pg_catalog.regtype;
+    c_schemas  CONSTANT text[] := ARRAY['guard'];
+    c_routines CONSTANT pg_catalog.regprocedure[] := ARRAY[
+        'guard.abandon(text, text, bigint)',
+        'guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval)',
+        'guard.cancel_request(text, text, bytea)',
+        'guard.check_claim(text, text, text, bytea, interval, interval)',
+        'guard.check_holder(text, text, bigint)',
+        'guard.check_installation(text)',
+        'guard.check_operator(text, text)',
+        'guard.check_replay(text, text, text, guard.result)',
+        'guard.claim(text, text, text, bytea, interval, interval)',
+        'guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval, text)',
+        'guard.claim_ticket(text, text, text, text, bytea, bytea, double precision, double precision)',
+        'guard.classify_result(text, int, boolean)',
+        'guard.close_request(text, text, text, boolean, text, bytea, int, text, bytea, text, text, boolean, boolean, double precision, text)',
+        'guard.close_requests(text[], text[], text[], int[], text[], bytea[])',
+        'guard.complete(text, text, bigint, int, jsonb, bytea)',
+        'guard.cron_place()',
+        'guard.detect_loss()',
+        'guard.detect_platform()',
+        'guard.distribute(text)',
+        'guard.downstream_key(text, text, text, bytea)',
+        'guard.end_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, text, text, boolean, boolean, interval)',
+        'guard.enter_request(text, text, text, bytea, bytea, double precision, double precision, text)',
+        'guard.extend(text, text, bigint, interval)',
+        'guard.extend_request(text, text, text, double precision)',
+        'guard.find_downstream_key(text, text, text, bytea, bytea, boolean)',
+        'guard.finish_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, boolean, text, boolean, boolean, interval)',
+        'guard.get_lineage()',
+        'guard.grant_access(text, text)',
+        'guard.hold(text, text, bigint)',
+        'guard.hold_request(text, text, text)',
+        'guard.holder_row(text, text, bigint)',
+        'guard.inspect(text, text)',
+        'guard.is_distributed()',
+        'guard.is_held(text, text)',
+        'guard.is_recovering(interval)',
+        'guard.list_access()',
+        'guard.lock_key(text, text, text, bytea, double precision, timestamptz, text)',
+        'guard.mark_loss(timestamptz)',
+        'guard.missing_indexes()',
+        'guard.once(text, text, interval)',
+        'guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision, text)',
+        'guard.open_requests(text[], text[], text[], bytea[], bytea[], boolean[], double precision[], double precision[])',
+        'guard.operator_forget(text, text, text, text, boolean)',
+        'guard.operator_history(text, text)',
+        'guard.operator_list(text, text, text, interval, int)',
+        'guard.operator_take(text, text, text, text, text, boolean, interval)',
+        'guard.pin_claim(text, text, text, text, bytea, boolean, double precision)',
+        'guard.preview_claim(text, text, text, bytea, bytea, interval, interval, text)',
+        'guard.purge(int, int, interval, float8)',
+        'guard.purge_batch(int, timestamptz, interval)',
+        'guard.purge_expired()',
+        'guard.purge_job()',
+        'guard.purge_job_name()',
+        'guard.read_ticket(text)',
+        'guard.record_claim(text, text, text, text, bytea, boolean, bytea, double precision, double precision)',
+        'guard.record_commit(text, text, text)',
+        'guard.refuse_locked_key(text, text, text, bytea, bytea)',
+        'guard.release(text, text, bigint)',
+        'guard.request_path(text)',
+        'guard.require_version(int)',
+        'guard.retry_after_ms(interval)',
+        'guard.schedule_purge(text)',
+        'guard.sqlstates()',
+        'guard.state(timestamptz, timestamptz, timestamptz, timestamptz)',
+        'guard.stats()',
+        'guard.store_request(text, text, text, text, bytea, int, text, bytea, text, text, boolean, bytea, double precision, double precision)',
+        'guard.table_pages()',
+        'guard.unclaim(text, text, interval)',
+        'guard.undo_claim(text, text, bytea, interval)',
+        'guard.unschedule_purge()',
+        'guard.version()']::text[];
+    -- The functions that only earlier releases have.
+    c_retired  CONSTANT text[] := ARRAY[]::text[];
+    -- The tables, views and types.
+    c_tables   CONSTANT text[] := ARRAY[
+        'guard.continuity',
+        'guard.idempotency_keys',
+        'guard.operator_log',
+        'guard.result']::text[];
+    c_gone     CONSTANT text := 'Gone since version 15.';
+    c_had      CONSTANT pg_catalog.oid[] := pg_catalog.current_setting('payonce.had');
+    -- The service's role, or null if this install grants nothing to a new role.
+    c_app      CONSTANT pg_catalog.oid := (
+        SELECT r.oid FROM pg_catalog.pg_roles AS r WHERE r.rolname = pg_catalog.current_setting('payonce.grantee'));
+    -- If only the guard of a payment server is installed, the server's older functions may still call the old guard.
+    c_partial  CONSTANT boolean := pg_catalog.cardinality(c_schemas) = 1
+        AND EXISTS (SELECT FROM pg_catalog.pg_class AS c WHERE c.relname = 'payonce_schema_version');
+    v_routines pg_catalog.regprocedure[] := c_routines;
+    v_object   record;
+    v_role     pg_catalog.regrole;
 BEGIN
-    FOR v_schema IN
-        SELECT n.nspname
-          FROM pg_catalog.pg_namespace AS n
-         WHERE n.nspname IN ('guard', 'payments')
-           AND EXISTS (SELECT FROM pg_catalog.pg_proc AS p WHERE p.pronamespace = n.oid AND p.xmin = c_now)
+    -- Retire the functions that this version no longer has. Servers of the old version may still call them. A function
+    -- is dropped if the same call resolves to its successor. Otherwise it is replaced with a stub that raises the
+    -- retryable error 57P03, and the next version drops the stub.
+    FOR v_object IN
+        SELECT p.oid::pg_catalog.regprocedure AS name,
+               pg_catalog.format('%I.%I(%s) RETURNS %s', n.nspname, p.proname,
+                   pg_catalog.pg_get_function_arguments(p.oid), pg_catalog.pg_get_function_result(p.oid)) AS head,
+               coalesce(pg_catalog.obj_description(p.oid, 'pg_proc'), '') AS comment,
+               p.prorettype = 'pg_catalog.trigger'::pg_catalog.regtype
+                   OR p.pronargs BETWEEN s.pronargs - s.pronargdefaults AND s.pronargs
+                   AND (s.proargtypes::oid[])[0:p.pronargs - 1] = (p.proargtypes::oid[])[0:p.pronargs - 1]
+                   AND s.proargnames[1:p.pronargs] IS NOT DISTINCT FROM p.proargnames[1:p.pronargs] AS needless
+          FROM pg_catalog.pg_proc AS p
+          JOIN pg_catalog.pg_namespace AS n ON n.oid = p.pronamespace AND n.nspname = ANY (c_schemas)
+          LEFT JOIN pg_catalog.pg_proc AS s
+            ON s.pronamespace = p.pronamespace AND s.proname = p.proname AND s.oid = ANY (c_routines::oid[])
+         WHERE p.oid <> ALL (c_routines::oid[])
+           AND (s.oid IS NOT NULL OR n.nspname || '.' || p.proname = ANY (c_retired))
+           AND p.prokind = 'f' AND p.proconfig @> ARRAY['search_path=pg_catalog, pg_temp']
     LOOP
-        -- Retire the functions that this version no longer has. Servers of the old version may still call them. A
-        -- function is dropped if the same call resolves to its successor. Otherwise it is replaced with a stub that
-        -- raises the retryable error 57P03, and the next version drops the stub. Functions without our search_path are
-        -- not ours, and are skipped. If only the guard was installed in a database that has the payments schema,
-        -- nothing is retired, because the older payments functions may still call the old guard functions.
-        FOR v_old IN
-            SELECT pg_catalog.format('%I.%I(%s)', v_schema, p.proname, pg_catalog.pg_get_function_identity_arguments(p.oid)) AS name,
-                   pg_catalog.format('%I.%I(%s) RETURNS %s', v_schema, p.proname, pg_catalog.pg_get_function_arguments(p.oid),
-                                     pg_catalog.pg_get_function_result(p.oid)) AS head,
-                   coalesce(pg_catalog.obj_description(p.oid, 'pg_proc'), '') AS comment,
-                   p.prorettype = 'pg_catalog.trigger'::pg_catalog.regtype OR EXISTS (
-                       SELECT FROM pg_catalog.pg_proc AS s
-                        WHERE s.pronamespace = p.pronamespace AND s.proname = p.proname AND s.xmin = c_now
-                          AND p.pronargs BETWEEN s.pronargs - s.pronargdefaults AND s.pronargs
-                          AND (s.proargtypes::oid[])[0:p.pronargs - 1] = (p.proargtypes::oid[])[0:p.pronargs - 1]
-                          AND s.proargnames[1:p.pronargs] IS NOT DISTINCT FROM p.proargnames[1:p.pronargs]) AS needless
-              FROM pg_catalog.pg_proc AS p
-             WHERE p.pronamespace = v_schema::pg_catalog.regnamespace
-               AND p.prokind = 'f' AND p.xmin <> c_now AND p.proconfig @> ARRAY['search_path=pg_catalog, pg_temp']
-               AND NOT EXISTS (
-                   SELECT FROM pg_catalog.pg_proc AS o
-                    WHERE o.pronamespace = pg_catalog.to_regnamespace('payments')
-                   HAVING pg_catalog.count(*) > 0 AND pg_catalog.count(*) FILTER (WHERE o.xmin = c_now) = 0)
-        LOOP
-            IF v_old.needless OR v_old.comment LIKE 'Gone since version %' AND v_old.comment <> c_gone THEN
-                EXECUTE 'DROP FUNCTION ' || v_old.name;
-            ELSE
-                EXECUTE pg_catalog.format(
-                    'CREATE OR REPLACE FUNCTION %s LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS %L', v_old.head,
-                    $body$BEGIN RAISE EXCEPTION 'payonce was upgraded, and this function is gone' USING ERRCODE = '57P03'; END$body$);
-                EXECUTE pg_catalog.format('COMMENT ON FUNCTION %s IS %L', v_old.name, c_gone);
-            END IF;
-        END LOOP;
-
-        -- Drop a retired table once no function uses its row type any more.
-        FOR v_old IN
-            SELECT pg_catalog.format('%I.%I', v_schema, c.relname) AS name
-              FROM pg_catalog.pg_class AS c
-             WHERE c.relnamespace = v_schema::pg_catalog.regnamespace AND c.relkind = 'r'
-               AND pg_catalog.obj_description(c.oid, 'pg_class') LIKE 'Gone since version %'
-               AND NOT EXISTS (SELECT FROM pg_catalog.pg_depend AS d
-                                WHERE d.refobjid = c.reltype AND d.classid = 'pg_catalog.pg_proc'::pg_catalog.regclass)
-        LOOP
-            EXECUTE 'DROP TABLE ' || v_old.name || ' CASCADE';
-        END LOOP;
-
-        -- Reset the privileges: a new function starts with EXECUTE for PUBLIC, and a restored dump may
-        -- have other grants. grants.sql then grants what the server needs.
-        EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM PUBLIC', v_schema);
-        EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM PUBLIC', v_schema);
-        -- The functions run as the owner, who must keep all rights even if it is also the service's role.
-        IF c_app <> (SELECT n.nspowner FROM pg_catalog.pg_namespace AS n WHERE n.nspname = v_schema) THEN
-            EXECUTE pg_catalog.format('REVOKE ALL ON ALL TABLES IN SCHEMA %I FROM payonce_app', v_schema);
-            EXECUTE pg_catalog.format('REVOKE ALL ON ALL ROUTINES IN SCHEMA %I FROM payonce_app', v_schema);
+        IF v_object.needless
+            OR NOT c_partial AND v_object.comment LIKE 'Gone since version %' AND v_object.comment <> c_gone
+        THEN
+            EXECUTE pg_catalog.format('DROP FUNCTION %s', v_object.name);
+            CONTINUE;
         END IF;
-        -- Default privileges (ALTER DEFAULT PRIVILEGES) may have granted the new objects to other roles,
-        -- so revoke those grants. Grants on objects that existed before this install are kept.
-        FOR v_old IN
-            SELECT o.name, pg_catalog.pg_get_userbyid(a.grantee) AS grantee
-              FROM (SELECT p.oid, p.proowner, p.proacl, 'ROUTINE ' || p.oid::pg_catalog.regprocedure
-                      FROM pg_catalog.pg_proc AS p
-                     WHERE p.pronamespace = v_schema::pg_catalog.regnamespace
-                    UNION ALL
-                    SELECT c.oid, c.relowner, c.relacl, c.oid::pg_catalog.regclass::text
-                      FROM pg_catalog.pg_class AS c
-                     WHERE c.relnamespace = v_schema::pg_catalog.regnamespace AND c.relkind IN ('r', 'v')
-                    UNION ALL
-                    SELECT n.oid, n.nspowner, n.nspacl, pg_catalog.format('SCHEMA %I', n.nspname)
-                      FROM pg_catalog.pg_namespace AS n
-                     WHERE n.nspname = v_schema) AS o (oid, owner, acl, name),
-                   LATERAL (SELECT DISTINCT e.grantee FROM pg_catalog.aclexplode(o.acl) AS e) AS a
-             WHERE a.grantee NOT IN (0, o.owner)
-               AND o.oid::text <> ALL (pg_catalog.string_to_array(pg_catalog.current_setting('payonce.had'), ' '))
+        v_routines := v_routines || v_object.name;
+        CONTINUE WHEN c_partial;
+        EXECUTE pg_catalog.format(
+            'CREATE OR REPLACE FUNCTION %s LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS %L', v_object.head,
+            'BEGIN RAISE EXCEPTION ''payonce was upgraded, and this function is gone'' USING ERRCODE = ''57P03''; END');
+        EXECUTE pg_catalog.format('COMMENT ON FUNCTION %s IS %L', v_object.name, c_gone);
+    END LOOP;
+
+    -- Drop a retired table once no function uses its row type any more.
+    FOR v_object IN
+        SELECT t.name
+          FROM pg_catalog.unnest(c_tables) AS t (name)
+          JOIN pg_catalog.pg_class AS c ON c.oid = pg_catalog.to_regclass(t.name) AND c.relkind = 'r'
+         WHERE pg_catalog.obj_description(c.oid, 'pg_class') LIKE 'Gone since version %'
+           AND NOT EXISTS (SELECT FROM pg_catalog.pg_depend AS d
+                            WHERE d.refobjid = c.reltype AND d.classid = 'pg_catalog.pg_proc'::pg_catalog.regclass)
+    LOOP
+        EXECUTE 'DROP TABLE ' || v_object.name || ' CASCADE';
+    END LOOP;
+
+    -- A new routine starts with EXECUTE for PUBLIC, and so does one from a dump without privileges.
+    EXECUTE pg_catalog.format('REVOKE ALL ON ROUTINE %s FROM PUBLIC', pg_catalog.array_to_string(v_routines, ', '));
+    -- "private" marks the objects that the service's role must not keep. grants.sql grants again what it needs.
+    FOR v_object IN
+        SELECT 'ROUTINE' AS kind, p.oid::pg_catalog.regprocedure::text AS name, p.oid, p.proowner AS owner,
+               p.proacl AS acl, p.pronamespace <> 'guard'::pg_catalog.regnamespace
+                   OR pg_catalog.obj_description(p.oid, 'pg_proc') LIKE 'Internal:%' AS private
+          FROM pg_catalog.pg_proc AS p
+         WHERE p.oid = ANY (c_routines::oid[])
+        UNION ALL
+        SELECT 'TABLE', t.name, c.oid, c.relowner, c.relacl, true
+          FROM pg_catalog.unnest(c_tables) AS t (name)
+          JOIN pg_catalog.pg_class AS c ON c.oid = pg_catalog.to_regclass(t.name) AND c.relkind <> 'c'
+        UNION ALL
+        SELECT 'SCHEMA', pg_catalog.quote_ident(n.nspname), n.oid, n.nspowner, n.nspacl, false
+          FROM pg_catalog.pg_namespace AS n
+         WHERE n.nspname = ANY (c_schemas)
+    LOOP
+        IF v_object.kind = 'TABLE' THEN
+            EXECUTE pg_catalog.format('REVOKE ALL ON TABLE %s FROM PUBLIC', v_object.name);
+        END IF;
+        -- Any grant on a new object comes from ALTER DEFAULT PRIVILEGES, and is revoked.
+        FOR v_role IN
+            SELECT DISTINCT e.grantee
+              FROM pg_catalog.aclexplode(v_object.acl) AS e
+             WHERE e.grantee NOT IN (0, v_object.owner)
+               AND (v_object.oid <> ALL (c_had) OR v_object.private AND e.grantee = c_app)
         LOOP
-            EXECUTE pg_catalog.format('REVOKE ALL ON %s FROM %I', v_old.name, v_old.grantee);
+            EXECUTE pg_catalog.format('REVOKE ALL ON %s %s FROM %s', v_object.kind, v_object.name, v_role);
         END LOOP;
-        FOR v_old IN
-            SELECT p.oid::pg_catalog.regprocedure AS name
-              FROM pg_catalog.pg_proc AS p
-             WHERE p.pronamespace = v_schema::pg_catalog.regnamespace AND pg_catalog.obj_description(p.oid, 'pg_proc') = c_gone
-               AND c_app IS NOT NULL
-        LOOP
-            EXECUTE pg_catalog.format('GRANT EXECUTE ON FUNCTION %s TO payonce_app', v_old.name);
-        END LOOP;
-        FOR v_type IN
-            SELECT c.reltype FROM pg_catalog.pg_class AS c
-             WHERE c.relnamespace = v_schema::pg_catalog.regnamespace AND c.relkind = 'c'
-            UNION ALL
-            SELECT t.oid FROM pg_catalog.pg_type AS t WHERE t.typnamespace = v_schema::pg_catalog.regnamespace AND t.typtype IN ('d', 'e')
-        LOOP
-            EXECUTE pg_catalog.format('REVOKE USAGE ON TYPE %1$s FROM PUBLIC', v_type);
-            IF c_app IS NOT NULL THEN
-                EXECUTE pg_catalog.format('GRANT USAGE ON TYPE %1$s TO payonce_app', v_type);
-            END IF;
-        END LOOP;
+    END LOOP;
+
+    -- A routine whose signature has changed inherits the grants of its predecessor.
+    FOR v_object IN
+        SELECT p.oid::pg_catalog.regprocedure AS name, g.grantee::pg_catalog.regrole, g.is_grantable
+          FROM pg_catalog.jsonb_to_recordset(pg_catalog.current_setting('payonce.had_grants')::jsonb)
+               AS g (pronamespace oid, proname name, grantee oid, is_grantable boolean)
+          JOIN pg_catalog.pg_proc AS p USING (pronamespace, proname)
+         WHERE p.oid = ANY (c_routines::oid[]) AND p.oid <> ALL (c_had) AND g.grantee NOT IN (0, p.proowner)
+           AND (g.grantee IS DISTINCT FROM c_app OR p.pronamespace = 'guard'::pg_catalog.regnamespace)
+    LOOP
+        EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO %s %s', v_object.name, v_object.grantee,
+                                  CASE WHEN v_object.is_grantable THEN 'WITH GRANT OPTION' END);
+    END LOOP;
+
+    FOR v_object IN
+        SELECT t.name
+          FROM pg_catalog.unnest(c_tables) AS t (name)
+          JOIN pg_catalog.pg_type AS y ON y.oid = pg_catalog.to_regtype(t.name)
+         WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_class AS c WHERE c.oid = y.typrelid AND c.relkind <> 'c')
+    LOOP
+        EXECUTE pg_catalog.format('REVOKE USAGE ON TYPE %s FROM PUBLIC', v_object.name);
+        IF c_app IS NOT NULL THEN
+            EXECUTE pg_catalog.format('GRANT USAGE ON TYPE %s TO %s', v_object.name, c_app::pg_catalog.regrole);
+        END IF;
     END LOOP;
 END;
 $do$;
@@ -3925,15 +4263,20 @@ $do$;
 -- Otherwise `payonce migrate` or an operator builds them afterwards.
 DO $do$
 DECLARE
+    c_timeout   CONSTANT text := pg_catalog.current_setting('lock_timeout');
+    c_is_new    CONSTANT boolean := 'guard.idempotency_keys'::pg_catalog.regclass::oid
+        <> ALL (pg_catalog.current_setting('payonce.had')::oid[]);
     v_statement text;
 BEGIN
-    SET LOCAL lock_timeout = '1ms';
     FOR v_statement IN SELECT m.m FROM guard.missing_indexes() AS m LOOP
         BEGIN
             IF guard.table_pages() > 8192 THEN
                 RAISE EXCEPTION USING ERRCODE = 'lock_not_available';
             END IF;
+            -- Restore the timeout afterwards, because any write to a catalog may have to wait for a moment.
+            PERFORM pg_catalog.set_config('lock_timeout', CASE WHEN c_is_new THEN c_timeout ELSE '1ms' END, true);
             EXECUTE pg_catalog.replace(v_statement, ' CONCURRENTLY', '');
+            PERFORM pg_catalog.set_config('lock_timeout', c_timeout, true);
         EXCEPTION
             WHEN lock_not_available THEN
                 RAISE WARNING 'for a fast purge, run this when it suits, outside a transaction: %;', v_statement;
@@ -3942,35 +4285,74 @@ BEGIN
 END;
 $do$;
 
--- Grants the functions that members of payonce_app may call. The members have no other rights in this schema. The role
--- does not exist if the schema's owner may not create roles. Only the owner can then use the guard.
+-- Gives the service's role its access. The role payonce_app is missing if the schema's owner may not create roles.
 DO $do$
 DECLARE
-    v_function pg_catalog.regprocedure;
+    c_grantee CONSTANT text := pg_catalog.current_setting('payonce.grantee');
+    v_grant   record;
 BEGIN
-    IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles AS r WHERE r.rolname = 'payonce_app') THEN
-        RETURN;
+    PERFORM guard.grant_access(r.rolname::text) FROM pg_catalog.pg_roles AS r WHERE r.rolname = c_grantee;
+    -- Later installs read this comment. Unlike a grant, it is in every dump.
+    IF c_grantee <> 'payonce_app' THEN
+        COMMENT ON SCHEMA guard IS 'Idempotency keys, for named roles only. Start with \df+ guard.*';
     END IF;
-    EXECUTE 'GRANT USAGE ON SCHEMA guard TO payonce_app';
-    FOR v_function IN
-        SELECT p.oid
-          FROM pg_catalog.pg_proc AS p
-         WHERE p.pronamespace = 'guard'::pg_catalog.regnamespace
-           AND p.proname IN (
-               'claim', 'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'stats', 'sqlstates',
-               'version', 'purge_job', 'purge_batch', 'table_pages', 'purge', 'begin_request', 'finish_request', 'once',
-               'detect_loss', 'is_recovering', 'is_distributed', 'open_request', 'close_request', 'record_commit',
-               'extend_request', 'hold_request', 'cancel_request', 'open_requests', 'close_requests',
-               'enter_request', 'store_request', 'record_claim', 'pin_claim', 'require_version')
+    -- A role that already had a kind of access also gets the routines that this version adds to that kind.
+    FOR v_grant IN
+        WITH had AS (
+            SELECT g.proname, g.grantee
+              FROM pg_catalog.jsonb_to_recordset(pg_catalog.current_setting('payonce.had_grants')::jsonb)
+                   AS g (pronamespace oid, proname text, grantee oid)
+             WHERE g.pronamespace = 'guard'::pg_catalog.regnamespace AND g.grantee <> 0)
+        SELECT DISTINCT added.routine, had.grantee::pg_catalog.regrole
+          FROM had
+          JOIN guard.list_access() AS held ON held.name = had.proname AND held.is_entry
+          JOIN guard.list_access() AS added ON added.access = held.access
+         WHERE added.name NOT IN (SELECT h.proname FROM had AS h)
     LOOP
-        EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO payonce_app', v_function);
+        EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO %s', v_grant.routine, v_grant.grantee);
     END LOOP;
 END;
 $do$;
 
 $install$;
-    FOR v_i IN 1..pg_catalog.cardinality(c_names) LOOP
-        PERFORM pg_catalog.set_config(c_names[v_i], v_before[v_i], true);
+            EXIT;
+        EXCEPTION
+            -- The rollback of this block has released its locks, so requests continue during the pause.
+            WHEN lock_not_available OR deadlock_detected THEN
+                IF pg_catalog.clock_timestamp() > c_deadline THEN
+                    RAISE EXCEPTION 'another transaction keeps the guard''s tables locked, and nothing was changed'
+                        USING ERRCODE = 'lock_not_available',
+                              HINT = 'Run this script again when that transaction, such as a backup, has ended.',
+                              DETAIL = (
+                                  SELECT pg_catalog.format('Processes that hold locks: %s.',
+                                             coalesce(pg_catalog.string_agg(DISTINCT l.pid::text, ', '), 'unknown'))
+                                    FROM pg_catalog.pg_locks AS l
+                                    JOIN pg_catalog.pg_class AS c ON c.oid = l.relation
+                                    JOIN pg_catalog.pg_database AS d ON d.oid = l.database
+                                   WHERE c.relnamespace = pg_catalog.to_regnamespace('guard')
+                                     AND d.datname = pg_catalog.current_database()
+                                     AND l.granted AND l.pid <> pg_catalog.pg_backend_pid());
+                END IF;
+                PERFORM pg_catalog.pg_sleep(1);
+            WHEN OTHERS OR query_canceled THEN
+                IF SQLERRM LIKE 'guard version % is installed, and cannot be replaced %' THEN
+                    RAISE NOTICE '%; nothing was changed', SQLERRM;
+                    RETURN;
+                END IF;
+                -- Raise a new error, because the context of the original one quotes the whole script.
+                GET STACKED DIAGNOSTICS v_detail = PG_EXCEPTION_DETAIL, v_hint = PG_EXCEPTION_HINT;
+                RAISE EXCEPTION '%', pg_catalog.concat_ws(': ', SQLERRM, nullif(v_detail, ''))
+                    USING ERRCODE = SQLSTATE, HINT = coalesce(nullif(v_hint, ''), 'The script changed nothing.');
+        END;
     END LOOP;
+    PERFORM pg_catalog.set_config(s.key, s.value, true)
+       FROM pg_catalog.jsonb_each_text(c_settings) AS s
+      WHERE s.value <> pg_catalog.current_setting(s.key, true);
+    IF pg_catalog.current_setting('payonce.grantee') = 'payonce_app'
+        AND pg_catalog.to_regrole('payonce_app') IS NULL
+    THEN
+        RAISE NOTICE 'role payonce_app does not exist and could not be created, so only the owner can use the guard'
+            USING HINT = 'If your service has another role, run: SELECT guard.grant_access(''my_service'');';
+    END IF;
 END;
 $payonce$;
