@@ -9,6 +9,8 @@ const (
 	RowRelease = "f9bf0018"
 	// LockRelease is 0.5.0, which claims the key of a transactional route by taking a lock.
 	LockRelease = "3eff043c"
+	// JobsRelease is 0.6.0, which added jobs. It claims with a row, and renews no lease during a transaction.
+	JobsRelease = "226500bc"
 )
 
 // extractScript takes a release's Git commit as $0, extracts it into the cache, and prints the folder. It replaces the
@@ -33,12 +35,17 @@ pwd -P`
 // ExtractRelease returns a cached folder with the packages and apps of LockRelease. To build those apps, pass the
 // folder as Build's root argument.
 func ExtractRelease(ctx context.Context, root string) (string, error) {
-	return Run(ctx, root, "sh", "-euc", extractScript, LockRelease)
+	return ExtractCommit(ctx, root, LockRelease)
+}
+
+// ExtractCommit is ExtractRelease for the commit of any release.
+func ExtractCommit(ctx context.Context, root, commit string) (string, error) {
+	return Run(ctx, root, "sh", "-euc", extractScript, commit)
 }
 
 // BuildReleased is Build for an app and its package as they were in a release.
 func BuildReleased(ctx context.Context, root, dir, runtime, release string) ([]string, error) {
-	released, err := Run(ctx, root, "sh", "-euc", extractScript, release)
+	released, err := ExtractCommit(ctx, root, release)
 	if err != nil {
 		return nil, err
 	}
