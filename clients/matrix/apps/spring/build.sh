@@ -1,0 +1,17 @@
+#!/bin/sh
+# Builds the Spring Boot app. ../README.md describes the arguments.
+set -eu
+packages=$1 out=$2 format=$3 app=clients/matrix/apps/spring
+cache=$(clients/java/install-needs.sh path)
+set -- "$app/Shop.java"
+[ "$format" -lt 6 ] || set -- "$@" "$app/JobRoutes.java"
+javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -parameters -nowarn -d "$out/classes" \
+    -cp "$(cat "$cache/library.classpath")" "$packages"/java/*/src/main/java/io/github/payonce/*/*.java "$@"
+cp -R "$packages/java/spring-boot-starter/src/main/resources/." "$app/application.properties" "$out/classes"
+libraries=$(tr : '\n' <"$cache/boot3-mybatis.classpath" | grep -Ev '(mybatis|security)[^/]*$' | paste -s -d :)
+cat >"$out/run" <<END
+#!/bin/sh
+exec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote \\
+    -Xmx256m -Djava.io.tmpdir="$out" -cp "$out/classes:$libraries" shop.Shop
+END
+chmod +x "$out/run"
