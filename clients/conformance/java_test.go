@@ -27,6 +27,7 @@ func listJavaTargets() []*target {
 		{"transactional test", true, checkSpringRollbackTest},
 		{"format 4 program", true, checkReleasedSpring},
 		{"format 5 program", true, checkSpringFormat5},
+		{"format 6 program", true, checkSpringFormat6},
 	}
 	rotation := scenario{"rotated password", true, checkSpringPassword}
 	return []*target{
@@ -289,6 +290,31 @@ func sendToFormat5(t *testing.T, s *target) (bodies []string) {
 		}
 	}
 	return bodies
+}
+
+func checkSpringFormat6(t *testing.T, s *target) {
+	for _, route := range []string{"annotation", "filter"} {
+		r := newRequest("/format6/" + route)
+		require.Equal(t, s.expect(t, r, "200").body, s.expect(t, r, "200 replay").body)
+		require.Equal(t, 1, s.countOrders(t, r.id), route)
+	}
+	for _, plain := range []string{"true", "false"} {
+		for then, c := range map[string]struct {
+			first, retry string
+			orders       int
+		}{
+			"return":  {"ran 36", "replayed 36", 1},
+			"large":   {"ResultNotStoredException", "ResultNotStoredException", 1},
+			"abandon": {"InDoubtException", "InDoubtException", 0},
+		} {
+			r := newRequest("/format6/jobs")
+			r.path += "?key=" + r.id + "&plain=" + plain + "&then=" + then
+			require.Equal(t, c.first, s.expect(t, r, "200").body)
+			require.Equal(t, c.retry, s.expect(t, r, "200").body)
+			require.Equal(t, "MismatchException", s.expect(t, r.withPath(r.path+"-changed"), "200").body)
+			require.Equal(t, c.orders, s.countOrders(t, r.id), r.path)
+		}
+	}
 }
 
 func checkSpringPassword(t *testing.T, s *target) {
