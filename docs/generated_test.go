@@ -51,6 +51,7 @@ func TestGeneratedVersions(t *testing.T) {
 		"node/package.json":                `"version": "`,
 		"java/pom.xml":                     maven,
 		"java/guard/pom.xml":               maven,
+		"java/tests/pom.xml":               maven,
 		"java/spring-boot-starter/pom.xml": maven,
 		"java/README.md":                   maven,
 	} {

@@ -14,23 +14,27 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 export MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 run_maven() { mvn --batch-mode --quiet -Dmaven.repo.local="$cache/repository" "$@" >&2; }
+build_classpath=org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath
 # resolve NAME BOOT_VERSION PROFILES
 resolve() {
     run_maven --file needs/pom.xml -Dboot.version="$2" --activate-profiles "$3" -Dmdep.outputFile="$cache/$1.classpath" \
-        org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath
+        "$build_classpath"
 }
 resolve servlet 3.5.16 servlet
 resolve boot4-jpa 4.2.1 spring,security,jpa
 resolve boot3-mybatis 3.5.16 spring,security,mybatis
 resolve boot3.0-jdbc 3.0.13 spring,security
 resolve library 3.0.13 spring,optional
-resolve boot4-junit 4.2.1 spring,jpa,junit,junit-boot4
-resolve boot3-junit 3.5.16 spring,jpa,junit,junit-boot3
 resolve tracers 4.2.1 tracers
 resolve checkstyle 3.5.16 checkstyle
 
-# A build without sources fetches the plugins and libraries that the install test needs.
-mkdir -p "$work/clients/java"
-tar -cf - pom.xml guard/pom.xml spring-boot-starter/pom.xml | tar -xf - -C "$work/clients/java"
-run_maven --file "$work/clients/java/pom.xml" -Dmaven.install.skip install
+# A build without sources fetches the plugins and libraries that "mvn test" and "mvn install" need. Maven fetches its
+# JUnit runner only if it finds a test class. The last module, tests, writes the class path.
+mkdir -p "$work/clients/java/tests/src/test/java"
+tar -cf - pom.xml ./*/pom.xml | tar -xf - -C "$work/clients/java"
+echo 'class EmptyTest { }' >"$work/clients/java/tests/src/test/java/EmptyTest.java"
+for boot in boot3 boot4; do
+    run_maven --file "$work/clients/java/pom.xml" --activate-profiles "tests,$boot" -Dmaven.install.skip install \
+        -DexcludeGroupIds=io.github.payonce -Dmdep.outputFile="$cache/$boot-junit.classpath" "$build_classpath"
+done
 : >"$complete"

@@ -18,6 +18,8 @@
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <!-- Lets -Dtest=NAME pass through the modules that have no tests. -->
+    <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
     <!-- The oldest supported release. An application's own dependency management replaces it. -->
     <boot.version>3.0.13</boot.version>
   </properties>
@@ -64,4 +66,21 @@
       </plugin>
     </plugins>
   </build>
+  <profiles>
+    <!--
+      The tests run when Maven starts in this folder, or with -Ptests. An application that builds the jars from its own
+      folder, as the README shows, needs neither a database nor the tests' libraries.
+    -->
+    <profile>
+      <id>tests</id>
+      <activation>
+        <file>
+          <exists>${user.dir}/tests/src/test/java/adoption</exists>
+        </file>
+      </activation>
+      <modules>
+        <module>tests</module>
+      </modules>
+    </profile>
+  </profiles>
 </project>

@@ -23,7 +23,8 @@ func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error)
 	}
 	const app = "clients/conformance/frameworks/spring/"
 	if stack == "twin" {
-		return BuildSpringApp(ctx, root, dir, "boot4-junit", "twin.TwinApplication", app+"junit", app+"twin/*.java")
+		return BuildSpringApp(ctx, root, dir, "boot4-junit", "twin.TwinApplication",
+			"clients/java/tests/src/test/resources", app+"twin/*.java")
 	}
 	_, layer, _ := strings.Cut(stack, "-")
 	return BuildSpringApp(ctx, root, dir, stack, "shop.ShopApplication", app+"resources",

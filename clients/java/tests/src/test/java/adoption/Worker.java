@@ -31,9 +31,7 @@ public final class Worker {
     public static void main(String[] arguments) throws Exception {
         Assert.state(Stream.of("jakarta.servlet.Filter", "org.springframework.web.context.request.RequestContextHolder")
             .noneMatch(type -> ClassUtils.isPresent(type, null)), "the class path has a web library");
-        Database database = new Database("worker");
-        Database.ADMIN.jdbc().execute("CREATE DATABASE worker");
-        database.installGuard();
+        Database database = new Database(arguments[0]);
         Jobs jobs = new Jobs(database.source());
         String plain = runPlain(jobs) + " " + runPlain(jobs);
         String[] settings = database.listProperties("--spring.datasource");

@@ -29,7 +29,7 @@ class JsonFingerprintTest {
 
     @Test
     void matchesTheSharedVectors() throws IOException {
-        List<Map<String, String>> cases = JsonPath.read(Files.readString(Path.of(System.getenv("VECTORS"))), "$.cases");
+        List<Map<String, String>> cases = JsonPath.read(Files.readString(Path.of("../../testdata/fingerprints.json")), "$.cases");
         assertThat(cases).isNotEmpty();
         for (Map<String, String> each : cases) {
             assertThat(select(Base64.getDecoder().decode(each.get("body")))).as(each.get("name")).isEqualTo(each.get("canonical"));

@@ -22,8 +22,8 @@ abstract class OnPostgres {
     @DynamicPropertySource
     static void configure(DynamicPropertyRegistry properties) {
         properties.add("spring.datasource.url", DATABASE::url);
-        properties.add("spring.datasource.username", () -> Database.ACCOUNT[0]);
-        properties.add("spring.datasource.password", () -> Database.ACCOUNT[1]);
+        properties.add("spring.datasource.username", Database::user);
+        properties.add("spring.datasource.password", Database::password);
     }
 
     @BeforeEach

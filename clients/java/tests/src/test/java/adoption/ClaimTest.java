@@ -58,8 +58,8 @@ abstract class ClaimTest {
     @DynamicPropertySource
     static void configure(DynamicPropertyRegistry properties) {
         properties.add("spring.datasource.url", DATABASE::url);
-        properties.add("spring.datasource.username", () -> Database.ACCOUNT[0]);
-        properties.add("spring.datasource.password", () -> Database.ACCOUNT[1]);
+        properties.add("spring.datasource.username", Database::user);
+        properties.add("spring.datasource.password", Database::password);
     }
 
     abstract List<Layer> listLayers();
@@ -204,7 +204,7 @@ abstract class ClaimTest {
     /** Makes this the database's only custom setting, and reopens the application's connections so that it applies. */
     void setDefault(String setting) {
         awaitFullPool(); // A connection that is being opened would miss the setting.
-        Database.ADMIN.jdbc().execute("ALTER DATABASE " + DATABASE.name() + " RESET ALL; ALTER DATABASE " + DATABASE.name() + " SET " + setting);
+        Database.admin().jdbc().execute("ALTER DATABASE " + DATABASE.name() + " RESET ALL; ALTER DATABASE " + DATABASE.name() + " SET " + setting);
         pool.getHikariPoolMXBean().softEvictConnections();
         awaitFullPool();
     }

@@ -138,7 +138,9 @@ class ConnectionsTest {
             results.add(route.send(status, "{}"));
         }
         assertThat(results).as(layer.name()).containsExactly("201", "201 replay", "402", "402 replay", "500", "500");
-        assertThat(List.of(runs.get(), database.count("orders"), database.count("pg_locks WHERE locktype = 'advisory'"))).containsExactly(4, 1, 0);
+        int locks = database.count("pg_locks JOIN pg_database AS d ON d.oid = database"
+            + " WHERE locktype = 'advisory' AND datname = current_database()");
+        assertThat(List.of(runs.get(), database.count("orders"), locks)).containsExactly(4, 1, 0);
         database.jdbc().execute("DELETE FROM orders; DELETE FROM guard.idempotency_keys");
     }
 

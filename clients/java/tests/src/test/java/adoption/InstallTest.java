@@ -25,30 +25,42 @@ import liquibase.database.jvm.JdbcConnection;
 import liquibase.resource.DirectoryResourceAccessor;
 import org.flywaydb.core.Flyway;
 import org.flywaydb.core.api.configuration.FluentConfiguration;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.boot.test.context.runner.WebApplicationContextRunner;
 import org.springframework.core.io.ClassPathResource;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
 /** Tests the documented ways to install the guard's SQL. */
 class InstallTest {
     private static final String FUNCTIONS = "SELECT proname || md5(prosrc) FROM pg_proc WHERE pronamespace = to_regnamespace('guard') ORDER BY 1";
 
+    @BeforeAll
+    static void copyRecipes() {
+        Manual.compile("V2__Install_payonce", Manual.readBlock("docs/spring.md", "BaseJavaMigration"));
+        Manual.writeResource("changelog.yaml", Manual.readBlock("docs/spring.md", "databaseChangeLog"));
+        Manual.writeResource("install.properties", Manual.readBlock("docs/spring.md", "initialize-schema"));
+    }
+
+    /** The transaction never commits, because the server's other databases need the role that it hides. */
     @Test
     void installsForAnOwnerWhoCannotCreateRoles() throws SQLException {
-        Database database = Database.createEmpty();
-        database.jdbc().execute("ALTER ROLE payonce_app RENAME TO former_app");
-        database.jdbc().execute("CREATE ROLE tenant LOGIN PASSWORD 'tenant'; ALTER DATABASE " + database.name() + " OWNER TO tenant");
-        DataSource owner = new DriverManagerDataSource(database.url(), "tenant", "tenant");
-        try (Connection db = owner.getConnection()) {
+        Database database = Database.createWithGuard();
+        try (Connection db = database.source().getConnection()) {
+            db.setAutoCommit(false);
+            db.createStatement().execute("""
+                ALTER ROLE payonce_app RENAME TO %1$s_former; CREATE ROLE %1$s_owner;
+                ALTER DATABASE %1$s OWNER TO %1$s_owner; SET SESSION AUTHORIZATION %1$s_owner
+                """.formatted(database.name()));
+            DataSource owner = new SingleConnectionDataSource(db, true);
             GuardSql.install(db, "keys");
             assertThatThrownBy(() -> GuardSql.install(db, "a; b")).hasMessageContaining("invalid schema");
-            db.setAutoCommit(false);
             assertThat(new Guard(owner, "keys").once(db, "events", "1", Duration.ofDays(1))).isTrue();
+            GuardSql.checkVersion(owner, "keys");
         }
-        GuardSql.checkVersion(owner, "keys");
     }
 
     @Test
@@ -126,15 +138,15 @@ class InstallTest {
                 client.expect("/charges", "k", "tea", "201");
                 guard.destroy(); // The context closes it a second time.
             });
-        Database.ADMIN.jdbc().execute("DROP DATABASE " + database.name());
+        Database.admin().jdbc().execute("DROP DATABASE " + database.name());
     }
 
     @Test
     void startsBeforeItsDatabase() {
-        Database later = new Database("later");
+        Database later = Database.reserveName();
         Application.prepare(OrdersInMemory.class, later.listProperties("spring.datasource")).run(context -> {
             assertThat(Logs.take()).contains("could not check the version");
-            Database.ADMIN.jdbc().execute("CREATE DATABASE later");
+            Database.admin().jdbc().execute("CREATE DATABASE " + later.name());
             later.jdbc().execute(GuardSql.readScript("guard"));
             new Client(context).expect("/charges", "k", "tea", "201");
         });
