@@ -26,6 +26,7 @@
  * @property {(response: Stored, state: string) => Step} bindClose
  * @property {() => Required<Step>} bindHold
  * @property {() => Promise<void>} [extend]
+ * @property {() => Promise<void>} [renew] Used instead of extend if the handler has a transaction.
  */
 
 const { randomUUID } = require('node:crypto')
@@ -34,6 +35,7 @@ const { RowClaim } = require('./claims/row')
 const { FINISH_TIMEOUT, PoolFullError, isKeyLocked, isTransient } = require('./connection')
 const contract = require('./contract.json')
 const { describeOutcome } = require('./database')
+const { holdOpen } = require('./drain')
 const { LeaseLostError } = require('./errors')
 const { queryInTransaction } = require('./layers/once')
 const { SetupError, testing } = require('./setup')
@@ -82,6 +84,9 @@ class Attempt {
   #timer
   /** @type {Promise<void> | undefined} */
   #extending
+  #finishing = false
+  /** Lets the application's database client close. */
+  #allowClose = () => {}
 
   /** @param {Settings} settings @param {Identity | null} identity Null if the key is optional and absent. */
   constructor (settings, identity, key = identity?.key ?? '') {
@@ -108,7 +113,9 @@ class Attempt {
   async #take () {
     const { database, layer, durableClaim, recovers, lease } = this.#settings
     const identity = this.#identity
+    const lifetime = (LEASES + 1) * lease * 1000 + 3 * FINISH_TIMEOUT
     try {
+      if (layer?.drains) this.#allowClose = holdOpen(layer.drains, lifetime)
       const session = this.#session = await layer?.open(database.claimTimeout)
       const claim = identity && (session?.isNested && !durableClaim && !recovers
         ? new LockClaim(this.#settings, identity, session)
@@ -117,7 +124,7 @@ class Attempt {
       if (refusal) return await this.cancel().then(() => refusal)
       this.#claim = claim ?? undefined
       await session?.start()
-      if (session) this.transaction = await layer?.join(session, (LEASES + 1) * lease * 1000 + 3 * FINISH_TIMEOUT)
+      if (session) this.transaction = await layer?.join(session, lifetime)
       return null
     } catch (error) {
       await this.cancel()
@@ -137,8 +144,9 @@ class Attempt {
       if (left-- === 0) {
         clearInterval(this.#timer)
         onHung()
-      } else if (this.transaction) { // do not extend the lease: above READ COMMITTED, updating the key's row would fail the handler's commit
-        if (left < 3 * (LEASES - 1)) this.#endSelfWait(this.transaction, onHung)
+      } else if (this.transaction) {
+        if (left >= 3) this.#claim?.renew?.() // the last renewal lasts until the end of the tenth lease
+        if (left < 3 * (LEASES - 1) && !this.#finishing) this.#endSelfWait(this.transaction, onHung)
       } else {
         this.#extending ??= this.#claim?.extend?.().then(() => { this.#extending = undefined })
       }
@@ -183,6 +191,7 @@ class Attempt {
     if (this.transaction) this.transaction.ended = true
     await this.#session?.end(false).catch(this.#reportFailure)
     await this.#store([500, '{}', Buffer.alloc(0), 'no_effect'], this.#session ? 'ended' : 'none', false)
+    this.#allowClose()
   }
 
   /**
@@ -191,7 +200,19 @@ class Attempt {
    * @returns {Promise<Row | null>}
    */
   async finish (response, raised) {
-    clearInterval(this.#timer)
+    this.#finishing = true
+    // Renewals go on while a transaction ends, which may mean waiting for a statement or a connection.
+    if (!this.transaction) clearInterval(this.#timer)
+    try {
+      return await this.#record(response, raised)
+    } finally {
+      clearInterval(this.#timer)
+      this.#allowClose()
+    }
+  }
+
+  /** @param {Reply | null} response @param {boolean} raised @returns {Promise<Row | null>} */
+  async #record (response, raised) {
     if (this.#extending) await this.#extending
     const ending = await this.#judge(response, raised)
     const { transaction } = this

@@ -9,6 +9,7 @@
  * @property {(client: PoolClient, broken: boolean) => void} release
  * @property {() => boolean} isFull
  * @property {() => boolean} isClosed
+ * @property {() => boolean} [hasIdle] Whether an open connection is free.
  * @property {(client: PoolClient) => boolean} [isShared] Whether the handler can use this client without the guard seeing it, as in a test.
  */
 
@@ -176,14 +177,19 @@ const commitCall = (source, call, timeout, onSend) => withConnection(source, tim
 /** @type {(pool: Pool) => boolean} */
 const isPoolFull = (pool) => pool.totalCount - pool.idleCount >= pool.options.max
 
+/** @type {(pool?: Pool) => boolean} */
+const hasIdleClient = (pool) => pool !== undefined && pool.idleCount > pool.waitingCount
+
 /** @type {(pool: Pool, acquire: Source['acquire']) => Source} */
 const describePool = (pool, acquire) => ({
   acquire,
   release: (client, broken) => client.release(broken),
   isFull: () => isPoolFull(pool),
+  hasIdle: () => hasIdleClient(pool),
   isClosed: () => pool.ending
 })
 
 module.exports = {
-  ABORTED, CLAIM_TIMEOUT, FINISH_TIMEOUT, Connection, PoolFullError, commitCall, describePool, isKeyLocked, isPoolFull, isTransient, withConnection, withDeadline
+  ABORTED, CLAIM_TIMEOUT, FINISH_TIMEOUT, Connection, PoolFullError, commitCall, describePool, hasIdleClient,
+  isKeyLocked, isPoolFull, isTransient, withConnection, withDeadline
 }

@@ -6,11 +6,12 @@
 
 const { CLAIM_TIMEOUT, Connection, withDeadline } = require('./connection')
 const { Database } = require('./database')
+const { Drain } = require('./drain')
 const { createMiddleware } = require('./express')
 const { runJob } = require('./job')
-const { findOtherDatabase, followSettings } = require('./layers')
+const { delayClosing, findOtherDatabase, followSettings } = require('./layers')
 const { createLayer } = require('./layers/pg')
-const { OwnPool, adoptPool } = require('./pool')
+const { OwnPool, adoptPool, namesDatabase } = require('./pool')
 const { Route } = require('./route')
 const { SetupError, createWarner, refuse, refuseDatabase, testing } = require('./setup')
 const { once, sql } = require('./sql')
@@ -23,7 +24,7 @@ const { checkVersion } = require('./version')
  */
 function planPools ({ pool, settingsFrom, ...config }, claimTimeout) {
   if (pool && settingsFrom) throw new TypeError('Guard takes pool or settingsFrom, not both')
-  if (!pool && !settingsFrom && !config.connectionString && !config.host && !config.database) {
+  if (!pool && !settingsFrom && !namesDatabase(config)) {
     throw new TypeError('Guard needs { connectionString }, { settingsFrom } or { pool }')
   }
   const other = findOtherDatabase(config.connectionString ?? settingsFrom)
@@ -31,6 +32,16 @@ function planPools ({ pool, settingsFrom, ...config }, claimTimeout) {
   if (shared) return () => shared
   const readSettings = settingsFrom && followSettings(settingsFrom)
   return () => new OwnPool(config, claimTimeout, readSettings)
+}
+
+/**
+ * Returns the current connection settings of the guard's pools.
+ * @type {(options: api.GuardOptions) => Promise<import('pg').ClientConfig>}
+ */
+async function readOwnSettings ({ pool, settingsFrom, ...config }) {
+  if (pool) return pool.options
+  const settings = settingsFrom && await followSettings(settingsFrom)()
+  return { ...settings, password: settings?.password, ...config }
 }
 
 /** @implements {api.Guard} */
@@ -42,6 +53,7 @@ class Guard {
   #transactions
   #database
   #base
+  #drain = new Drain()
   #warnOnce = createWarner()
 
   /** @param {api.GuardOptions} options */
@@ -57,7 +69,9 @@ class Guard {
     this.#claims = this.#openPool()
     this.#transactions = this.#openPool()
     this.#database = new Database(this.#claims, schema, claimTimeout * 1000, maxWaiters)
-    this.#base = { database: this.#database, ownLayer: createLayer(this.#transactions), legacy: false }
+    const drains = connection.pool && !testing.standIn ? delayClosing(connection.pool) : [this.#drain]
+    const ownLayer = { ...createLayer(this.#transactions), drains, readSettings: () => readOwnSettings(connection) }
+    this.#base = { database: this.#database, ownLayer, legacy: false }
   }
 
   /** @type {api.Guard['express']} */
@@ -134,6 +148,7 @@ class Guard {
   }
 
   async close () {
+    if (!this.#drain.isIdle) await this.#drain.wait()
     await Promise.all([this.#claims.close?.(), this.#transactions.close?.(), testing.onClose?.(this)])
   }
 

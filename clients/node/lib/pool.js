@@ -6,7 +6,7 @@
 /** @typedef {Source & Partial<Pick<OwnPool, 'close' | 'resume'>>} GuardPool */
 
 const { Client, Pool } = require('pg')
-const { FINISH_TIMEOUT, describePool, isPoolFull } = require('./connection')
+const { FINISH_TIMEOUT, describePool, hasIdleClient, isPoolFull } = require('./connection')
 const { STAND_IN_HINT, refuse, testing } = require('./setup')
 const { outsideTransaction } = require('./transaction')
 
@@ -22,6 +22,9 @@ const AFTER_CLOSE = { idleTimeoutMillis: 1000, min: 0 }
  * @type {(pool: Pool) => Pool}
  */
 const listenForErrors = (pool) => pool.listenerCount('error') ? pool : pool.on('error', (error) => console.warn('payonce: lost an idle connection:', error.message))
+
+/** @type {(settings: ClientConfig) => boolean} */
+const namesDatabase = ({ connectionString, host, database }) => Boolean(connectionString || host || database)
 
 /** @implements {Source} */
 class OwnPool {
@@ -71,6 +74,10 @@ class OwnPool {
     return this.#pool !== undefined && isPoolFull(this.#pool)
   }
 
+  hasIdle () {
+    return hasIdleClient(this.#pool)
+  }
+
   isClosed () {
     return false
   }
@@ -102,4 +109,4 @@ function adoptPool (pool) {
   return describePool(listenForErrors(pool), () => outsideTransaction(() => pool.connect()))
 }
 
-module.exports = { OwnPool, adoptPool }
+module.exports = { OwnPool, adoptPool, namesDatabase }

@@ -9,6 +9,7 @@
  * @typedef {object} Session
  * @property {boolean} [isDirect] True if the guard sends its SQL directly on the connection, not through an ORM.
  * @property {boolean} [isNested] True if the session is a savepoint inside a test's transaction, which only the test may end.
+ * @property {import('pg').PoolClient} [client] The latest connection of a direct session.
  * @property {Caller['call']} call
  * @property {() => Promise<void>} start Called after the key is claimed.
  * @property {(text: string) => Promise<unknown>} execute Runs a command after the handler's earlier statements.
@@ -37,6 +38,8 @@
  * The adapter for a data layer, such as pg or Prisma. join's `lifetime` is the longest that a transaction may last, in milliseconds.
  * @typedef {object} Layer
  * @property {Source} [source] Its pool, if the guard can reach it.
+ * @property {import('./pool').ReadSettings} [readSettings] The connection settings of that pool.
+ * @property {import('./drain').Drain[]} [drains] The clients that must stay open while a handler runs.
  * @property {(timeout: number) => Promise<Session>} open
  * @property {() => string | undefined} [findSchema] The schema that the ORM puts before its table names, overriding the search path.
  * @property {(session: Session, lifetime: number) => Promise<Transaction>} join Makes the session available to a handler.
@@ -348,6 +351,9 @@ class Transaction {
   }
 }
 
+/** Whether the caller is a handler with a transaction, and has not responded yet. */
+const isInHandler = () => storage.getStore()?.transaction.isJoinable() === true
+
 /** Whether the running handler's transaction is a savepoint inside a transaction that a test has opened. */
 const isInTestTransaction = () => storage.getStore()?.transaction.session.isNested === true
 
@@ -360,4 +366,7 @@ function findContext (client) {
   return context?.transaction.client === client ? context : undefined
 }
 
-module.exports = { Transaction, TransactionEndedError, findContext, isInTestTransaction, leaveTransaction, markCall, markTransactions, outsideTransaction }
+module.exports = {
+  Transaction, TransactionEndedError, findContext, isInHandler, isInTestTransaction, leaveTransaction, markCall,
+  markTransactions, outsideTransaction
+}

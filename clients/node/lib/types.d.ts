@@ -108,8 +108,8 @@ export interface RouteOptions {
    */
   durableClaim?: boolean
   /**
-   * How many seconds a key stays claimed after its process has died. With `transaction`, the lease is not extended, so a retry may
-   * also take over from a live handler that runs longer than this. Default 60.
+   * How many seconds a key stays claimed after its process has died. A running handler keeps its key for up to
+   * ten leases. Default 60.
    */
   lease?: number
   /** Seconds that a response is replayed. Default 86400. */
@@ -183,7 +183,10 @@ export class Guard {
    * logged.
    */
   check (): Promise<void>
-  /** Closes the guard's own connections, and may be called again. NestJS does this when the application closes. */
+  /**
+   * Waits for running handlers with `transaction: true`, and closes the guard's own connections. It may be called
+   * again. NestJS does this when the application closes.
+   */
   close (): Promise<void>
 }
 

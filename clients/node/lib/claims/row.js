@@ -6,6 +6,7 @@
 
 const { randomUUID } = require('node:crypto')
 const { isKeyLocked, isTransient } = require('../connection')
+const { sendRenewal } = require('../renewal')
 const { testing } = require('../setup')
 
 const CANCEL_TIMEOUT = 60000
@@ -98,6 +99,16 @@ class RowClaim {
     const { database, lease } = this.#settings
     await database.call(database.bind('extend_request', [...this.#holder, lease]))
       .catch((error) => console.warn('payonce: extend_request failed for an idempotency key:', error.message))
+  }
+
+  /** Like extend, but leaves the key's row alone. Above READ COMMITTED, a change to it would fail the handler. */
+  async renew () {
+    const { database, layer, lease } = this.#settings
+    const call = database.bind('renew', [...this.#holder, lease])
+    const timeout = Math.max(database.claimTimeout, lease * 1000 / 6)
+    const claimedOn = this.caller === this.#session && this.#session.client
+    await (layer && claimedOn ? sendRenewal(layer, claimedOn, call, timeout) : database.call(call, timeout))
+      .catch((error) => console.warn('payonce: could not renew the lease of an idempotency key:', String(error)))
   }
 
   bindHold () {

@@ -2,9 +2,11 @@
 // Recognizes the application's data layer (pg, Knex, Drizzle, Prisma or TypeORM) by its properties, so that the package need not
 // import any ORM.
 /** @import { Request } from 'express' */
+/** @import { Drain } from '../drain' */
 /** @import { ReadSettings } from '../pool' */
 /** @import { Layer } from '../transaction' */
 
+const { delayClose } = require('../drain')
 const { STAND_IN_HINT, refuseDatabase } = require('../setup')
 const { isFixture, isSingleConnection, joinFixture } = require('./fixture')
 const { joinKnex } = require('./knex')
@@ -56,6 +58,22 @@ function describeValue (value) {
 }
 
 /**
+ * Makes a client, and any pool that the application gave it, wait for guarded handlers before it closes.
+ * @type {(client: any) => Drain[]}
+ */
+function delayClosing (client) {
+  switch (findLayer(client)) {
+    case joinPool: return [delayClose(client, 'end')]
+    case joinDrizzle: return delayClosing(client.$client)
+    case joinTypeOrm: return [delayClose(client, 'destroy')]
+    case joinKnex: return [delayClose(client.client, 'destroy'), ...delayClosing(client.client.config.connectionPool)]
+    case joinPrisma:
+      return [delayClose(client._originalClient, '$disconnect'), ...delayClosing(client._engineConfig?.adapter?.externalPool)]
+    default: return []
+  }
+}
+
+/**
  * Prepares the application's client for the guard's transactions.
  * @type {(client: unknown) => Layer}
  */
@@ -64,7 +82,7 @@ function joinClient (client) {
   if (other) return createLayer(refuseDatabase(other))
   const join = findLayer(client)
   if (!join) throw new TypeError(`transaction must be true, ${SUPPORTED}, but it is ${describeValue(client)}. With another data layer, leave it out. ${STAND_IN_HINT}`)
-  return join(client)
+  return { ...join(client), drains: delayClosing(client), readSettings: () => followSettings(client)() }
 }
 
 /**
@@ -92,4 +110,6 @@ function followSettings (client) {
   throw new TypeError(`settingsFrom must be ${SUPPORTED}, but it is ${describeValue(client)}. Pass connectionString instead. ${STAND_IN_HINT}`)
 }
 
-module.exports = { describeValue, findLayer, findOtherDatabase, followSettings, isChooser, joinClient, joinOption }
+module.exports = {
+  delayClosing, describeValue, findLayer, findOtherDatabase, followSettings, isChooser, joinClient, joinOption
+}

@@ -70,6 +70,7 @@ function interceptDialect (dialect) {
       releaseConnection(client)
     },
     isFull: () => dialect.pool?.numUsed() >= dialect.pool?.max,
+    hasIdle: () => dialect.pool?.numFree?.() > 0,
     isClosed: () => !dialect.pool
   }
   sources.set(dialect, source)

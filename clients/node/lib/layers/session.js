@@ -8,7 +8,7 @@
 
 const { AsyncResource } = require('node:async_hooks')
 const { nameStatement } = require('../batch')
-const { ABORTED, FINISH_TIMEOUT, withConnection } = require('../connection')
+const { ABORTED, FINISH_TIMEOUT, isTransient, withConnection } = require('../connection')
 const contract = require('../contract.json')
 const { TransactionEndedError } = require('../transaction')
 const { mayEndTransaction, needsSeal } = require('./seal')
@@ -29,6 +29,7 @@ const LOWER_LEVEL = /^\s*set\s+transaction\b[^;]*\b(?:(repeatable)|(?:un)?commit
 // How long a running handler waits for a free connection, in milliseconds. It is long, because the handler may already have
 // called a provider, so a delay is better than a failure.
 const HANDLER_PATIENCE = 60000
+const SHORTEST_TRY = 1000
 // How long a transaction that was begun together with the claim may stay unused, in milliseconds. A handler that has sent no statement by
 // then may be starting with a slow call to a provider. So the guard rolls the empty transaction back and frees the connection. The
 // handler's first statement then begins a new transaction.
@@ -112,6 +113,23 @@ class PgSession {
     }, patience, held))
   }
 
+  /**
+   * Like #use, for the handler's first statement. It also spends the session's patience on refused and dead
+   * connections, because the handler may already have charged.
+   * @param {(connection: Connection, deadline: number) => Promise<unknown>} work
+   */
+  async #checkOut (work) {
+    const deadline = performance.now() + this.#patience
+    for (;;) {
+      try {
+        return await this.#use(work, FINISH_TIMEOUT, deadline - performance.now())
+      } catch (error) {
+        const isOver = !this.#writable || this.#source.isClosed() || performance.now() + SHORTEST_TRY > deadline
+        if (isOver || !isTransient(error)) throw error
+      }
+    }
+  }
+
   /** @param {Connection} connection @param {number} deadline */
   async #inspect (connection, deadline) {
     const found = await connection.hasTransaction(deadline)
@@ -176,7 +194,7 @@ class PgSession {
 
   /** @param {boolean} seal */
   async #begin (seal) {
-    await this.#use((connection, deadline) => connection.run([this.isNested ? SAVEPOINT : this.#beginning, ...seal ? [SEAL] : []], deadline))
+    await this.#checkOut((connection, deadline) => connection.run([this.isNested ? SAVEPOINT : this.#beginning, ...seal ? [SEAL] : []], deadline))
     this.#begun = true
     this.#sealed = seal
   }
@@ -184,7 +202,7 @@ class PgSession {
   /** Called when the handler asks its pool for a connection. Makes sure that the session has one. */
   async connect () {
     this.#borrowed = true
-    if (!this.#connection) await this.#enqueue(async () => this.#connection ?? this.#await(this.#use(async () => {})))
+    if (!this.#connection) await this.#enqueue(async () => this.#connection ?? this.#await(this.#checkOut(async () => {})))
   }
 
   /**

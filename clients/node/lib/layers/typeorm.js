@@ -6,7 +6,7 @@
 /** @import { Layer } from '../transaction' */
 
 const { nameStatement } = require('../batch')
-const { isPoolFull } = require('../connection')
+const { hasIdleClient, isPoolFull } = require('../connection')
 const { Transaction, findContext, markTransactions, outsideTransaction } = require('../transaction')
 const { lendClient } = require('./client')
 const { createLayer, interceptPool, isPool } = require('./pg')
@@ -66,6 +66,7 @@ const describeDataSource = (dataSource) => ({
   },
   isShared: (client) => belongsToTest(dataSource, runners.get(client)),
   isFull: () => isPool(dataSource.driver.master) && isPoolFull(dataSource.driver.master),
+  hasIdle: () => !dataSource.manager.queryRunner && hasIdleClient(dataSource.driver.master),
   isClosed: () => !dataSource.driver.master
 })
 

@@ -8,7 +8,7 @@
 
 const { AsyncLocalStorage } = require('node:async_hooks')
 const { nameStatement } = require('../../batch')
-const { isPoolFull } = require('../../connection')
+const { hasIdleClient, isPoolFull } = require('../../connection')
 const { Transaction, findContext, outsideTransaction } = require('../../transaction')
 const { createLayer } = require('../pg')
 const { PgSession } = require('../session')
@@ -109,6 +109,7 @@ function describeAdapter (base) {
     acquire: () => outsideTransaction(connect),
     release: (client, broken) => client.release(broken),
     isFull: () => pool !== undefined && isPoolFull(pool),
+    hasIdle: () => hasIdleClient(pool),
     isClosed: () => pool?.ending ?? false
   }
 }
