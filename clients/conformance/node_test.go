@@ -29,7 +29,7 @@ func listNodeTargets() []*target {
 		&target{name: "express-knex", runtime: express, tutorial: true, environments: true, pooled: true, env: []string{"LAYER=knex"}},
 		&target{name: "express-drizzle", runtime: express, tutorial: true, environments: true, env: []string{"LAYER=drizzle"}},
 		&target{name: "express-typeorm", runtime: "node/express-typeorm", tutorial: true, environments: true},
-		&target{name: "nestjs-prisma", runtime: "node/nestjs", tutorial: true, short: true, environments: true, own: []scenario{{"package tests", true, checkNodeTests}}},
+		&target{name: "nestjs-prisma", runtime: "node/nestjs", tutorial: true, short: true, environments: true, own: []scenario{{"released program", true, checkReleasedNest}}},
 	)
 }
 
@@ -46,31 +46,29 @@ func checkExpress(t *testing.T, s *target) {
 	require.Equal(t, readFile(t, "apps/app.js"), disconnectAndRetry(t, s, newRequest("/charges", `"then":"file"`)).body)
 }
 
-// checkNodeTests runs clients/node/test in the NestJS app's build, which has a generated Prisma client.
-func checkNodeTests(t *testing.T, s *target) {
-	s.configure(t, "synchronous_commit", "local")
-	s.nameStandby(t, "absent")
+// checkReleasedNest runs a program for release 0.4.0 in the NestJS app's build, which has a generated Prisma client.
+func checkReleasedNest(t *testing.T, s *target) {
 	last := len(s.command) - 1
-	// The tests of useStandIn, which replaces the guard in an application's tests, also need a Prisma client for
-	// SQLite.
-	newNodeProject(t).run(`cd ` + filepath.Dir(s.command[last]) + `; mkdir sqlite; sed s/postgresql/sqlite/ schema.prisma >sqlite/schema.prisma
-		PRISMA_SCHEMA_ENGINE_BINARY=/bin/false CHECKPOINT_DISABLE=1 "$MODULES/.bin/prisma" generate --no-hints --schema sqlite/schema.prisma
-		"$MODULES/.bin/esbuild" sqlite/generated/client.ts --bundle --packages=external --platform=node --outfile=sqlite/generated/client.js`)
-	tests, err := filepath.Glob(filepath.Dir(s.command[last]) + "/node_modules/payonce/test/*.test.js")
+	program := findRoot(t) + "/clients/conformance/released/node/format4-nestjs.js"
+	command := slices.Concat([]string{"env", "DATABASE_URL=" + s.db.URL}, s.command[:last])
+	_, err := clientapps.Run(t.Context(), t.TempDir(), append(command, program, filepath.Dir(s.command[last]))...)
 	require.NoError(t, err)
-	require.NotEmpty(t, tests)
-	if testing.Short() {
-		nightly := []string{"openapi.test.js", "setup.test.js", "patterns.test.js", "readme.test.js", "datadog.test.js", "sentry.test.js"}
-		tests = slices.DeleteFunc(tests, func(file string) bool { return slices.Contains(nightly, filepath.Base(file)) })
+}
+
+// runNodeSuite runs a command in the package's folder. The suite gets a server of its own, whose settings it changes.
+func runNodeSuite(t *testing.T, command ...string) {
+	programs, err := clientapps.FindNode(t.Context(), findRoot(t))
+	require.NoError(t, err)
+	env := []string{
+		"env", "PATH=" + programs + ":" + os.Getenv("PATH"), "PAYONCE_TEST_DATABASE_URL=" + startServer(t).Empty(t).URL,
 	}
-	// format4-nestjs.js was written for release 0.4.0. It runs here because it also needs the generated Prisma client.
-	for _, file := range append(tests, findRoot(t)+"/clients/conformance/released/node/format4-nestjs.js") {
-		command := slices.Concat([]string{"env", "DATABASE_URL=" + s.db.URL, "ROOT=" + findRoot(t)}, s.command[:last], []string{file, filepath.Dir(s.command[last])})
-		t.Run(filepath.Base(file), func(t *testing.T) {
-			_, err := clientapps.Run(t.Context(), t.TempDir(), command...)
-			require.NoError(t, err)
-		})
-	}
+	_, err = clientapps.Run(t.Context(), findRoot(t)+"/clients/node", append(env, command...)...)
+	require.NoError(t, err)
+}
+
+func TestNodePackage(t *testing.T) {
+	t.Parallel()
+	runNodeSuite(t, "npm", "test")
 }
 
 func newNodeProject(t *testing.T) *project {
@@ -89,6 +87,7 @@ func TestReleasedNode(t *testing.T) {
 		{"program.js", "4e63e1b", "/transaction-undefined", "3"},
 		{"format4.js", "f9bf0018", "/drizzle-0", "12"},
 		{"format5.js", "3eff043c", "/typeorm-201", "8"},
+		{"format6.js", "226500bc", "/waiting-201", "4"},
 	} {
 		t.Run(c.program, func(t *testing.T) {
 			t.Parallel()

@@ -1,5 +1,5 @@
 'use strict'
-// Tests the parts of the package's API that the HTTP scenarios cannot reach. clients/conformance runs this file and sets DATABASE_URL.
+// Tests the parts of the package's API that the HTTP scenarios cannot reach.
 
 const assert = require('node:assert/strict')
 const { randomUUID } = require('node:crypto')

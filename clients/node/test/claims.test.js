@@ -8,6 +8,7 @@ const { PrismaClient } = require('generated/client')
 const { Client, Pool } = require('pg')
 const { Guard } = require('..')
 const { layers } = require('./layers')
+const { startPasswordRelay } = require('./relay')
 const { admin, connectionString, countKeys, countRows, createGate, createKey, guard, serve, setEnvironment } = require('./support')
 
 const scope = 'shop'
@@ -18,13 +19,15 @@ const route = (t, transaction, handler) => serve(t, guard.express({ scope, trans
  * from the given settings object, whose password this function later changes in place.
  */
 async function checkRotation (t, open) {
-  const { host, port, database } = new Client({ connectionString })
+  let password = 'first'
+  const [{ host, port }, { database }] = [await startPasswordRelay(t, () => password), new Client({ connectionString })]
   const settings = { host, port, database, user: `rotated_${createKey().slice(0, 8)}`, password: 'first' }
   await admin.query(`CREATE ROLE ${settings.user} LOGIN PASSWORD 'first' IN ROLE payonce_app`)
   const own = new Guard({ settingsFrom: open(settings) })
   t.after(() => own.close())
   const send = await serve(t, own.express({ scope }), (req, res) => res.sendStatus(201))
   assert.equal(await send(createKey()), '201')
+  password = 'second'
   await admin.query(`ALTER ROLE ${settings.user} PASSWORD 'second'`)
   await admin.query('SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = $1', [settings.user])
   assert.equal(await send(createKey()), '500 internal_error')
@@ -78,7 +81,9 @@ function testLayer ({ open, close, insert, raw, transact }) {
       finish.open()
       assert.deepEqual([duplicate, await first, await send(key), runs], ['409 key_in_progress', '402', '402 replay', 1])
     }
-    assert.equal((await admin.query("SELECT FROM pg_locks WHERE locktype = 'advisory'")).rowCount, 0)
+    const locks = await admin.query(`SELECT FROM pg_locks JOIN pg_database ON oid = database
+      WHERE locktype = 'advisory' AND datname = current_database()`)
+    assert.equal(locks.rowCount, 0)
   })
 
   test('a handler can retry its transaction after a serialization failure', async (t) => {

@@ -89,12 +89,10 @@ test('stored cookies and repeated headers replay as they were sent', async (t) =
 })
 
 test('serverless-http supplies the key and the body', async () => {
-  const app = express().post('/', guard.express({ scope }), (req, res) => res.status(201).send(createKey()))
+  const patient = new Guard({ connectionString, claimTimeout: 60 })
+  const app = express().post('/', patient.express({ scope }), (req, res) => res.status(201).send(createKey()))
   const [handle, key] = [require('serverless-http')(app), createKey()]
-  const send = async (body) => {
-    const response = await handle({ httpMethod: 'POST', path: '/', headers: { 'Idempotency-Key': key }, body }, {})
-    return [409, 503].includes(response.statusCode) ? send(body) : response
-  }
+  const send = (body) => handle({ httpMethod: 'POST', path: '/', headers: { 'Idempotency-Key': key }, body }, {})
   const [first, second, changed] = [await send('1'), await send('1'), await send('2')]
   assert.deepEqual([first.statusCode, second.body, second.headers['idempotency-replayed'], changed.statusCode], [201, first.body, 'true', 422])
 })

@@ -2,14 +2,12 @@
 // Runs the same handlers on every data layer.
 
 const assert = require('node:assert/strict')
-const { after, describe, mock, test } = require('node:test')
+const { after, describe, test } = require('node:test')
 const { drizzle } = require('drizzle-orm/node-postgres')
 const { once, outsideTransaction } = require('..')
-const { Connection } = require('../lib/connection')
 const { layers, openPrisma, subclassedPrisma } = require('./layers')
-const { admin, countRows, createGate, createKey, guard, serve, waitUntil } = require('./support')
+const { countRows, createGate, createKey, guard, serve } = require('./support')
 
-const calls = mock.method(Connection.prototype, 'run') // observes the guard's statements
 const fail = () => { throw new Error('expected by the test') }
 const ignore = () => {}
 
@@ -152,21 +150,6 @@ function testLayer ({ open, close, insert, raw, transact }) {
       res.sendStatus(await once(claim.tx, { scope: 'queue', key: claim.key }) ? 201 : 400)
     })
     assert.equal(await send(createKey()), '201')
-  })
-
-  test('a commit whose wait for the standby was cancelled is confirmed again', async (t) => {
-    const key = createKey()
-    const send = await route(t, async (claim, res) => {
-      await insert(db, key)
-      await admin.query("INSERT INTO standby_waits VALUES ($1, 'UPDATE')", [key])
-      await raw(db, `SET LOCAL application_name = '${key}'`)
-      res.sendStatus(201)
-    })
-    const response = send(key)
-    const cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND application_name = $1"
-    await waitUntil(async () => (await admin.query(cancel, [key])).rowCount > 0)
-    assert.deepEqual([await response, await countRows(key)], ['201', 1])
-    assert.ok(calls.mock.calls.some(({ arguments: [steps] }) => steps.some(({ values }) => values?.[1] === key && values.includes('ended'))))
   })
 }
 

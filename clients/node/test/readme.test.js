@@ -2,9 +2,10 @@
 // Runs the README's three Express examples against a fake provider, which takes the money and then times out.
 
 const assert = require('node:assert/strict')
-const { readFileSync } = require('node:fs')
+const { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } = require('node:fs')
+const { tmpdir } = require('node:os')
 const { test } = require('node:test')
-const { admin, createKey, createSender, startProgram } = require('./support')
+const { admin, createKey, createSender, modules, startProgram } = require('./support')
 
 const PROVIDER = `const payments = []
   const provider = {
@@ -17,11 +18,21 @@ const PROVIDER = `const payments = []
   app.get('/payments', (req, res) => res.json(payments.length))
   app.use((error, req, res, next) => res.sendStatus(500))`
 
+/** Returns a folder from which the examples' packages can be imported. `import` ignores NODE_PATH. */
+function createProject (t) {
+  const folder = mkdtempSync(`${tmpdir()}/payonce-`)
+  t.after(() => rmSync(folder, { recursive: true }))
+  mkdirSync(`${folder}/node_modules`)
+  symlinkSync(`${__dirname}/..`, `${folder}/node_modules/payonce`)
+  for (const name of ['express', 'pg']) symlinkSync(`${modules}/${name}`, `${folder}/node_modules/${name}`)
+  return folder
+}
+
 for (const page of ['README.md', 'README.zh-CN.md']) {
   test(`each example of ${page} takes effect once`, async (t) => {
     const [first, ...others] = [...readFileSync(`${__dirname}/../${page}`, 'utf8').matchAll(/```js\n([^]*?)```/g)].slice(0, 3).map((block) => block[1])
     const charging = first.replace('res.status(201)', 'await provider.charge(req.body.amount); $&').replace('app.listen', 'const server = $&')
-    const url = await startProgram(t, ['--input-type=module', '-e', [charging, ...others, PROVIDER, "server.on('listening', () => console.log(server.address().port))"].join('\n')])
+    const url = await startProgram(t, ['--input-type=module', '-e', [charging, ...others, PROVIDER, "server.on('listening', () => console.log(server.address().port))"].join('\n')], createProject(t))
     await admin.query('DROP TABLE IF EXISTS charges; CREATE TABLE charges (id serial PRIMARY KEY, amount int)')
     for (const [path, summaries, payments, rows] of [
       ['/charges', ['500', '409 outcome_unknown', '409 outcome_unknown'], 1, 1],

@@ -18,7 +18,7 @@ const { guard_version: needed } = require('../lib/contract.json')
 const { Idempotent } = require('../lib/nestjs')
 const { layers } = require('./layers')
 const { defineController, startNest } = require('./nest')
-const { admin, captureLog, connectionString, createGate, createKey, createName, guard, serve, waitUntil } = require('./support')
+const { admin, captureLog, connectionString, createGate, createKey, createName, guard, modules, serve, waitUntil } = require('./support')
 
 const scope = 'shop'
 const create = (req, res) => res.sendStatus(201)
@@ -138,6 +138,6 @@ test('a bundle can install the SQL and use it', async (t) => {
   t.after(() => rm(folder, { recursive: true }))
   const contents = `const guard = new (require('..').Guard)({ connectionString: process.env.DATABASE_URL, schema: '${createName('bundled')}', claimTimeout: 60 })
     guard.install().then(() => guard.once({ scope: 'queue', key: '1' }, () => {})).then(console.log)`
-  await require('esbuild').build({ stdin: { contents, resolveDir: __dirname }, bundle: true, minify: true, platform: 'node', outfile: `${folder}/app.js` })
+  await require('esbuild').build({ stdin: { contents, resolveDir: __dirname }, nodePaths: [modules], bundle: true, minify: true, platform: 'node', outfile: `${folder}/app.js` })
   assert.equal((await runNode(`${folder}/app.js`)).stdout, 'true\n')
 })

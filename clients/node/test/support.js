@@ -1,6 +1,8 @@
 'use strict'
-// Helpers that the tests share. The tests need DATABASE_URL, which clients/conformance sets when it runs them. That database must
-// have the guard's SQL and the tables from the conformance suite's setup.sql.
+// Helpers that the tests share. `npm test` prepares their database and libraries (see setup/main.js).
+
+const modules = process.env.PAYONCE_TEST_MODULES
+if (!modules) throw new Error('run this file with: npm test -- FILE')
 
 const { spawn } = require('node:child_process')
 const { randomUUID } = require('node:crypto')
@@ -10,6 +12,7 @@ const { setTimeout: sleep } = require('node:timers/promises')
 const { Pool } = require('pg')
 const { Guard } = require('..')
 
+const PATIENCE = 120000
 const connectionString = process.env.DATABASE_URL
 const admin = new Pool({ connectionString, allowExitOnIdle: true })
 const guard = new Guard({ connectionString })
@@ -33,7 +36,9 @@ function captureLog (t) {
 }
 
 async function waitUntil (isDone) {
-  while (!await isDone()) await sleep(20)
+  for (const deadline = Date.now() + PATIENCE; !await isDone(); await sleep(20)) {
+    if (Date.now() > deadline) throw new Error(`gave up waiting for ${isDone}`)
+  }
 }
 
 /** Returns a promise with a method that resolves it. */
@@ -42,9 +47,12 @@ function createGate () {
   return Object.assign(new Promise((resolve) => { open = resolve }), { open })
 }
 
-/** Returns a function that sends a request and summarizes the response. It retries a claim that timed out on a slow machine. */
+/**
+ * Returns a function that sends a request and summarizes the response. It retries a claim that timed out on a slow
+ * machine. Only then does it also retry a 409, because that claim may hold the key until the guard has cancelled it.
+ */
 function createSender (url) {
-  return async function send (key, options = {}) {
+  return async function send (key, options = {}, deadline = undefined) {
     const { body = {}, retry = true, signal } = options
     const isForm = body instanceof FormData || body instanceof URLSearchParams
     const headers = { ...options.headers, ...key && { 'Idempotency-Key': key }, ...!isForm && { 'Content-Type': 'application/json' } }
@@ -52,8 +60,9 @@ function createSender (url) {
     const text = await response.text()
     send.last = { headers: response.headers, text }
     const code = response.headers.get('Content-Type') === 'application/problem+json' && JSON.parse(text).code
-    const isUnclaimed = (code === 'database_unavailable' && !options.once) || (retry && ['server_busy', 'key_in_progress'].includes(code))
-    if (isUnclaimed) return sleep(50).then(() => send(key, options))
+    const retries = { database_unavailable: !options.once, server_busy: retry, key_in_progress: retry && deadline }
+    deadline ??= Date.now() + PATIENCE / 4
+    if (retries[code] && Date.now() < deadline) return sleep(50).then(() => send(key, options, deadline))
     return [response.status, code, response.headers.has('Idempotency-Replayed') && 'replay'].filter(Boolean).join(' ')
   }
 }
@@ -69,12 +78,13 @@ async function serve (t, ...handlers) {
 }
 
 /** Runs Node.js until the test ends, and returns the URL of the port that the program prints. */
-async function startProgram (t, args) {
-  const child = spawn(process.execPath, args, { cwd: __dirname, env: { ...process.env, PORT: '0' }, stdio: ['ignore', 'pipe', 'inherit'] })
+async function startProgram (t, args, cwd = __dirname) {
+  const child = spawn(process.execPath, args, { cwd, env: { ...process.env, PORT: '0' }, stdio: ['ignore', 'pipe', 'inherit'] })
   t.after(() => child.kill())
   return `http://127.0.0.1:${Number(await once(child.stdout, 'data'))}`
 }
 
 module.exports = {
-  admin, captureLog, connectionString, countKeys, countRows, createGate, createKey: randomUUID, createName, createSender, guard, serve, setEnvironment, startProgram, waitUntil
+  admin, captureLog, connectionString, countKeys, countRows, createGate, createKey: randomUUID, createName, createSender, guard, modules,
+  serve, setEnvironment, startProgram, waitUntil
 }
