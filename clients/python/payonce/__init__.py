@@ -3,7 +3,7 @@
 from importlib.util import find_spec
 from typing import TYPE_CHECKING
 
-from ._core.claim import Claim, LeaseLostError
+from ._claims.claim import Claim, LeaseLostError
 from ._core.contract import sql
 from ._core.errors import SetupError
 from ._core.http import Response, Result

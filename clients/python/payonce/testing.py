@@ -9,9 +9,9 @@ import unittest
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
+from ._claims.own_keys import delete_own_keys, note_claim
 from ._core import switch
 from ._core.errors import log
-from ._core.own_keys import delete_own_keys, note_claim
 from ._core.threads import run_apart
 
 if TYPE_CHECKING:

@@ -13,15 +13,15 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
+from .._claims.attempt import Options, enclosing
+from .._claims.claim import Claim
+from .._claims.decorators import Handler, check_handler, name_handler, read_signature
+from .._claims.transaction import Transaction
 from .._core import switch
-from .._core.attempt import Options, enclosing
-from .._core.claim import Claim
-from .._core.decorators import Handler, check_handler, name_handler, read_signature
 from .._core.errors import log
 from .._core.http import SAFE_METHODS
 from .._core.scope import check_scope, report_option_errors
 from .._core.threads import drive, run_in_loop, run_in_thread
-from .._transactions.base import Transaction
 from .._transactions.choice import join_session, open_transaction
 from .exchange import Exchange, call_with_request
 from .routes import has_yield

@@ -14,15 +14,15 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
+from .._claims.attempt import Attempt, Options
+from .._claims.transaction import Transaction
 from .._core import http, switch
-from .._core.attempt import Attempt, Options
 from .._core.errors import log
 from .._core.fingerprint import canonicalize_json, hash_body, serialize_fingerprint
 from .._core.http import RefusedError, check_key, join_headers, parse_key_header, refuse_body_errors
 from .._core.scope import check_scope, report_option_errors
 from .._core.threads import Work, drive, is_in_loop, run_in_loop, shield
 from .._core.wait import count_pool_share, count_share
-from .._transactions.base import Transaction
 from .routes import count_threads, has_yield
 from .tasks import PostponedTasks
 

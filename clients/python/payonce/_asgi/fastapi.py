@@ -6,9 +6,9 @@ from typing import Any
 
 from fastapi import BackgroundTasks, Depends, Header, Request
 
-from .._core.attempt import Options
+from .._claims.attempt import Options
+from .._claims.openapi import HEADER, PROBLEM_NAME, build_problem_schema, describe_key, describe_operation
 from .._core.http import SAFE_METHODS
-from .._core.openapi import HEADER, PROBLEM_NAME, build_problem_schema, describe_key, describe_operation
 from .routes import list_own_routes
 
 

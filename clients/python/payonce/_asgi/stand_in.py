@@ -7,12 +7,12 @@ from typing import Any
 from starlette.requests import Request
 from starlette.responses import Response
 
+from .._claims.attempt import Attempt, Options
+from .._claims.claim import Claim
+from .._claims.transaction import Transaction
 from .._core import http
-from .._core.attempt import Attempt, Options
-from .._core.claim import Claim
 from .._core.threads import T, drive
 from .._postgres.statements import unwrap_session
-from .._transactions.base import Transaction
 from .._transactions.choice import is_real
 
 

@@ -1,1 +1,1 @@
-"""The code that all frameworks share. attempt.py handles one request, and key.py makes that request's calls to PostgreSQL."""
+"""What needs neither a database nor a framework. It imports nothing from the other folders."""

@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from typing import Any, Literal
 from uuid import UUID
 
-from .._postgres.statements import Row
 from .contract import CONTRACT
 from .errors import log
 
@@ -82,7 +81,7 @@ def build_problem(name: str, cause: Exception | None = None) -> Problem:
     return Problem(problem["status"], headers, body, name, cause)
 
 
-def build_response(row: Row, accept_encoding: str) -> Response:
+def build_response(row: Sequence[Any], accept_encoding: str) -> Response:
     """Converts a result row of the guard's SQL into a replay or an error response."""
     outcome, status, headers, body = row[:4]
     if outcome == "other_schema":

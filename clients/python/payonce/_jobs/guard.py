@@ -4,11 +4,11 @@ from datetime import timedelta
 from importlib.util import find_spec
 from typing import Any
 
+from .._claims.transaction import Transaction
 from .._core import switch
 from .._postgres.database import Database
 from .._postgres.deadline import CLAIM_TIMEOUT
 from .._postgres.statements import to_seconds
-from .._transactions.base import Transaction
 from .._transactions.choice import join_session, open_transaction
 from .runner import Runner
 

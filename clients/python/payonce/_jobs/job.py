@@ -6,16 +6,16 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from .._claims.attempt import Attempt, Options, enclosing
+from .._claims.claim import LeaseLostError
+from .._claims.transaction import Transaction
 from .._core import switch
-from .._core.attempt import Attempt, Options, enclosing
-from .._core.claim import LeaseLostError
 from .._core.contract import CONTRACT
 from .._core.errors import SetupError
 from .._core.fingerprint import hash_arguments, write_as_text
 from .._core.http import Problem, Request, Response, is_identifier
 from .._core.scope import join_scope, list_parts
 from .._core.threads import shield
-from .._transactions.base import Transaction
 from .outcomes import InDoubtError, InProgressError, MismatchError, ResultNotStoredError, RunResult, UnavailableError
 
 _HEADERS = {"content-type": "application/json"}

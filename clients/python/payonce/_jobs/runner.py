@@ -6,13 +6,13 @@ from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from typing import Any
 
-from .._core.attempt import Options
-from .._core.claim import Claim
+from .._claims.attempt import Options
+from .._claims.claim import Claim
+from .._claims.transaction import Transaction
 from .._core.threads import drive
 from .._core.wait import Waiters
 from .._postgres.database import Database
 from .._postgres.statements import to_seconds
-from .._transactions.base import Transaction
 from .job import Job, check_function
 from .outcomes import RunResult
 

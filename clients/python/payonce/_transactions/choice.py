@@ -9,12 +9,12 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack, asynccontextmanager, nullcontext, suppress
 from typing import Any
 
+from .._claims.claim import Claim
+from .._claims.transaction import Ending, RollbackError, Transaction
 from .._core import switch
-from .._core.claim import Claim
 from .._core.threads import enter
 from .._postgres.database import Database
 from .._postgres.statements import Call
-from .base import Ending, RollbackError, Transaction
 from .managed import ManagedTransaction
 from .pooled import PooledTransaction
 

@@ -5,15 +5,15 @@ from collections.abc import Callable
 from contextlib import AsyncExitStack, nullcontext, suppress
 from typing import Any
 
-from .._core.claim import Claim
+from .._claims.claim import Claim
+from .._claims.key import Key
+from .._claims.transaction import Ending, RollbackError, Transaction
 from .._core.errors import report_full_pool
-from .._core.key import Key
 from .._core.threads import enter, is_in_loop
 from .._postgres.deadline import Deadline
 from .._postgres.drivers import Asyncpg, Link, open_link
 from .._postgres.pool import SuppliedPool
 from .._postgres.statements import SEAL, UNSEAL, Call, Row, fetch
-from .base import Ending, RollbackError, Transaction
 from .loan import Opening, lend, recall
 from .schema import read_surroundings
 

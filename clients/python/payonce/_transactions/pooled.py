@@ -2,14 +2,14 @@
 
 from contextlib import suppress
 
-from .._core.claim import Claim
-from .._core.key import Key
+from .._claims.claim import Claim
+from .._claims.key import Key
+from .._claims.transaction import Ending, Transaction
 from .._core.private import mark_asyncpg_transaction
 from .._postgres.database import Database
 from .._postgres.deadline import Deadline
 from .._postgres.drivers import Asyncpg, Link
 from .._postgres.statements import SEAL, UNSEAL, Call, Row
-from .base import Ending, Transaction
 from .loan import Opening, lend, recall
 
 # The same reset that asyncpg's own pool runs.

@@ -4,8 +4,8 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
+from .._claims.key import Key
 from .._core.errors import require_postgresql
-from .._core.key import Key
 from .._postgres.deadline import Deadline
 from .._postgres.drivers import Link
 from .._postgres.engine import commit_on, find_link, find_sibling, run_sync, wait

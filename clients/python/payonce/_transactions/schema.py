@@ -8,7 +8,7 @@ import json
 import re
 from typing import Any
 
-from .._core.key import Fetch, Key
+from .._claims.key import Fetch, Key
 from .._postgres.statements import Row
 
 _PATH_ENTRY = re.compile(r'"((?:[^"]|"")*)"|([^\s,]+)')

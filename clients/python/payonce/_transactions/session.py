@@ -8,17 +8,17 @@ from sqlalchemy import event, exc
 from sqlalchemy.engine import Connection
 from sqlalchemy.orm import Session
 
+from .._claims.claim import Claim
+from .._claims.key import Key
+from .._claims.transaction import Ending, Transaction
 from .._core import switch
-from .._core.claim import Claim
 from .._core.errors import log, require_postgresql
-from .._core.key import Key
 from .._core.private import get_session_connections
 from .._core.threads import T, Work
 from .._core.wait import count_pool_share
 from .._postgres.drivers import Link, Psycopg
 from .._postgres.engine import commit_on, find_link, find_sibling, run_sync, wait
 from .._postgres.statements import SEAL, Call, Row, fetch_sync, refuse_transaction_end, unwrap_session
-from .base import Ending, Transaction
 from .binds import borrow_connection, find_connection, has_plain_bind, is_nested, protect_outer_transaction
 from .commits import CommitWatch
 from .events import Watcher, has_snapshot, watch

@@ -7,14 +7,14 @@ from typing import Any
 from django.core.signals import got_request_exception
 from django.db import connections, transaction
 
-from .._core.claim import Claim
+from .._claims.claim import Claim
+from .._claims.key import Key
+from .._claims.transaction import Ending, Transaction
 from .._core.errors import log, require_postgresql
-from .._core.key import Key
 from .._core.private import list_django_blocks, unwrap_rest_request
 from .._postgres.deadline import Deadline
 from .._postgres.drivers import Link, open_link
 from .._postgres.statements import Call, Row, fetch_sync, refuse_transaction_end, takes_snapshot
-from .._transactions.base import Ending, Transaction
 from .._transactions.commits import CommitWatch
 from .._transactions.schema import claim_beside, read_surroundings
 from ._waits import watch_own_waits

@@ -6,8 +6,8 @@ from urllib.parse import quote
 from django.core.exceptions import RequestDataTooBig
 from django.http import HttpRequest, UnreadablePostError
 
+from .._claims.attempt import Options
 from .._core import switch
-from .._core.attempt import Options
 from .._core.errors import log
 from .._core.fingerprint import canonicalize_json, hash_body, serialize_fingerprint
 from .._core.http import RefusedError, Request, parse_key_header, refuse_body_errors

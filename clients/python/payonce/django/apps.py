@@ -8,7 +8,7 @@ from django.conf import settings
 from django.core import checks
 from django.urls import get_resolver
 
-from . import _guards
+from ._middleware import guards
 
 
 class PayonceConfig(AppConfig):
@@ -23,5 +23,5 @@ def check_guards(databases: Sequence[str] | None = None, **_: Any) -> list[check
     """Reports setup problems as warnings, because an error would block the migration that installs the SQL."""
     if getattr(settings, "ROOT_URLCONF", None):
         get_resolver().url_patterns  # noqa: B018 (it imports the views, and so makes the guards)
-    problems = {guard._find_problem(may_connect=guard._using in (databases or ())) for guard in list(_guards)}
+    problems = {guard._find_problem(may_connect=guard._using in (databases or ())) for guard in list(guards)}
     return [checks.Warning(problem, id="payonce.W001") for problem in sorted(filter(None, problems))]

@@ -6,9 +6,9 @@ from typing import Any
 from drf_spectacular import openapi
 from drf_spectacular.plumbing import ComponentRegistry, ResolvedComponent
 
-from .._core.attempt import Options
+from .._claims.attempt import Options
+from .._claims.openapi import PROBLEM_NAME, build_problem_schema, describe_operation
 from .._core.http import SAFE_METHODS
-from .._core.openapi import PROBLEM_NAME, build_problem_schema, describe_operation
 
 __all__ = ["AutoSchema"]
 

@@ -13,9 +13,9 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from time import monotonic
 from typing import Any
 
+from .._core.errors import log
+from .._core.threads import drive
 from .._postgres.database import Database
-from .errors import log
-from .threads import drive
 
 _started_at, _numbers = monotonic(), itertools.count(1)
 # Tracking can start in production by accident, if an application imports all of its modules, including its tests.

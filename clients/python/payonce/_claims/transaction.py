@@ -3,9 +3,9 @@
 from abc import ABC, abstractmethod
 from enum import Enum, auto
 
-from .._core.claim import Claim
-from .._core.key import Commit, Key
 from .._postgres.statements import Call, Row
+from .claim import Claim
+from .key import Commit, Key
 
 
 class Ending(Enum):

@@ -9,18 +9,18 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, get_args
 
+from .._core import switch
+from .._core.contract import CONTRACT
+from .._core.errors import is_sql_missing, log, report_failure
+from .._core.http import Request, Response, Result, build_problem, build_response
+from .._core.scope import join_scope, warn_about_tenants
+from .._core.threads import T, Work, drive, is_in_loop, run_in_thread
+from .._core.wait import Waiters
 from .._postgres.database import Database
 from .._postgres.statements import Call
-from .._transactions.base import Ending, Transaction
-from . import switch
 from .claim import Claim
-from .contract import CONTRACT
-from .errors import is_sql_missing, log, report_failure
-from .http import Request, Response, Result, build_problem, build_response
 from .key import Key
-from .scope import join_scope, warn_about_tenants
-from .threads import T, Work, drive, is_in_loop, run_in_thread
-from .wait import Waiters
+from .transaction import Ending, Transaction
 
 _ERROR = Response(500, {}, b"")
 enclosing: ContextVar["Attempt | None"] = ContextVar("payonce_enclosing", default=None)

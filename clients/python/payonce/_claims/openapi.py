@@ -3,8 +3,8 @@
 from copy import deepcopy
 from typing import Any
 
+from .._core.contract import CONTRACT
 from .attempt import Options
-from .contract import CONTRACT
 
 HEADER = "Idempotency-Key"
 PROBLEM_NAME = "IdempotencyProblem"

@@ -6,14 +6,14 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from .._core.errors import BusyError, get_sqlstate, is_key_locked, is_transient, log
+from .._core.http import Request
+from .._core.threads import sleep, spawn, spawn_later
 from .._postgres.database import Database
 from .._postgres.deadline import FINISH_TIMEOUT, Deadline
 from .._postgres.drivers import Link, quote_name
 from .._postgres.pool import Pool
 from .._postgres.statements import Call, Row
-from .errors import BusyError, get_sqlstate, is_key_locked, is_transient, log
-from .http import Request
-from .threads import sleep, spawn, spawn_later
 
 if TYPE_CHECKING:
     from .attempt import Options

@@ -1,0 +1,151 @@
+"""The middleware, which stores a guarded view's response, and the state that it shares with the view."""
+
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+from weakref import WeakSet
+
+from django.core import mail
+from django.core.signals import got_request_exception
+from django.db import connections
+from django.dispatch import receiver
+from django.http import HttpRequest, HttpResponseBase
+from django.urls import get_resolver
+
+from .._claims.attempt import Attempt
+from .._claims.claim import Claim
+from .._core.errors import log
+from .._core.http import SAFE_METHODS, Response
+from .._core.private import unwrap_rest_request
+from .._core.threads import drive
+from ._atomic import SnapshotWatch
+from ._requests import read_length
+from ._responses import buffer_response, convert_response, restore_answer
+
+if TYPE_CHECKING:
+    from ._guard import Guard
+
+body_limits = {"with header": 0, "without header": 0}  # the largest body limit among all routes
+guards: "WeakSet[Guard]" = WeakSet()
+
+
+@dataclass
+class Exchange:
+    """What the middleware and the guarded view share about one request."""
+
+    outer_transactions: set[str]
+    """The aliases of the databases that were already in a transaction when the middleware started."""
+    claim: Claim | None = None
+    started: Attempt | None = None
+    attempt: Attempt | None = None
+    """The same attempt as `started`, but only while the middleware still has to finish it. Otherwise None."""
+    guard: "Guard | None" = None
+    is_direct: bool = False
+    """True if a test has called the view without the middleware."""
+    request: Any = None
+    """The request that the view gets, which may be REST framework's."""
+    answer: Response | None = None
+    """The guard's replay, or its error such as 409. The middleware sends this even if the application changes the status or body."""
+    session_key: str | None = None
+
+
+def is_in_transaction(database: Any) -> bool:
+    return bool(database.in_atomic_block or not (database.autocommit if database.connection else database.settings_dict["AUTOCOMMIT"]))
+
+
+def open_exchange(request: Any, is_direct: bool = False) -> Exchange:
+    exchange = Exchange({db.alias for db in connections.all(initialized_only=True) if is_in_transaction(db)}, is_direct=is_direct)
+    if request is not None:
+        vars(unwrap_rest_request(request))["_payonce"] = exchange
+    return exchange
+
+
+def is_under_test() -> bool:
+    """Detects a test by mail.outbox, which both Django's test runner and pytest-django create."""
+    return hasattr(mail, "outbox")
+
+
+def get_claim(request: Any) -> Claim:
+    """Returns the claim of a guarded request, Django's or REST framework's."""
+    exchange: Exchange | None = getattr(request, "_payonce", None)
+    if not exchange or not exchange.claim:
+        raise RuntimeError("this request has no claim: only an unsafe method under @guard.route has one")
+    return exchange.claim
+
+
+class Middleware:
+    """Stores a guarded view's response after rendering and error handling. It goes last in MIDDLEWARE."""
+
+    def __init__(self, get_response: Callable[[HttpRequest], HttpResponseBase]) -> None:
+        self._get_response = get_response
+        # Import the views now, so that their body limits are known and a wrong decorator order fails at startup.
+        _ = get_resolver().url_patterns
+        for guard in list(guards):
+            guard._check_at_startup()
+        aliases = {guard._using for guard in list(guards) if guard._has_transactions and guard._using in connections}
+        self._atomic_aliases = [alias for alias in aliases if connections[alias].settings_dict["ATOMIC_REQUESTS"]]
+
+    def __call__(self, request: HttpRequest) -> HttpResponseBase:
+        if request.method in SAFE_METHODS:
+            return self._get_response(request)
+        exchange, is_test = open_exchange(request), is_under_test() or request.META.get("SERVER_NAME") == "testserver"
+        limit = body_limits["with header" if "HTTP_IDEMPOTENCY_KEY" in request.META else "without header"]
+        if limit and read_length(request) <= limit:
+            with suppress(Exception):  # a guarded view reports the error later, and other views may not need the body
+                _ = request.body  # read the body now, before a parser consumes the stream
+        try:
+            with ExitStack() as watches:
+                for alias in self._atomic_aliases:
+                    watches.enter_context(connections[alias].execute_wrapper(SnapshotWatch()))
+                response = self._get_response(request)
+            if exchange.answer:
+                return restore_answer(exchange.answer, exchange.request, response)
+            if exchange.attempt:
+                exchange.attempt.leave_handler(raised=getattr(response, "exception", False))  # REST framework sets this attribute
+                recorded = buffer_response(response)
+                attempt, exchange.attempt = exchange.attempt, None
+                if other := drive(attempt.finish(recorded)):
+                    response = convert_response(other, exchange.request)
+                if attempt.transaction:
+                    _restore_session(request, exchange.session_key)
+            return response
+        finally:
+            if exchange.attempt:
+                exchange.attempt.leave_handler(raised=True)
+                drive(exchange.attempt.finish(None))
+            if exchange.guard and is_test:
+                exchange.guard.close()  # otherwise the test runner could not drop its database
+
+    def process_exception(self, request: HttpRequest, exception: Exception) -> HttpResponseBase | None:
+        """Handles errors raised after the view has returned: in rendering, outer decorators, or the commit of ATOMIC_REQUESTS."""
+        exchange: Exchange | None = getattr(request, "_payonce", None)
+        if exchange and exchange.answer:
+            log.warning("the application raised %r after the guard had answered a request; the client gets that answer", exception)
+            return convert_response(exchange.answer, exchange.request)
+        _abort(request=request)
+        return None
+
+
+@receiver(got_request_exception)
+def _abort(request: Any = None, **_: Any) -> None:
+    """Rolls back the view's transaction when Django signals an exception.
+
+    The signal also covers errors that process_exception never sees, such as a view that returns None.
+    """
+    exchange: Exchange | None = getattr(request, "_payonce", None)
+    if exchange and exchange.attempt:
+        drive(exchange.attempt.abort())
+
+
+def get_session_key(request: Any) -> str | None:
+    return getattr(getattr(request, "session", None), "session_key", None)
+
+
+def _restore_session(request: Any, earlier_key: str | None) -> None:
+    """Saves the session again if the view created it and the rollback removed its row.
+
+    Without the row, SessionMiddleware would respond 400.
+    """
+    if (key := get_session_key(request)) and key != earlier_key and not request.session.exists(key):
+        request.session.save(must_create=True)
