@@ -40,13 +40,6 @@ func TestInstallPython(t *testing.T) {
 	checkPythonMigrations(p)
 }
 
-// The Python package's documentation shows how to migrate and test a project. This test follows those instructions with
-// the real tools: Django's commands and test runner, and Alembic.
-func TestPythonProjects(t *testing.T) {
-	t.Parallel()
-	runPythonTests(t, "python -m unittest project_cases.py")
-}
-
 func checkFastAPIExamples(t *testing.T, p *project) {
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)

@@ -68,23 +68,19 @@ func (p *project) countOrders() string {
 	return p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`)
 }
 
-// runPythonTests runs a command in the folder of the package's own tests.
+// runPythonTests runs a command in the package's folder, as a contributor would. The tests create their own databases.
 func runPythonTests(t *testing.T, command string) {
-	p := newPythonProject(t)
-	p.env = append(p.env, "PYTHONPATH="+findRoot(t)+"/clients/python", "PYTHONDONTWRITEBYTECODE=1")
-	p.run(`python -m payonce install; cd "$ROOT/clients/python/tests"; ` + command)
+	venv, err := clientapps.FindPython(t.Context(), findRoot(t))
+	require.NoError(t, err)
+	p := newProject(t)
+	p.env = append(p.env, "VENV="+venv, "PYTHONDONTWRITEBYTECODE=1", "PYTEST_ADDOPTS=-q -p no:cacheprovider",
+		"PAYONCE_TEST_DATABASE_URL="+p.db.URL)
+	p.run(`PATH=$VENV/bin:$PATH; cd "$ROOT/clients/python"; ` + command)
 }
 
 func TestPythonPackage(t *testing.T) {
 	t.Parallel()
-	runPythonTests(t, "python -m unittest test_*.py django_cases.py")
-}
-
-// This runs the documented recipes for django-tenants and pytest. The nightly TestPythonProjects covers the other
-// tools.
-func TestPythonTenantsAndPytest(t *testing.T) {
-	t.Parallel()
-	runPythonTests(t, "python -m unittest project_cases.py -k django_tenants -k pytest")
+	runPythonTests(t, "pytest")
 }
 
 // Each program was written for one release. It runs first with that release's package and then with the current one,

@@ -37,14 +37,10 @@ func TestPythonRoundTrips(t *testing.T) {
 	}
 }
 
-// These cases need tracers and other libraries that only some applications have.
-func TestPythonWithOtherLibraries(t *testing.T) {
-	t.Parallel()
-	runPythonTests(t, "PYTHONPATH=$PYTHONPATH:$VENV/extra python -m unittest extra_cases.py")
-}
-
+// Debian's Python has neither pytest nor Django here, so it runs the files that do not import or start Django.
 func TestPythonPackageWithOlderLibraries(t *testing.T) {
 	t.Parallel()
-	runPythonTests(t, `PYTHONPATH=$PYTHONPATH:$VENV/fastapi-0.115 python -m unittest test_api.py test_sessions.py
-		/usr/bin/python3 -m unittest test_*.py`)
+	runPythonTests(t, `PYTHONPATH=$VENV/fastapi-0.115 pytest tests/test_api.py tests/test_sessions.py
+		cd tests
+		PYTHONPATH=$PWD/.. /usr/bin/python3 -m unittest $(grep -LE '^from django|DJANGO_SETTINGS' test_*.py unit/*.py)`)
 }

@@ -1,6 +1,7 @@
-"""Helpers for the tests. DATABASE_URL must name a database with the guard's SQL. clients/conformance sets it and runs the tests."""
+"""Helpers for the tests. Importing this module creates a database on the server of PAYONCE_TEST_DATABASE_URL."""
 
 import asyncio
+import atexit
 import logging
 import os
 import re
@@ -16,11 +17,27 @@ import payonce
 import psycopg
 from fastapi import FastAPI
 
-URL = os.environ["DATABASE_URL"]
-RETRYABLE = (b"database_unavailable", b"key_in_progress", b"server_busy")
+_SERVER = os.environ["PAYONCE_TEST_DATABASE_URL"]
+
+
+def _name_database(name: str) -> str:
+    return re.sub(r"^(\w+://[^/?]*)[^?]*", rf"\1/{name}", _SERVER)
+
+
+def _run_on_server(statement: str) -> None:
+    with psycopg.connect(_SERVER, autocommit=True) as server:
+        server.execute(statement)
+
+
+DATABASE = "payonce_" + uuid.uuid4().hex
+URL = os.environ["DATABASE_URL"] = _name_database(DATABASE)
+_paths = (str(Path(payonce.__file__).parents[1]), os.environ.get("PYTHONPATH"))
+os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, _paths))  # for the programs that tests start
 logging.getLogger().addHandler(logging.NullHandler())
+_run_on_server(f"CREATE DATABASE {DATABASE}")
+atexit.register(_run_on_server, f"DROP DATABASE {DATABASE} WITH (FORCE)")
 admin = psycopg.connect(URL, autocommit=True)
-[DATABASE] = admin.execute("SELECT current_database()").fetchone()
+admin.execute(payonce.sql())
 admin.execute("CREATE TABLE IF NOT EXISTS writes (id serial PRIMARY KEY, key text)")
 
 
@@ -43,7 +60,7 @@ def create_database(owner: str = "DEFAULT", prefix: str = "test_") -> Iterator[s
     name = prefix + uuid.uuid4().hex
     admin.execute(f"CREATE DATABASE {name} OWNER {owner}")
     try:
-        yield re.sub(r"/\w+(?=\?|$)", "/" + name, URL, count=1)
+        yield _name_database(name)
     finally:
         admin.execute(f"DROP DATABASE {name}")
 
@@ -105,6 +122,7 @@ class AppTest(unittest.IsolatedAsyncioTestCase):
         self.start()
 
     def start(self, url: Any = URL, **options: Any) -> None:
+        options.setdefault("claim_timeout", 120)  # no request is retried, so none may time out on a busy machine
         self.key, self.app, self.guard = str(uuid.uuid4()), FastAPI(), payonce.Guard(url, **options)
         self.guard.attach(self.app)
         self.addAsyncCleanup(self.guard.close)
@@ -117,7 +135,7 @@ class AppTest(unittest.IsolatedAsyncioTestCase):
         events = [{"type": "lifespan.startup"}, {"type": "lifespan.shutdown"}]
         await self.app({"type": "lifespan"}, AsyncMock(side_effect=events), AsyncMock())
 
-    async def post_once(self, key: str | None = None, body: bytes = b"{}", **given: str) -> str:
+    async def post(self, key: str | None = None, body: bytes = b"{}", **given: str) -> str:
         sent, unread = [], [{"type": "http.request", "body": body}]
 
         async def receive() -> Any:
@@ -136,15 +154,6 @@ class AppTest(unittest.IsolatedAsyncioTestCase):
         self.headers = [(name.decode(), value.decode()) for name, value in sent[0]["headers"]]
         self.body = b"".join(message["body"] for message in sent[1:])
         return summarize(sent[0]["status"], (b"idempotency-replayed", b"true") in sent[0]["headers"], self.body)
-
-    async def post(self, key: str | None = None, body: bytes = b"{}", **headers: str) -> str:
-        """Retries as a client should, because on a busy machine any claim may time out."""
-        for _ in range(600):
-            summary = await self.post_once(key, body, **headers)
-            if not any(code.decode() in summary for code in RETRYABLE):
-                break
-            await asyncio.sleep(0.1)
-        return summary
 
     async def expect(self, *summaries: str, writes: int | None = None, **request: Any) -> None:
         self.assertEqual([await self.post(**request) for _ in summaries], list(summaries), repr(self.error))

@@ -101,7 +101,7 @@ class PsycopgTest(AppTest):
 
         await asyncio.gather(*(self.post(f"{self.key}-{n}") for n in range(5)))
         admin.execute("SELECT pg_terminate_backend(pid, 60000) FROM unnest(%s::int[]) AS pid", [list(pids)])
-        self.assertEqual(await self.post_once(), "201")
+        self.assertEqual(await self.post(), "201")
 
     async def test_full_pool_is_busy(self) -> None:
         self.start(with_driver(self.driver), pool_size=1, claim_timeout=120)
@@ -115,7 +115,7 @@ class PsycopgTest(AppTest):
         first = asyncio.create_task(self.post("first-" + self.key))
         await entered.wait()
         with patch("payonce._postgres.pool.POOL_TIMEOUT", 0.1):
-            self.assertEqual(await self.post_once(), "503 server_busy")
+            self.assertEqual(await self.post(), "503 server_busy")
         resume.set()
         self.assertEqual(await first, "201")
         await self.expect("201")

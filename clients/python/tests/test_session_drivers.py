@@ -255,10 +255,10 @@ class Psycopg2Test(AppTest):
         self.serve(lambda session: session.scalar(text("SELECT pg_backend_pid()")))
         await self.expect("201")
         admin.execute("SELECT pg_terminate_backend(%s, 60000)", [int(self.body)])
-        self.assertEqual(await self.post_once(), "201 replay")
+        self.assertEqual(await self.post(), "201 replay")
         connection = await greenlet_spawn(self.sync_engine.connect)
         self.sync_engine.pool._timeout = 0.01
-        self.assertEqual(await self.post_once(), "503 server_busy")
+        self.assertEqual(await self.post(), "503 server_busy")
         await greenlet_spawn(connection.close)
         await self.expect_alone("201 replay", writes=0)
 
@@ -302,7 +302,7 @@ class Psycopg2Test(AppTest):
             await self.expect("201", key="warm-" + self.key)
             with patch("payonce._postgres.deadline.monotonic", return_value=0) as clock:
                 event.listen(self.sync_engine, "checkout", lambda *_, clock=clock: clock.configure_mock(return_value=600), once=True)
-                self.assertEqual(await self.post_once(), "201")
+                self.assertEqual(await self.post(), "201")
 
     async def test_failed_checkout_frees_the_key(self) -> None:
         def exhaust_pool(session: Session) -> None:
@@ -459,7 +459,7 @@ class Psycopg2Test(AppTest):
         self.serve(call_provider)
         await self.expect("503")
         admin.execute("INSERT INTO guard.idempotency_keys SELECT * FROM crashed")
-        self.assertEqual(await self.post_once(), "409 key_in_progress")
+        self.assertEqual(await self.post(), "409 key_in_progress")
         self.expire_lease()
         await self.expect("422 key_reused", body=b'{"at": 2}')
         await self.expect("503")
@@ -489,7 +489,7 @@ class Psycopg2Test(AppTest):
         for options in ({}, {"login": read}):
             self.serve(self.write, scope="slow", **options)
             self.guard._database.claim_timeout = 0.2
-            self.assertEqual((await self.post_once(), count_writes(self.key)), ("503 database_unavailable", 0))
+            self.assertEqual((await self.post(), count_writes(self.key)), ("503 database_unavailable", 0))
 
 
 class AsyncpgTest(Psycopg2Test):

@@ -80,7 +80,7 @@ class CheckTest(AppTest):
             connect, self.guard._database._connect = self.guard._database._connect, wake_up
             if summary == "201":
                 asyncio.get_running_loop().call_later(0.1, awake.set)
-            self.assertEqual(await self.post_once(), summary)
+            self.assertEqual(await self.post(), summary)
 
     def test_owner_who_cannot_create_roles_installs(self) -> None:
         role = "owner_" + uuid.uuid4().hex

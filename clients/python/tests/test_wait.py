@@ -35,7 +35,7 @@ class WaitTest(AppTest):
         It then frees the key. One of the waiting duplicates must run the handler, and the others must get a replay.
         """
         take_over(self.key)
-        posts = [asyncio.create_task(self.post_once()) for _ in range(count + refused)]
+        posts = [asyncio.create_task(self.post()) for _ in range(count + refused)]
         for _, post in zip(range(refused), asyncio.as_completed(posts), strict=False):
             self.assertEqual(await post, "409 key_in_progress")
         admin.execute("DELETE FROM guard.idempotency_keys WHERE key = %s", [self.key])

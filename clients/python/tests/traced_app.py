@@ -1,4 +1,4 @@
-"""Sends requests with one tracer on, and prints what that tracer exported. extra_cases.py runs it. Nothing leaves the process."""
+"""Sends requests with one tracer on, and prints what that tracer exported. test_other_libraries.py runs it. Nothing leaves the process."""
 
 import os
 import sys

@@ -4,8 +4,8 @@ import os
 from collections.abc import AsyncIterator
 from typing import Any
 
-import django_cases
 import payonce
+import test_django
 from django.http import HttpResponse
 from fastapi import Depends, Response
 from sqlalchemy import create_engine, text
@@ -50,7 +50,7 @@ class TracedTest(AppTest):
             await self.check(engine, Depends(get_db))
 
 
-class TracedViewTest(django_cases.ViewCase):
+class TracedViewTest(test_django.ViewCase):
     def test_views(self) -> None:
         for transaction in (False, True):
             self.key += "-next"

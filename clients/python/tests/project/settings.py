@@ -1,4 +1,4 @@
-"""The settings of a test project. project_cases.py copies the project and adds the views, migration and settings from the README."""
+"""The settings of a test project. test_projects.py copies the project and adds the views, migration and settings from the README."""
 
 import os
 

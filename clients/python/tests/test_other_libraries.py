@@ -7,9 +7,10 @@ import sys
 import unittest
 import uuid
 from collections.abc import Iterator
+from pathlib import Path
 
-import django_cases
 import payonce
+import test_django
 from django.http import HttpRequest
 from django.urls import clear_url_caches, path
 from fastapi import Depends
@@ -18,26 +19,31 @@ from sqlalchemy.orm import Session, sessionmaker
 from support import AppTest, with_driver
 from test_sessions import Write
 
+EXTRA = str(Path(sys.prefix, "extra"))  # where install-needs.sh puts these libraries
+sys.path.append(EXTRA)
+
 
 class TracerTest(unittest.TestCase):
     def test_no_span_holds_a_response(self) -> None:
         secret = uuid.uuid4().hex[:15].encode()
         forms = [secret, secret.hex().encode(), secret.hex(" ").replace(" ", r"\x").encode(), base64.b64encode(secret)]
         environment = {**os.environ, "SECRET": secret.decode()}
+        environment["PYTHONPATH"] += os.pathsep + EXTRA
+        program = Path(__file__).with_name("traced_app.py")
         for tracer in ("opentelemetry", "sentry", "datadog"):
             with self.subTest(tracer):
-                run = subprocess.run([sys.executable, "traced_app.py", tracer], env=environment, capture_output=True)
+                run = subprocess.run([sys.executable, program, tracer], env=environment, capture_output=True)
                 self.assertEqual(run.returncode, 0, run.stderr.decode())
                 self.assertTrue(b"SELECT 'handler'" in run.stdout and b"close_request" in run.stdout, "the tracer records statements")
                 self.assertEqual([form for form in forms if form in run.stdout.replace(b"\\\\", b"\\")], [])
 
 
-class NinjaTest(django_cases.ViewCase):
+class NinjaTest(test_django.ViewCase):
     def test_guard_runs_after_authentication(self) -> None:
         from ninja import NinjaAPI  # imported late, because it reads the settings
         from ninja.decorators import decorate_view
 
-        route = django_cases.guard.route(scope=lambda request: request.auth, transaction=True)
+        route = test_django.guard.route(scope=lambda request: request.auth, transaction=True)
         users = ["alice"]
         for number, decorate in enumerate((route, decorate_view(route))):
             api = NinjaAPI(auth=lambda request: users[-1], urls_namespace=f"shop{number}")
@@ -48,7 +54,7 @@ class NinjaTest(django_cases.ViewCase):
                 self.write()
                 return 201, {"id": 7}
 
-            django_cases.urlpatterns[:] = [path("", api.urls)]
+            test_django.urlpatterns[:] = [path("", api.urls)]
             clear_url_caches()
             self.key += "-next"
             self.expect("201", "201 replay", writes=1)

@@ -1,7 +1,4 @@
-"""Tests of Django and REST framework that the tutorial apps do not cover.
-
-The file is not named test_*.py, because those files also run on Debian's Python packages, where Django is not installed.
-"""
+"""Tests of Django and REST framework that the tutorial apps do not cover."""
 
 import asyncio
 import io
@@ -17,6 +14,7 @@ import django
 import psycopg
 from django.conf import settings
 from django.contrib.auth.decorators import login_required, permission_required
+from django.core import mail
 from django.core.exceptions import ImproperlyConfigured
 from django.db import DatabaseError, connection, transaction
 from django.http import HttpRequest, HttpResponse, StreamingHttpResponse
@@ -27,9 +25,9 @@ from payonce.django import Guard, get_claim
 from payonce.testing import reset, stand_in
 from psycopg import IsolationLevel
 from psycopg.conninfo import conninfo_to_dict
-from support import DATABASE, RETRYABLE, URL, admin, count_connections, count_keys, count_writes, create_role, is_free, summarize
+from support import DATABASE, URL, admin, count_connections, count_keys, count_writes, create_role, is_free, summarize
 
-options = conninfo_to_dict(URL) | {"application_name": "django_cases"}
+options = conninfo_to_dict(URL) | {"application_name": "test_django"}
 settings.configure(
     DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}},
     INSTALLED_APPS=["django.contrib.auth", "django.contrib.contenttypes", "django.contrib.sessions"],
@@ -53,6 +51,7 @@ class ViewCase(unittest.TestCase):
 
     def setUp(self) -> None:
         self.key = str(uuid.uuid4())
+        self.addCleanup(vars(mail).pop, "outbox", None)  # the guard takes this leftover of a TestCase for a running test
         connection.settings_dict["ATOMIC_REQUESTS"] = self.atomic_requests
 
     def serve(self, work: Callable[[HttpRequest], Any], outer: Any = lambda view: view, **options: Any) -> None:
@@ -71,11 +70,8 @@ class ViewCase(unittest.TestCase):
         connection.cursor().execute("INSERT INTO writes (key) VALUES (%s)", [self.key])
 
     def post(self, key: str | None = None, **data: Any) -> str:
-        for _ in range(100):
-            response = Client(raise_request_exception=False).post("/", data, HTTP_IDEMPOTENCY_KEY=key or self.key)
-            self.body = response.getvalue()
-            if not any(code in self.body for code in RETRYABLE):
-                break
+        response = Client(raise_request_exception=False).post("/", data, HTTP_IDEMPOTENCY_KEY=key or self.key)
+        self.body = response.getvalue()
         return summarize(response.status_code, "Idempotency-Replayed" in response, self.body)
 
     def expect(self, *summaries: str, writes: int) -> None:
