@@ -1078,6 +1078,9 @@ public class IdempotencyGuard implements Filter {
     /** Generated from clients/contract.json by "make generate". Do not edit. Adapters read its problems. */
     public static final class Contract {
         static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
+        static final String CHECK = "SELECT * FROM guard.check_installation()";
+        static final String CLAIM = "SELECT * FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(16), ?, ?, ?, ?, ?)";
+        static final String CLAIM_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(16), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''), ?)";
         static final String CLOSE_HERE = "SELECT * FROM (SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) OFFSET 0) AS closed";
         static final String CLOSE_REQUEST = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String CURRENT_SCHEMA = "SELECT coalesce(pg_catalog.current_schema()::text, '') AS name";
@@ -1085,17 +1088,22 @@ public class IdempotencyGuard implements Filter {
         static final String ENTER_IN_SCHEMA = "SELECT * FROM guard.enter_request(?, ?, ?, ?, ?, ?, ?, ?)";
         static final String EXTEND_REQUEST = "SELECT * FROM guard.extend_request(?, ?, ?, ?)";
         static final String HOLD_REQUEST = "SELECT * FROM guard.hold_request(?, ?, ?)";
+        static final String LOCK_DOUBT = "SELECT * FROM guard.lock_doubt(?, ?, ?)";
+        static final String NEXT_DOUBT = "SELECT * FROM guard.next_doubt(?)";
         static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
-        static final String OPEN_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request(?, ?, ?, ?, ?, ?, ? AND guard.require_version(15), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''))";
-        static final String OPEN_REQUEST = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ? AND guard.require_version(15), ?, ?, ?, ?)";
+        static final String OPEN_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request(?, ?, ?, ?, ?, ?, ? = guard.require_version(16), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''))";
+        static final String OPEN_REQUEST = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ? = guard.require_version(16), ?, ?, ?, ?)";
+        static final String PURGE = "SELECT guard.purge_expired() AS deleted";
         static final String RECORD_CLAIM = "SELECT * FROM guard.record_claim(?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String RECORD_COMMIT = "SELECT * FROM guard.record_commit(?, ?, ?)";
+        static final String RENEW = "SELECT * FROM guard.renew_request(?, ?, ?, ?)";
         static final String RESET = "DELETE FROM guard.idempotency_keys";
         static final String SEAL = "DECLARE payonce_transaction CURSOR WITH HOLD FOR SELECT current_setting('only payonce may commit this transaction')";
+        static final String SETTLE_DOUBT = "SELECT * FROM guard.settle_doubt(?, ?, ?, ?, ?, ?, ?)";
         static final String STORE = "SELECT * FROM guard.store_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String UNSEAL = "CLOSE payonce_transaction";
         static final String VERSION = "SELECT guard.version() AS version";
-        static final int GUARD_VERSION = 15;
+        static final int GUARD_VERSION = 16;
         static final String NO_SQL_MESSAGE = "the schema {schema} does not have the guard's SQL, and this package needs version {needed}; run the package's install command, or add a migration that runs its SQL";
         static final String NOT_POSTGRESQL_MESSAGE = "the guard needs PostgreSQL, but the database is {database}; in tests, turn on the stand-in of the package's testing module";
         static final String OLD_SQL_MESSAGE = "the schema {schema} has version {installed} of the guard's SQL, and this package needs version {needed}; run the package's install command, or add a new migration that runs its SQL";
@@ -1118,6 +1126,7 @@ public class IdempotencyGuard implements Filter {
             Map.entry("key_missing", new Problem(400, 0, "idempotency_key_missing", "changed_request", "The Idempotency-Key header is missing", "Send a random key, such as a UUID, and reuse it for retries.")),
             Map.entry("key_repeated", new Problem(400, 0, "idempotency_key_repeated", "changed_request", "There is more than one Idempotency-Key header", "Send exactly one.")),
             Map.entry("mismatch", new Problem(422, 0, "key_reused", "never", "This key was used with another request", "The first request with this key may have succeeded. To get its response, repeat it unchanged. Use a new key only for a new operation.")),
+            Map.entry("mismatch_in_doubt", new Problem(422, 0, "key_reused", "never", "This key was used with another request", "The first request with this key did not finish, and may have done its work. Repeat it unchanged. Do not send it under a new key.")),
             Map.entry("other_schema", new Problem(422, 0, "key_reused", "never", "This key was used with another request", "The first request with this key may have succeeded. Use a new key only for a new operation.")),
             Map.entry("scope_missing", new Problem(400, 0, "scope_missing", "changed_request", "The request does not tell whose key it has", "The caller was not identified. Authenticate and retry.")),
             Map.entry("unavailable", new Problem(503, 1, "database_unavailable", "same_key", "The database does not answer", "Retry the same request with the same key.")),

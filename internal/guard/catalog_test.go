@@ -145,6 +145,9 @@ var (
 		"guard.mark_loss(timestamp with time zone)", "guard.grant_access(text,text)",
 		"guard.schedule_purge(text)", "guard.unschedule_purge()", "guard.distribute(text)", "guard.missing_indexes()",
 		"guard.operator_take(text,text,text,text,text,boolean,interval)", "guard.operator_forget(text,text,text,text,boolean)",
+		"guard.operator_take_attempt(text,text,bigint,text,text,text,boolean)", "guard.operator_erase_note(text,text,text,text)",
+		"guard.next_doubt(text,text)", "guard.lock_doubt(text,text,text,text)",
+		"guard.settle_doubt(text,text,text,text,integer,text,bytea,text)",
 		"guard.operator_list(text,text,text,interval,integer)", "guard.operator_history(text,text)",
 		"payments.operator_take(text,text,text,text,text,boolean,interval)", "payments.order_story(text,text)",
 		"payments.operator_merchants(text)", "payments.operator_key_merchant(text,text)", "payments.operator_events(text,text,integer)",
@@ -377,6 +380,7 @@ func TestNoIndexIsNeedless(t *testing.T) {
 	conn := pgtest.New(t).Conn(t)
 	require.Empty(t, rows(t, conn, needlessIndexes))
 	require.Equal(t, []string{
+		"guard.idempotency_keys_due",
 		"guard.idempotency_keys_expiry", "guard.idempotency_keys_newest", "guard.idempotency_keys_open", "guard.idempotency_keys_pkey",
 	}, rows(t, conn, `
 		SELECT i.indexrelid::regclass::text FROM pg_index AS i WHERE i.indrelid = 'guard.idempotency_keys'::regclass ORDER BY 1`),

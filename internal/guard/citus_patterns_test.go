@@ -64,7 +64,7 @@ func TestSQLAvoidsWhatCitusRefuses(t *testing.T) {
 	const unrouted = "lock without merchant"
 	allowed := map[string][]string{
 		// In these functions, the offending statements are in branches that do not run on Citus.
-		"guard.purge_batch":          {unrouted, unrouted, unrouted},
+		"guard.purge_batch":          {unrouted, unrouted},
 		"guard.close_requests":       {unrouted},
 		"payments.operator_begun_by": {"recursion"},
 		// These functions are meant to change every shard.

@@ -24,7 +24,7 @@ SET allow_system_table_mods = on;
 CREATE SCHEMA citus;
 CREATE TYPE citus.distribution_type AS ENUM ('hash', 'range', 'append');
 CREATE TABLE public.calls (call bigint GENERATED ALWAYS AS IDENTITY, what text, argument text, colocated_with text, mode text);
-CREATE TABLE pg_catalog.pg_dist_partition (logicalrelid regclass, partkey text);
+CREATE TABLE pg_catalog.pg_dist_partition (logicalrelid regclass, partkey text, colocationid int DEFAULT 1);
 CREATE FUNCTION pg_catalog.column_to_column_name(table_name regclass, column_var_text text)
 RETURNS text LANGUAGE sql STABLE STRICT AS 'SELECT column_var_text';
 CREATE FUNCTION pg_catalog.create_distributed_table(
@@ -51,6 +51,9 @@ func TestDistribute(t *testing.T) {
 	calls := citusCalls(t, conn)
 
 	require.Equal(t, citusCall{"guard.idempotency_keys", "key", "none", "sequential"}, calls[0], "the table comes first")
+	for i, table := range []string{"guard.renewals", "guard.dropped_doubts"} {
+		require.Equal(t, citusCall{table, "key", "guard.idempotency_keys", "sequential"}, calls[1+i])
+	}
 	told := map[string]citusCall{}
 	for _, call := range calls[1:] {
 		told[call.What] = call
@@ -79,7 +82,7 @@ func TestDistribute(t *testing.T) {
 
 	run(t, conn, "TRUNCATE public.calls")
 	run(t, conn, "SELECT guard.distribute()")
-	require.Equal(t, calls[1:], citusCalls(t, conn), "again: the functions, not the table")
+	require.Equal(t, calls[3:], citusCalls(t, conn), "again: the functions, not the tables")
 	_, err := conn.Exec(t.Context(), "SELECT guard.distribute('scope')")
 	requireSQLState(t, err, guard.InvalidOperation, "undistribute_table")
 }

@@ -132,15 +132,17 @@ func TestHotFunctionsKeepTheRules(t *testing.T) {
 	require.Subset(t, hot, []string{"claim", "complete", "release", "extend", "abandon", "hold"})
 	for function, body := range bodies(t, conn, isHot) {
 		callable := hot
-		if strings.HasPrefix(function, "guard.open_request(") { // distribute leaves it on the coordinator
+		if strings.HasPrefix(function, "guard.open_request_with_note(") { // distribute leaves it on the coordinator
 			callable = append(slices.Clone(hot), "is_recovering")
 		}
 		// Advisory locks and subtransactions are confined to these functions.
 		switch name, _, _ := strings.Cut(function, "("); name {
-		case "guard.lock_key", "guard.open_request":
+		case "guard.lock_key", "guard.open_request_with_note":
 			body = strings.ReplaceAll(body, "advisory", "")
 		case "guard.preview_claim":
 			body = strings.Replace(body, "\nEXCEPTION\n", "\n", 1)
+		case "guard.find_renewal", "guard.read_note":
+			body = strings.Replace(body, "\n    EXCEPTION", "\n", 1)
 		}
 		require.Empty(t, hotFaults(body, callable), function)
 	}

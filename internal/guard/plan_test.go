@@ -160,6 +160,12 @@ var keyCalls = []string{
 	`SELECT guard.close_request('s', 'k', '%d', true, 'POST /p', sha256('a'), 500, '{}', '')`,
 	`SELECT guard.close_request('s', 'k', '%d', true, 'POST /p', sha256('a'), 200, '{}', '')`,
 	`DELETE FROM guard.idempotency_keys WHERE scope = 's' AND key = 'k'`,
+	`SELECT guard.open_request_with_note('s', 'k', 'POST /p', sha256('a'), p_note => '{}')`,
+	`SELECT guard.abandon('s', 'k', %d)`,
+	`SELECT guard.open_request_with_note('s', 'k', 'POST /p', sha256('a'), p_recovers => true)`,
+	`SELECT guard.close_request('s', 'k', '%d', true, 'POST /p', sha256('a'), 200, '{}', '')`,
+	`SELECT guard.settle_doubt('s', 'k', NULL, 'paid', 200, '{}', '')`,
+	`DELETE FROM guard.idempotency_keys WHERE scope = 's' AND key = 'k'`,
 	`SELECT guard.enter_request('s', 'k', 'POST /p', sha256('a'))`,
 	`SELECT guard.record_claim('s', 'k', repeat('0', 32), 'POST /p', sha256('a'))`,
 	`SELECT guard.enter_request('s', 'k', 'POST /p', sha256('a'))`,
@@ -238,7 +244,7 @@ func TestStrayReadsAreSeen(t *testing.T) {
 	}
 	require.Empty(t, stray())
 
-	run(t, owner, "ALTER FUNCTION guard.claim RESET enable_seqscan")
+	run(t, owner, "ALTER FUNCTION guard.claim RESET enable_seqscan; ALTER FUNCTION guard.claim_key RESET enable_seqscan")
 	require.Equal(t, "Seq Scan", stray()[0].Type, "a small table is scanned when that is allowed")
 	run(t, owner, "ALTER FUNCTION guard.claim SET enable_seqscan = off; CREATE INDEX another ON guard.idempotency_keys (key)")
 	run(t, owner, "ALTER TABLE guard.idempotency_keys DROP CONSTRAINT idempotency_keys_pkey")

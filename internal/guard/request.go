@@ -20,7 +20,7 @@ const InDoubt Outcome = "in_doubt"
 
 const (
 	openSQL = `SELECT outcome, status, headers, body, fence, recovered, check_first
-  FROM guard.open_request($1::text, $2::text, $3::text, $4::bytea, NULL, $5::bytea, $6::boolean, false, $7::float8, $8::float8)`
+  FROM guard.open_request_with_note($1::text, $2::text, $3::text, $4::bytea, NULL, $5::bytea, $6::boolean, false, $7::float8, $8::float8)`
 	closeSQL = `SELECT outcome, status, headers, body
   FROM guard.close_request($1::text, $2::text, $3::text, $7::boolean, $8::text, $9::bytea, $4::int, $5::text, $6::bytea,
                            $10::text, 'none', false, false, $11::float8)`

@@ -21,7 +21,7 @@ func TestRequestFunctions(t *testing.T) {
 			{"outcome FROM guard.begin_request" + a + ")", "in_doubt"}, {"guard.hold('scope', 'key', recall()::bigint)", "t"},
 			{"recovered, downstream_key FROM guard.begin_request" + a + ", p_recovers => true)", "t " + downstream},
 			{"guard.hold('scope', 'key', recall()::bigint)", "f"}, elapse("2 days"),
-			{"outcome FROM guard.begin_request" + b + ")", "in_doubt"}, {"guard.hold('scope', 'key', recall()::bigint + 1)", "f"},
+			{"outcome FROM guard.begin_request" + b + ")", "in_doubt"}, {"guard.hold('scope', 'key', recall()::bigint + 1)", "t"},
 		},
 		"finish_request": {
 			{"respond('408', (claim('408')).fence, 408, 'none', 'store 408')", "completed completed"},
@@ -49,7 +49,7 @@ func TestRequestFunctions(t *testing.T) {
 			{"check_first, recovered FROM guard.open_request('scope', 'lost', 'POST /', sha256('a'), p_recovers => true)", "t f"},
 			{"check_first FROM guard.open_request('scope', 'new', 'POST /', sha256('a'), p_transactional => true)", "f"},
 		},
-		"the shortcuts of open_request equal claim_request": {{
+		"the shortcuts of open_request equal claim_key": {{
 			`state, target, body, previous
 			   FROM unnest('{absent,held,past its lease,past its TTL,completed,completed past its lease,completed past its TTL,empty response}'::text[]) AS state,
 			        (VALUES ('POST /v1/charges', 'body'::bytea, NULL::bytea), ('POST /', 'body', NULL),
@@ -66,7 +66,7 @@ func TestRequestFunctions(t *testing.T) {
 			{"open_key('key', 'transactional recovers'), key_state()", "claimed recovered held effects"}, elapse("2 days"),
 			{"open_key('key', 'transactional')", "in_doubt recovered"},
 			{"guard.operator_take('scope', 'key', 'resolve', 'Ann', 'checked')", ""}, {"key_state()", "held effects"},
-			complete, elapse("3 days"), {"open_key('key', 'transactional'), key_state()", "claimed held"},
+			complete, elapse("4 days"), {"open_key('key', 'transactional'), key_state()", "claimed held"},
 		},
 		"record_commit, hold_request and extend_request": {
 			{"remember((claim()).fence)", ""},
@@ -106,7 +106,7 @@ func TestRequestFunctions(t *testing.T) {
 			{"cancel('taken')", "false held"}, {"cancel('claimed')", "false held"}, {"cancel('operator')", "false held"},
 			{"cancel('taken', 'second')", "true in_doubt"}, elapse("2 days"),
 			{"open_key('old', 'recovers', 'second'), open_key('expired', '', 'second')", ""},
-			{"cancel('old', 'second')", "false held"}, {"cancel('expired', 'second')", "true absent"},
+			{"cancel('old', 'second')", "true in_doubt"}, {"cancel('expired', 'second')", "true absent"},
 		},
 		"open_requests": {
 			{"open_keys('{b,a}'), open_key('single')", "1 claimed, 2 claimed claimed"},

@@ -22,6 +22,8 @@ const (
 	InvalidToken        = "IK017"
 	InvalidResult       = "IK018"
 	NotStored           = "IK019"
+	InvalidNote         = "IK020"
+	InvalidReconciling  = "IK021"
 	InvalidCharge       = "IK101"
 	JournalIsAppendOnly = "IK102"
 	OrderHasCharges     = "IK103"
@@ -50,6 +52,8 @@ func SQLStates() map[string]string {
 		InvalidToken:        "invalid_token",
 		InvalidResult:       "invalid_result",
 		NotStored:           "not_stored",
+		InvalidNote:         "invalid_note",
+		InvalidReconciling:  "invalid_reconciling",
 		InvalidCharge:       "invalid_charge",
 		JournalIsAppendOnly: "journal_is_append_only",
 		OrderHasCharges:     "order_has_charges",

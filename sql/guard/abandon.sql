@@ -15,12 +15,12 @@ BEGIN
     IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
         v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         UPDATE guard.idempotency_keys AS k
-           SET lease_until = least(k.lease_until, v_now)
+           SET lease_until = least(k.lease_until, v_now), abandoned_fence = k.fence
          WHERE k.scope = p_scope AND k.key = p_key
            AND k.ctid = v_address;
     ELSE
         UPDATE guard.idempotency_keys AS k
-           SET lease_until = least(k.lease_until, v_now)
+           SET lease_until = least(k.lease_until, v_now), abandoned_fence = k.fence
          WHERE k.scope = p_scope AND k.key = p_key
            AND k.fence = p_fence
            AND k.completed_at IS NULL;

@@ -1,10 +1,4 @@
--- Locks: the key's row, only if the outcome is claimed. The other outcomes write nothing.
--- Waits: only for another open transaction that has claimed or changed this key. Set lock_timeout to limit that wait.
--- Standbys: if a commit's wait for the synchronous standby was cancelled, its rows are visible here, but a failover can
--- still lose them. A function that bases its result on a row without writing to it therefore emits an empty WAL
--- message. The caller's commit then waits until the standby has everything before that message, including the row.
--- Plans: a session caches its query plans, and a plan that was made while the table was small may scan the whole table.
--- Every function that looks up one key therefore turns enable_seqscan off.
+-- claim_key decides the outcome, and describes the locks and waits.
 CREATE OR REPLACE FUNCTION guard.claim(
     p_scope        text,
     p_key          text,
@@ -21,124 +15,13 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_row     guard.idempotency_keys;
-    v_now     timestamptz;
-    v_expired boolean;
-    v_same    boolean;
-    v_fence   bigint;
-    v_result  guard.result;
-    -- Under SERIALIZABLE a lookup locks a whole index page, so claims of two different new keys could fail each other.
-    -- At that isolation level, the insert is therefore tried before the lookup.
-    v_look    boolean := current_setting('transaction_isolation') <> 'serializable';
+    v_result guard.result := guard.claim_key(p_scope, p_key, p_request_path, p_request_hash, p_lease, p_ttl, 'unless_noted');
 BEGIN
-    IF (p_lease > interval '0' AND p_lease <= interval '1 day' AND p_ttl >= p_lease AND p_ttl <= interval '3600 days') IS NOT TRUE THEN
-        PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
-                                  p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+    IF v_result.outcome = 'in_doubt' THEN
+        v_result.outcome := 'conflict';
+        v_result.recovered := false;
+        v_result.retry_after_ms := 1000;
     END IF;
-
-    -- The loop repeats only if another transaction changed the key between two statements.
-    FOR v_turn IN 1..100 LOOP
-        v_now := clock_timestamp();
-
-        IF v_look THEN
-            SELECT * INTO v_row
-              FROM guard.idempotency_keys AS k
-             WHERE k.scope = p_scope AND k.key = p_key;
-
-            IF FOUND THEN
-                v_expired := v_row.expires_at <= v_now
-                    AND (v_row.completed_at IS NOT NULL OR v_row.lease_until <= v_now);
-                v_same := v_row.request_hash = p_request_hash AND v_row.request_path = p_request_path;
-                IF v_same AND NOT v_expired THEN
-                    IF v_row.completed_at IS NOT NULL THEN
-                        v_result.outcome := 'replay';
-                        v_result.response_status := v_row.response_status;
-                        v_result.response_headers := v_row.response_headers;
-                        v_result.response_body := v_row.response_body;
-                    ELSIF v_row.lease_until > v_now THEN
-                        v_result.outcome := 'conflict';
-                        v_result.retry_after_ms := guard.retry_after_ms(v_row.lease_until - v_now);
-                    END IF;
-                END IF;
-                IF v_result.outcome IS NULL THEN
-                    PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
-                                              p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
-                    IF NOT v_same AND NOT v_expired THEN
-                        v_result.outcome := 'mismatch';
-                    END IF;
-                END IF;
-                IF v_result.outcome IS NOT NULL THEN
-                    v_result.recovered := false;
-                    IF current_setting('synchronous_standby_names') <> '' THEN
-                        PERFORM pg_logical_emit_message(true, 'payonce', '');
-                    END IF;
-                    RETURN v_result;
-                END IF;
-
-                -- The lease or the TTL has expired. Take the row over, unless it changed since it was read.
-                UPDATE guard.idempotency_keys AS k
-                   SET request_path = p_request_path,
-                       request_hash = p_request_hash,
-                       fence = k.fence + 1,
-                       response_status = NULL,
-                       response_headers = NULL,
-                       response_body = NULL,
-                       locked_at = v_now,
-                       lease_until = v_now + p_lease,
-                       completed_at = NULL,
-                       claim_token = NULL,
-                       has_effects = CASE WHEN k.completed_at IS NULL THEN k.has_effects END,
-                       app_schema = CASE WHEN NOT v_expired THEN k.app_schema END,
-                       created_at = CASE WHEN v_expired THEN v_now ELSE k.created_at END,
-                       expires_at = v_now + p_ttl
-                 WHERE k.scope = p_scope AND k.key = p_key
-                   AND k.fence = v_row.fence
-                   AND k.lease_until = v_row.lease_until
-                   AND k.expires_at = v_row.expires_at
-                   AND (k.completed_at IS NULL) = (v_row.completed_at IS NULL)
-                RETURNING k.fence INTO v_fence;
-
-                IF FOUND THEN
-                    v_result.recovered := v_row.completed_at IS NULL;
-                    EXIT;
-                END IF;
-                CONTINUE;
-            END IF;
-        END IF;
-
-        -- The key may be new, so validate the arguments before inserting it. A text that is short in bytes is also
-        -- short in characters, so this cheap test lets the usual arguments skip check_claim.
-        IF ('' NOT IN (p_scope, p_key, p_request_path) AND octet_length(p_scope || p_key || p_request_path) <= 255
-            AND octet_length(p_request_hash) = 32) IS NOT TRUE
-        THEN
-            PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
-                                      p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
-        END IF;
-        INSERT INTO guard.idempotency_keys AS k (
-            scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
-        VALUES (
-            p_scope, p_key, p_request_path, p_request_hash,
-            (date_part('epoch', v_now) * 1000000)::bigint,
-            v_now, v_now + p_lease, v_now, v_now + p_ttl)
-        ON CONFLICT (scope, key) DO NOTHING
-        RETURNING k.fence INTO v_fence;
-
-        IF FOUND THEN
-            v_result.recovered := false;
-            EXIT;
-        END IF;
-        v_look := true;
-    END LOOP;
-
-    IF v_fence IS NULL THEN
-        RAISE EXCEPTION 'the key changed hands 100 times during one claim; try again' USING ERRCODE = 'IK010';
-    END IF;
-    -- If the write waited for another transaction, part of the lease has already passed, so restart the lease.
-    IF clock_timestamp() > v_now + p_lease / 10 THEN
-        PERFORM guard.extend(p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_lease => p_lease);
-    END IF;
-    v_result.outcome := 'claimed';
-    v_result.fence := v_fence;
     RETURN v_result;
 END;
 $function$;
@@ -148,7 +31,8 @@ COMMENT ON FUNCTION guard.claim(text, text, text, bytea, interval, interval) IS
   claimed   Do the work, then call complete, release or abandon with fence, the fencing token. If recovered is true, an
             earlier attempt did not finish: check what it did, for example at the provider, before repeating the work.
   replay    The work is done. Send response_status, response_headers and response_body.
-  conflict  Another attempt is running. Respond with 409; the client may retry after retry_after_ms.
+  conflict  Another attempt is running, or the key has a note and awaits its reconciler. Respond with 409; the client
+            may retry after retry_after_ms.
   mismatch  The key was used with another path or body. Respond with 422.
 p_lease is how long the claim is held: 60 seconds by default, more than 0 and at most 1 day. p_ttl is how long the key is
 kept: 24 hours by default, at least p_lease and at most 3650 days.

@@ -65,7 +65,7 @@ BEGIN
     END IF;
 
     PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-    IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+    IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
     v_result.recovered := false;

@@ -10,6 +10,8 @@ AS $function$
 DECLARE
     c_table    CONSTANT text := 'guard.idempotency_keys';
     v_by       text;
+    v_table    text;
+    v_beside   boolean;
     v_function record;
 BEGIN
     IF p_by NOT IN ('key', 'scope') THEN
@@ -38,6 +40,18 @@ BEGIN
         EXECUTE format('SELECT create_distributed_table(%L, %L, colocate_with => %L)', c_table, v_by, 'none');
     END IF;
 
+    -- These tables are read and written together with a key, so their rows must be on its worker.
+    FOREACH v_table IN ARRAY ARRAY['guard.renewals', 'guard.dropped_doubts'] LOOP
+        EXECUTE format('SELECT t.colocationid = k.colocationid FROM pg_dist_partition AS t, pg_dist_partition AS k'
+                       ' WHERE t.logicalrelid = %L::regclass AND k.logicalrelid = %L::regclass', v_table, c_table)
+           INTO v_beside;
+        CONTINUE WHEN v_beside;
+        IF NOT v_beside THEN -- the keys were distributed anew
+            EXECUTE format('SELECT undistribute_table(%L)', v_table);
+        END IF;
+        EXECUTE format('SELECT create_distributed_table(%L, %L, colocate_with => %L)', v_table, v_by, c_table);
+    END LOOP;
+
     FOR v_function IN
         SELECT p.oid::regprocedure AS signature, coalesce('p_key' = ANY (p.proargnames), false) AS by_key
           FROM pg_proc AS p
@@ -47,7 +61,7 @@ BEGIN
            -- The operators' functions stay on the coordinator, where their log is.
            AND p.proname NOT LIKE 'operator\_%'
            -- open_request reads the continuity row, which is on the coordinator too.
-           AND p.proname <> 'open_request'
+           AND p.proname NOT IN ('open_request', 'open_request_with_note')
            -- These functions must run on the same node as the application's transaction, because they rely on that
            -- node's advisory locks and synchronous standby.
            AND p.proname NOT IN ('enter_request', 'store_request', 'record_claim', 'pin_claim')

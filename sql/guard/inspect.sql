@@ -26,11 +26,13 @@ DECLARE
 BEGIN
     RETURN QUERY
     SELECT k.scope, k.key,
-           guard.state(p_completed_at => k.completed_at, p_lease_until => k.lease_until,
-                       p_expires_at => k.expires_at, p_now => v_now),
+           guard.state(p_completed_at => k.completed_at, p_lease_until => greatest(k.lease_until, r.lease_until),
+                       p_expires_at => CASE WHEN k.note IS NULL THEN k.expires_at ELSE 'infinity' END, p_now => v_now),
            k.request_path, k.request_hash, k.fence, k.response_status, k.response_headers,
-           octet_length(k.response_body), k.locked_at, k.lease_until, k.completed_at, k.created_at, k.expires_at
+           octet_length(k.response_body), k.locked_at, greatest(k.lease_until, r.lease_until),
+           k.completed_at, k.created_at, k.expires_at
       FROM guard.idempotency_keys AS k
+      LEFT JOIN guard.renewals AS r ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
      WHERE k.scope = p_scope AND k.key = p_key;
 END;
 $function$;

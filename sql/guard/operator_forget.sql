@@ -25,6 +25,11 @@ BEGIN
     PERFORM guard.check_holder(p_scope => p_scope, p_key => CASE WHEN p_whole_scope THEN '*' ELSE p_key END, p_fence => 0);
     PERFORM guard.check_operator(p_actor, p_reason);
 
+    IF EXISTS (SELECT 1 FROM guard.idempotency_keys AS k
+                WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key) AND k.completed_at IS NOT NULL AND k.note IS NOT NULL)
+    THEN
+        RAISE WARNING 'a forgotten key had a note, and will no longer be reconciled';
+    END IF;
     -- Log each deletion under the key's fencing token plus one. The token itself is already in operator_log if an
     -- operator resolved the key earlier.
     WITH deleted AS (

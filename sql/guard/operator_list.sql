@@ -51,10 +51,10 @@ BEGIN
     END IF;
     -- These conditions repeat those of guard.state, in a form that can use an index.
     v_where := v_where || CASE p_state
-        WHEN 'held' THEN format(' AND k.response_status IS NULL AND k.lease_until > %L', v_now)
-        WHEN 'in_doubt' THEN format(' AND k.response_status IS NULL AND k.lease_until <= %L', v_now)
-        WHEN 'completed' THEN format(' AND k.completed_at IS NOT NULL AND k.expires_at > %L', v_now)
-        WHEN 'expired' THEN format(' AND k.response_status IS NOT NULL AND k.expires_at <= %L', v_now)
+        WHEN 'held' THEN format(' AND k.response_status IS NULL AND greatest(k.lease_until, r.lease_until) > %L', v_now)
+        WHEN 'in_doubt' THEN format(' AND k.response_status IS NULL AND greatest(k.lease_until, r.lease_until) <= %L', v_now)
+        WHEN 'completed' THEN format(' AND k.completed_at IS NOT NULL AND (k.expires_at > %L OR k.note IS NOT NULL)', v_now)
+        WHEN 'expired' THEN format(' AND k.response_status IS NOT NULL AND k.expires_at <= %L AND k.note IS NULL', v_now)
         ELSE '' END;
     IF p_prefix <> '' THEN
         -- k.key || '' cannot use an index. With plain k.key, the planner might scan the whole primary key index to
@@ -88,10 +88,14 @@ BEGIN
 
     RETURN QUERY EXECUTE format($query$
         SELECT k.scope, k.key,
-               guard.state(p_completed_at => k.completed_at, p_lease_until => k.lease_until,
-                           p_expires_at => k.expires_at, p_now => %L),
-               k.request_path, k.fence, k.response_status, k.created_at, k.lease_until, k.completed_at, k.expires_at
-          FROM (SELECT k.* FROM %s AS k WHERE %s ORDER BY %s LIMIT %s) AS k
+               guard.state(p_completed_at => k.completed_at, p_lease_until => k.held_until,
+                           p_expires_at => CASE WHEN k.note IS NULL THEN k.expires_at ELSE 'infinity' END, p_now => %L),
+               k.request_path, k.fence, k.response_status, k.created_at, k.held_until, k.completed_at, k.expires_at
+          FROM (SELECT k.*, greatest(k.lease_until, r.lease_until) AS held_until
+                  FROM %s AS k
+                  LEFT JOIN guard.renewals AS r
+                    ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+                 WHERE %s ORDER BY %s LIMIT %s) AS k
          ORDER BY k.created_at DESC, k.scope, k.key
         $query$, v_now, CASE WHEN v_count < c_few THEN '(' || v_few || ')' ELSE 'guard.idempotency_keys' END, v_where,
         CASE p_state WHEN 'expired' THEN 'k.expires_at DESC' ELSE 'k.created_at DESC, k.scope, k.key' END, p_limit);

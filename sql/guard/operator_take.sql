@@ -36,7 +36,7 @@ BEGIN
      WHERE k.scope = p_scope AND k.key = p_key
        FOR UPDATE;
     IF NOT FOUND THEN
-        IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
             PERFORM pg_logical_emit_message(true, 'payonce', '');
         END IF;
         outcome := 'gone';
@@ -47,15 +47,24 @@ BEGIN
         RETURN;
     END IF;
     v_now := clock_timestamp();
+    v_row.lease_until := greatest(v_row.lease_until, guard.find_renewal(p_scope, p_key, nullif(v_row.fence, v_row.abandoned_fence)));
     IF v_row.lease_until > v_now AND p_force IS NOT TRUE THEN
         outcome := 'held';
         RETURN;
+    END IF;
+
+    IF p_action = 'release' AND v_row.note IS NOT NULL THEN
+        RAISE WARNING 'this key had a note, and will no longer be reconciled';
+        v_row.note := NULL;
+        v_row.has_effects := true; -- in case the operator does not go on to release it
     END IF;
 
     -- Keep the TTL that the original claim requested.
     UPDATE guard.idempotency_keys AS k
        SET fence = k.fence + 1,
            claim_token = NULL,
+           note = v_row.note,
+           has_effects = v_row.has_effects,
            locked_at = v_now,
            lease_until = v_now + p_lease,
            expires_at = v_now + greatest(v_row.expires_at - v_row.locked_at, p_lease)
@@ -74,4 +83,5 @@ earlier holder''s fencing token becomes stale. The outcome is one of:
   held       An attempt is running and p_force is not set. Nothing changed.
   completed  The key already has a response. Nothing changed.
   gone       The key does not exist.
+The action release drops a note, with a warning. After resolve, a key with a note is still reconciled.
 Raises IK001, IK002, IK005 and IK014 for invalid arguments.';

@@ -94,7 +94,8 @@ END;
 $procedure$;
 
 COMMENT ON PROCEDURE guard.purge(int, int, interval, float8) IS
-'Deletes expired keys. A key in doubt stays for a further p_in_doubt_grace, and a key within its lease is never deleted.
+'Deletes expired keys. A key in doubt stays for a further p_in_doubt_grace, and then leaves a record in
+guard.dropped_doubts for 90 days. A key within its lease, or with a note, is never deleted.
 Call it outside a transaction: it commits after every p_batch rows (100 by default, 1 to 100000). It skips locked rows and
 stops before a statement_timeout. p_max_batches limits one call; null means no limit.
 p_share is the fraction of the time that it works (more than 0, at most 1); it pauses after each batch to make room for

@@ -15,12 +15,14 @@ BEGIN
         v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         DELETE FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key
-           AND k.ctid = v_address;
+           AND k.ctid = v_address
+           AND (k.note IS NULL OR k.created_at = k.locked_at);
     ELSE
         DELETE FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key
            AND k.fence = p_fence
-           AND k.completed_at IS NULL;
+           AND k.completed_at IS NULL
+           AND (k.note IS NULL OR k.created_at = k.locked_at);
     END IF;
     RETURN FOUND;
 END;
@@ -29,4 +31,5 @@ $function$;
 COMMENT ON FUNCTION guard.release(text, text, bigint) IS
 'Deletes the key, so that a retry runs as a new request. Call it only if the work certainly had no effect; otherwise call abandon.
 Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
+A key with a note is released only by its first attempt.
 Raises IK001, IK002 and IK007 for invalid arguments.';

@@ -28,6 +28,8 @@ BEGIN
         ('IK017', 'invalid_token', 'the claim token is not 16 bytes, or the ticket is not one of enter_request'),
         ('IK018', 'invalid_result', 'the result is not by_status, success, failure, no_effect or unknown'),
         ('IK019', 'not_stored', 'the response was not stored, so the transaction must not commit'),
+        ('IK020', 'invalid_note', 'the note is not a JSON object of at most 2048 bytes'),
+        ('IK021', 'invalid_reconciling', 'a verdict, its ticket or the step of a reference is invalid'),
         ('IK101', 'invalid_charge', 'a parameter of a payments function is out of range'),
         ('IK102', 'journal_is_append_only', 'the journal refuses UPDATE, DELETE and TRUNCATE'),
         ('IK103', 'order_has_charges', 'an order that has charges cannot be deleted'),

@@ -36,26 +36,30 @@ BEGIN
            -- in_doubt_since also covers a key that was taken over, while its new attempt runs.
            min(k.created_at) FILTER (WHERE k.lease_until <= v_now OR k.locked_at > k.created_at)
       INTO held, in_doubt, oldest_lease_past_due, in_doubt_since
-      FROM guard.idempotency_keys AS k
-     WHERE k.response_status IS NULL;
+      FROM (SELECT k.created_at, k.locked_at, greatest(k.lease_until, r.lease_until) AS lease_until
+              FROM guard.idempotency_keys AS k
+              LEFT JOIN guard.renewals AS r
+                ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+             WHERE k.response_status IS NULL) AS k;
 
     SELECT min(k.expires_at) INTO oldest_expired_at
       FROM guard.idempotency_keys AS k
-     WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now;
+     WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now AND k.note IS NULL;
 
     -- Keys per page at the last VACUUM or ANALYZE; null before the first one.
     SELECT c.reltuples / c.relpages INTO v_density
       FROM pg_class AS c
      WHERE c.oid = 'guard.idempotency_keys'::regclass AND c.relpages > 0 AND c.reltuples > 0;
     IF v_pages <= c_pages OR v_density IS NULL THEN
-        SELECT count(*) FILTER (WHERE k.expires_at > v_now), count(*) FILTER (WHERE k.expires_at <= v_now)
+        SELECT count(*) FILTER (WHERE k.expires_at > v_now OR k.note IS NOT NULL),
+               count(*) FILTER (WHERE k.expires_at <= v_now AND k.note IS NULL)
           INTO completed, expired
           FROM guard.idempotency_keys AS k
          WHERE k.completed_at IS NOT NULL;
     ELSE
         SELECT count(*) INTO expired
           FROM (SELECT 1 FROM guard.idempotency_keys AS k
-                 WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now
+                 WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now AND k.note IS NULL
                  LIMIT c_expired) AS e;
         IF expired = c_expired THEN
             SELECT greatest(expired, (v_pages * v_density * count(*) FILTER (WHERE b.bound <= v_now) / greatest(count(*), 1))::bigint)

@@ -1,4 +1,4 @@
--- payonce: the guard alone, version 15.
+-- payonce: the guard alone, version 16.
 --
 -- Idempotency keys in PostgreSQL 15 or newer: claim a key before the work,
 -- store the response with it, replay that response to every retry. Nothing
@@ -96,8 +96,8 @@ BEGIN
     END LOOP;
     IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
         EXECUTE 'SELECT guard.version()' INTO v_installed;
-        IF v_installed > 15 THEN
-            RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by the older version 15', v_installed
+        IF v_installed > 16 THEN
+            RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by the older version 16', v_installed
                 USING ERRCODE = 'object_not_in_prerequisite_state';
         END IF;
     END IF;
@@ -418,6 +418,80 @@ COMMENT ON COLUMN guard.idempotency_keys.app_schema IS
     'The current_schema() of the application''s connection, if the claim named one. The key is refused under any other schema.';
 COMMENT ON COLUMN guard.operator_log.action IS
     'release: freed for a new attempt; resolve: ended with a response; forget: deleted together with its response.';
+
+-- This file runs again with every guard-only install, so it locks a table only if there is something to change.
+-- The new columns are nullable and have no default, so PostgreSQL does not rewrite the table.
+-- Citus needs each ALTER TABLE as a statement of its own.
+DO $do$
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_catalog.pg_attribute AS a
+                    WHERE a.attrelid = 'guard.idempotency_keys'::pg_catalog.regclass AND a.attname = 'note') THEN
+        EXECUTE 'ALTER TABLE guard.idempotency_keys ADD COLUMN abandoned_fence bigint, ADD COLUMN note jsonb, '
+                'ADD COLUMN deadline timestamptz, ADD COLUMN due_at timestamptz, ADD COLUMN lookups int, '
+                'ADD COLUMN verdict text';
+        EXECUTE 'ALTER TABLE guard.operator_log DROP CONSTRAINT action_is_known';
+        EXECUTE 'ALTER TABLE guard.operator_log ADD CONSTRAINT action_is_known '
+                'CHECK (action IN (''release'', ''resolve'', ''forget'', ''erase_note''))';
+    END IF;
+    IF pg_catalog.to_regclass('guard.renewals') IS NULL THEN
+        CREATE TABLE guard.renewals (
+            scope       text        COLLATE "C" NOT NULL,
+            key         text        COLLATE "C" NOT NULL,
+            fence       bigint      NOT NULL,
+            lease_until timestamptz NOT NULL,
+            CONSTRAINT renewals_pkey PRIMARY KEY (scope, key, fence)
+        );
+        CREATE INDEX renewals_expiry ON guard.renewals (lease_until);
+    END IF;
+    IF pg_catalog.to_regclass('guard.dropped_doubts') IS NULL THEN
+        CREATE TABLE guard.dropped_doubts (
+            scope            text        COLLATE "C" NOT NULL,
+            key              text        COLLATE "C" NOT NULL,
+            fence            bigint      NOT NULL,
+            reason           text        NOT NULL,
+            request_path     text        NOT NULL,
+            request_hash     bytea       NOT NULL,
+            first_attempt_at timestamptz NOT NULL,
+            dropped_at       timestamptz NOT NULL,
+            CONSTRAINT dropped_doubts_pkey PRIMARY KEY (scope, key, fence)
+        );
+        CREATE INDEX dropped_doubts_expiry ON guard.dropped_doubts (dropped_at);
+    END IF;
+END;
+$do$;
+
+COMMENT ON COLUMN guard.idempotency_keys.abandoned_fence IS
+    'The fencing token of the last attempt that ended its own lease. Its renewals no longer count.';
+COMMENT ON COLUMN guard.idempotency_keys.note IS
+    'What the key is for, as a JSON object. While it is set, the key awaits reconciling and does not expire.';
+COMMENT ON COLUMN guard.idempotency_keys.deadline IS
+    'With a note: ten leases after the newest claim, when no attempt should be running any more.';
+COMMENT ON COLUMN guard.idempotency_keys.due_at IS 'With a note: from when next_doubt hands the key out.';
+COMMENT ON COLUMN guard.idempotency_keys.lookups IS
+    'With a note: how often the key was handed out since the last claim or verdict; null for never.';
+COMMENT ON COLUMN guard.idempotency_keys.verdict IS 'The last accepted verdict: paid, unpaid or closed; otherwise null.';
+COMMENT ON COLUMN guard.operator_log.action IS
+    'release: freed for a new attempt; resolve: ended with a response; forget: deleted together with its response; '
+    'erase_note: its note was deleted.';
+
+COMMENT ON TABLE guard.renewals IS
+    'Leases that were renewed without changing the key''s row, which the handler''s transaction will update.';
+COMMENT ON COLUMN guard.renewals.scope IS 'Who owns the key.';
+COMMENT ON COLUMN guard.renewals.key IS 'The idempotency key.';
+COMMENT ON COLUMN guard.renewals.fence IS 'The attempt''s fencing token. The renewal counts only while the key has it.';
+COMMENT ON COLUMN guard.renewals.lease_until IS 'Until when the attempt holds the key.';
+
+COMMENT ON TABLE guard.dropped_doubts IS
+    'Attempts whose result nobody learned, and whose key no longer shows that. The purge keeps them for 90 days.';
+COMMENT ON COLUMN guard.dropped_doubts.scope IS 'Who owns the key.';
+COMMENT ON COLUMN guard.dropped_doubts.key IS 'The idempotency key.';
+COMMENT ON COLUMN guard.dropped_doubts.fence IS 'The key''s fencing token at that time.';
+COMMENT ON COLUMN guard.dropped_doubts.reason IS
+    'purged: the key was deleted; overwritten: another request reused it; covered: a retry failed and ended it.';
+COMMENT ON COLUMN guard.dropped_doubts.request_path IS 'Method and path of the request.';
+COMMENT ON COLUMN guard.dropped_doubts.request_hash IS 'The request''s hash, from which its downstream key is derived.';
+COMMENT ON COLUMN guard.dropped_doubts.first_attempt_at IS 'When the request first claimed the key.';
+COMMENT ON COLUMN guard.dropped_doubts.dropped_at IS 'When the key stopped showing the doubt.';
 SET LOCAL check_function_bodies = off;
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.abandon(p_scope text, p_key text, p_fence bigint)
@@ -436,12 +510,12 @@ BEGIN
     IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
         v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         UPDATE guard.idempotency_keys AS k
-           SET lease_until = least(k.lease_until, v_now)
+           SET lease_until = least(k.lease_until, v_now), abandoned_fence = k.fence
          WHERE k.scope = p_scope AND k.key = p_key
            AND k.ctid = v_address;
     ELSE
         UPDATE guard.idempotency_keys AS k
-           SET lease_until = least(k.lease_until, v_now)
+           SET lease_until = least(k.lease_until, v_now), abandoned_fence = k.fence
          WHERE k.scope = p_scope AND k.key = p_key
            AND k.fence = p_fence
            AND k.completed_at IS NULL;
@@ -543,13 +617,7 @@ $function$;
 COMMENT ON FUNCTION guard.check_operator(text, text) IS
 'Internal: raises IK014 unless the name and the reason fit the operators'' log.';
 
--- Locks: the key's row, only if the outcome is claimed. The other outcomes write nothing.
--- Waits: only for another open transaction that has claimed or changed this key. Set lock_timeout to limit that wait.
--- Standbys: if a commit's wait for the synchronous standby was cancelled, its rows are visible here, but a failover can
--- still lose them. A function that bases its result on a row without writing to it therefore emits an empty WAL
--- message. The caller's commit then waits until the standby has everything before that message, including the row.
--- Plans: a session caches its query plans, and a plan that was made while the table was small may scan the whole table.
--- Every function that looks up one key therefore turns enable_seqscan off.
+-- claim_key decides the outcome, and describes the locks and waits.
 CREATE OR REPLACE FUNCTION guard.claim(
     p_scope        text,
     p_key          text,
@@ -566,124 +634,13 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_row     guard.idempotency_keys;
-    v_now     timestamptz;
-    v_expired boolean;
-    v_same    boolean;
-    v_fence   bigint;
-    v_result  guard.result;
-    -- Under SERIALIZABLE a lookup locks a whole index page, so claims of two different new keys could fail each other.
-    -- At that isolation level, the insert is therefore tried before the lookup.
-    v_look    boolean := current_setting('transaction_isolation') <> 'serializable';
+    v_result guard.result := guard.claim_key(p_scope, p_key, p_request_path, p_request_hash, p_lease, p_ttl, 'unless_noted');
 BEGIN
-    IF (p_lease > interval '0' AND p_lease <= interval '1 day' AND p_ttl >= p_lease AND p_ttl <= interval '3600 days') IS NOT TRUE THEN
-        PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
-                                  p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+    IF v_result.outcome = 'in_doubt' THEN
+        v_result.outcome := 'conflict';
+        v_result.recovered := false;
+        v_result.retry_after_ms := 1000;
     END IF;
-
-    -- The loop repeats only if another transaction changed the key between two statements.
-    FOR v_turn IN 1..100 LOOP
-        v_now := clock_timestamp();
-
-        IF v_look THEN
-            SELECT * INTO v_row
-              FROM guard.idempotency_keys AS k
-             WHERE k.scope = p_scope AND k.key = p_key;
-
-            IF FOUND THEN
-                v_expired := v_row.expires_at <= v_now
-                    AND (v_row.completed_at IS NOT NULL OR v_row.lease_until <= v_now);
-                v_same := v_row.request_hash = p_request_hash AND v_row.request_path = p_request_path;
-                IF v_same AND NOT v_expired THEN
-                    IF v_row.completed_at IS NOT NULL THEN
-                        v_result.outcome := 'replay';
-                        v_result.response_status := v_row.response_status;
-                        v_result.response_headers := v_row.response_headers;
-                        v_result.response_body := v_row.response_body;
-                    ELSIF v_row.lease_until > v_now THEN
-                        v_result.outcome := 'conflict';
-                        v_result.retry_after_ms := guard.retry_after_ms(v_row.lease_until - v_now);
-                    END IF;
-                END IF;
-                IF v_result.outcome IS NULL THEN
-                    PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
-                                              p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
-                    IF NOT v_same AND NOT v_expired THEN
-                        v_result.outcome := 'mismatch';
-                    END IF;
-                END IF;
-                IF v_result.outcome IS NOT NULL THEN
-                    v_result.recovered := false;
-                    IF current_setting('synchronous_standby_names') <> '' THEN
-                        PERFORM pg_logical_emit_message(true, 'payonce', '');
-                    END IF;
-                    RETURN v_result;
-                END IF;
-
-                -- The lease or the TTL has expired. Take the row over, unless it changed since it was read.
-                UPDATE guard.idempotency_keys AS k
-                   SET request_path = p_request_path,
-                       request_hash = p_request_hash,
-                       fence = k.fence + 1,
-                       response_status = NULL,
-                       response_headers = NULL,
-                       response_body = NULL,
-                       locked_at = v_now,
-                       lease_until = v_now + p_lease,
-                       completed_at = NULL,
-                       claim_token = NULL,
-                       has_effects = CASE WHEN k.completed_at IS NULL THEN k.has_effects END,
-                       app_schema = CASE WHEN NOT v_expired THEN k.app_schema END,
-                       created_at = CASE WHEN v_expired THEN v_now ELSE k.created_at END,
-                       expires_at = v_now + p_ttl
-                 WHERE k.scope = p_scope AND k.key = p_key
-                   AND k.fence = v_row.fence
-                   AND k.lease_until = v_row.lease_until
-                   AND k.expires_at = v_row.expires_at
-                   AND (k.completed_at IS NULL) = (v_row.completed_at IS NULL)
-                RETURNING k.fence INTO v_fence;
-
-                IF FOUND THEN
-                    v_result.recovered := v_row.completed_at IS NULL;
-                    EXIT;
-                END IF;
-                CONTINUE;
-            END IF;
-        END IF;
-
-        -- The key may be new, so validate the arguments before inserting it. A text that is short in bytes is also
-        -- short in characters, so this cheap test lets the usual arguments skip check_claim.
-        IF ('' NOT IN (p_scope, p_key, p_request_path) AND octet_length(p_scope || p_key || p_request_path) <= 255
-            AND octet_length(p_request_hash) = 32) IS NOT TRUE
-        THEN
-            PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
-                                      p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
-        END IF;
-        INSERT INTO guard.idempotency_keys AS k (
-            scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
-        VALUES (
-            p_scope, p_key, p_request_path, p_request_hash,
-            (date_part('epoch', v_now) * 1000000)::bigint,
-            v_now, v_now + p_lease, v_now, v_now + p_ttl)
-        ON CONFLICT (scope, key) DO NOTHING
-        RETURNING k.fence INTO v_fence;
-
-        IF FOUND THEN
-            v_result.recovered := false;
-            EXIT;
-        END IF;
-        v_look := true;
-    END LOOP;
-
-    IF v_fence IS NULL THEN
-        RAISE EXCEPTION 'the key changed hands 100 times during one claim; try again' USING ERRCODE = 'IK010';
-    END IF;
-    -- If the write waited for another transaction, part of the lease has already passed, so restart the lease.
-    IF clock_timestamp() > v_now + p_lease / 10 THEN
-        PERFORM guard.extend(p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_lease => p_lease);
-    END IF;
-    v_result.outcome := 'claimed';
-    v_result.fence := v_fence;
     RETURN v_result;
 END;
 $function$;
@@ -693,7 +650,8 @@ COMMENT ON FUNCTION guard.claim(text, text, text, bytea, interval, interval) IS
   claimed   Do the work, then call complete, release or abandon with fence, the fencing token. If recovered is true, an
             earlier attempt did not finish: check what it did, for example at the provider, before repeating the work.
   replay    The work is done. Send response_status, response_headers and response_body.
-  conflict  Another attempt is running. Respond with 409; the client may retry after retry_after_ms.
+  conflict  Another attempt is running, or the key has a note and awaits its reconciler. Respond with 409; the client
+            may retry after retry_after_ms.
   mismatch  The key was used with another path or body. Respond with 422.
 p_lease is how long the claim is held: 60 seconds by default, more than 0 and at most 1 day. p_ttl is how long the key is
 kept: 24 hours by default, at least p_lease and at most 3650 days.
@@ -766,7 +724,7 @@ BEGIN
     END IF;
 
     PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-    IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+    IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
     v_result.recovered := false;
@@ -936,6 +894,8 @@ AS $function$
 DECLARE
     c_table    CONSTANT text := 'guard.idempotency_keys';
     v_by       text;
+    v_table    text;
+    v_beside   boolean;
     v_function record;
 BEGIN
     IF p_by NOT IN ('key', 'scope') THEN
@@ -964,6 +924,18 @@ BEGIN
         EXECUTE format('SELECT create_distributed_table(%L, %L, colocate_with => %L)', c_table, v_by, 'none');
     END IF;
 
+    -- These tables are read and written together with a key, so their rows must be on its worker.
+    FOREACH v_table IN ARRAY ARRAY['guard.renewals', 'guard.dropped_doubts'] LOOP
+        EXECUTE format('SELECT t.colocationid = k.colocationid FROM pg_dist_partition AS t, pg_dist_partition AS k'
+                       ' WHERE t.logicalrelid = %L::regclass AND k.logicalrelid = %L::regclass', v_table, c_table)
+           INTO v_beside;
+        CONTINUE WHEN v_beside;
+        IF NOT v_beside THEN -- the keys were distributed anew
+            EXECUTE format('SELECT undistribute_table(%L)', v_table);
+        END IF;
+        EXECUTE format('SELECT create_distributed_table(%L, %L, colocate_with => %L)', v_table, v_by, c_table);
+    END LOOP;
+
     FOR v_function IN
         SELECT p.oid::regprocedure AS signature, coalesce('p_key' = ANY (p.proargnames), false) AS by_key
           FROM pg_proc AS p
@@ -973,7 +945,7 @@ BEGIN
            -- The operators' functions stay on the coordinator, where their log is.
            AND p.proname NOT LIKE 'operator\_%'
            -- open_request reads the continuity row, which is on the coordinator too.
-           AND p.proname <> 'open_request'
+           AND p.proname NOT IN ('open_request', 'open_request_with_note')
            -- These functions must run on the same node as the application's transaction, because they rely on that
            -- node's advisory locks and synchronous standby.
            AND p.proname NOT IN ('enter_request', 'store_request', 'record_claim', 'pin_claim')
@@ -1063,6 +1035,7 @@ BEGIN
                response_headers = v_headers,
                response_body = p_body,
                completed_at = v_now,
+               note = CASE WHEN k.created_at <> k.locked_at THEN k.note END, -- see drop_note
                expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
          WHERE k.scope = p_scope AND k.key = p_key
            AND k.fence = v_fence
@@ -1110,6 +1083,7 @@ p_transaction is one of:
   ended       The transaction rolled back. An error or a success releases the key, unless it has recorded effects or
               p_recovers is set.
   none        The handler used no transaction of the guard. An error is treated as unknown.
+A key with a note is released only if its first attempt passes no_effect as p_result.
 With p_recovers, an error with status 408, 503 or 504 keeps the lease until it expires, because the handler may still be running.
 The outcome is one of:
   completed, released, abandoned  Send the handler''s response.
@@ -1155,6 +1129,7 @@ BEGIN
            response_headers = m.headers,
            response_body = m.body,
            completed_at = v_now,
+           note = CASE WHEN k.created_at <> k.locked_at THEN k.note END, -- see drop_note
            expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
       FROM unnest(p_scopes, p_keys, v_fences, p_statuses, v_headers, p_bodies)
            WITH ORDINALITY AS m (scope, key, fence, status, headers, body, position),
@@ -1206,9 +1181,7 @@ $function$;
 COMMENT ON FUNCTION guard.hold_request(text, text, text) IS
 'The same as hold, for a claim that open_request made.';
 
--- Locks: the same as guard.claim. With p_transactional, open_request may first take advisory locks on the key, to
--- detect a duplicate that is running through enter_request (see lock_key). The short lock_timeout keeps a blocked call
--- from claiming the key long after its caller gave up.
+-- Locks: the same as open_request_with_note, which decides everything.
 CREATE OR REPLACE FUNCTION guard.open_request(
     p_scope            text,
     p_key              text,
@@ -1235,111 +1208,20 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
-SET lock_timeout = '250ms'
 AS $function$
 DECLARE
-    v_now   timestamptz := clock_timestamp();
-    v_fence bigint;
-    v_row   guard.idempotency_keys;
-    v_path  text;
-    v_claim guard.result;
+    v_claim record;
 BEGIN
-    -- Fast paths for a new key and for a replay, if the arguments are ordinary. They give the same result as
-    -- claim_request. PL/pgSQL prepares each expression again in every transaction, so they use as few expressions as
-    -- possible.
-    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
-        AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
-        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
-    THEN
-        -- Look the key up before inserting it, because the insert would wait for any transaction that is changing the
-        -- key's row. Skip the lookup under SERIALIZABLE: it could cause serialization failures between requests with
-        -- unrelated keys (see guard.claim).
-        IF current_setting('transaction_isolation') <> 'serializable' THEN
-            SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
-        END IF;
-        IF FOUND THEN
-            IF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
-                AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
-            THEN
-                IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
-                    PERFORM pg_logical_emit_message(true, 'payonce', '');
-                END IF;
-                outcome := 'replay';
-                status := v_row.response_status;
-                headers := coalesce(v_row.response_headers::text, '{}');
-                body := v_row.response_body;
-                fence := '0';
-                recovered := false;
-                downstream_key := '';
-                check_first := false;
-                RETURN;
-            END IF;
-        -- With p_transactional, another session may be running this request through enter_request. That session would
-        -- hold the key's "presence" advisory lock (see lock_key), so insert the row only if that lock is free.
-        ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
-            v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
-            INSERT INTO guard.idempotency_keys AS k (
-                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
-            VALUES (
-                p_scope, p_key, p_target, p_request_hash, v_fence, v_now, v_now + p_lease_seconds * interval '1 second',
-                v_now, v_now + p_ttl_seconds * interval '1 second', p_token, p_schema)
-            ON CONFLICT (scope, key) DO NOTHING;
-            IF FOUND THEN
-                fence := v_fence::text;
-                IF clock_timestamp() - v_now > p_lease_seconds * interval '0.1 seconds' THEN -- see claim
-                    PERFORM guard.extend_request(p_scope => p_scope, p_key => p_key, p_fence => fence, p_lease_seconds => p_lease_seconds);
-                END IF;
-                outcome := 'claimed';
-                status := 0;
-                headers := '{}';
-                recovered := false;
-                -- This repeats the formula of guard.downstream_key, to save the nested call.
-                downstream_key := overlay(overlay(
-                    left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
-                    PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
-                check_first := false;
-                IF p_recovers THEN
-                    check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
-                END IF;
-                RETURN;
-            END IF;
-        END IF;
-    END IF;
-
-    v_path := guard.request_path(p_target);
-    -- Another server may be running this request through enter_request, which takes advisory locks on the key instead
-    -- of writing a row. Check for those locks, unless the key has a row with an active lease: claim_request then
-    -- refuses the request anyway.
-    IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
-             THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
-    THEN
-        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
-    ELSE
-        v_claim := guard.claim_request(
-            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-            p_previous_hash => p_previous_hash, p_token => p_token, p_recovers => p_recovers, p_transactional => p_transactional,
-            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds), p_schema => p_schema);
-    END IF;
-    v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
+    v_claim := guard.open_request_with_note(p_scope, p_key, p_target, p_request_hash, p_previous_hash, p_token, p_recovers,
+                                            p_transactional, p_lease_seconds, p_ttl_seconds, p_schema, NULL);
     outcome := v_claim.outcome;
-    status := coalesce(v_claim.response_status, 0);
-    headers := coalesce(v_claim.response_headers::text, '{}');
-    body := v_claim.response_body;
-    fence := coalesce(v_claim.fence, 0)::text;
+    status := v_claim.status;
+    headers := v_claim.headers;
+    body := v_claim.body;
+    fence := v_claim.fence;
     recovered := v_claim.recovered;
-    downstream_key := '';
-    check_first := recovered;
-    IF outcome = 'claimed' THEN
-        IF p_schema IS NOT NULL THEN
-            UPDATE guard.idempotency_keys AS k
-               SET app_schema = p_schema
-             WHERE k.scope = p_scope AND k.key = p_key;
-        END IF;
-        downstream_key := guard.find_downstream_key(p_scope, p_key, v_path, p_request_hash, p_previous_hash, recovered);
-        IF p_recovers AND NOT recovered THEN
-            check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
-        END IF;
-    END IF;
+    downstream_key := CASE WHEN outcome = 'claimed' THEN v_claim.downstream_key ELSE '' END;
+    check_first := v_claim.check_first;
 END;
 $function$;
 
@@ -1358,6 +1240,174 @@ p_schema is the current_schema() of the connection that does the work. A key tha
 taken over with another. That gives the outcome other_schema: respond with 422, and add the tenant to the scope.
 downstream_key is a UUID that is the same for every attempt at this request.
 Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 250 ms for a lock.';
+
+-- Locks: the same as claim_key. With p_transactional, this function may first take advisory locks on the key, to
+-- detect a duplicate that is running through enter_request (see lock_key). The short lock_timeout keeps a blocked call
+-- from claiming the key long after its caller gave up.
+CREATE OR REPLACE FUNCTION guard.open_request_with_note(
+    p_scope              text,
+    p_key                text,
+    p_target             text,
+    p_request_hash       bytea,
+    p_previous_hash      bytea DEFAULT NULL,
+    p_token              bytea DEFAULT NULL,
+    p_recovers           boolean DEFAULT false,
+    p_transactional      boolean DEFAULT false,
+    p_lease_seconds      double precision DEFAULT 60,
+    p_ttl_seconds        double precision DEFAULT 86400,
+    p_schema             text DEFAULT NULL,
+    p_note               text DEFAULT NULL,
+    OUT outcome          text,
+    OUT status           int,
+    OUT headers          text,
+    OUT body             bytea,
+    OUT fence            text,
+    OUT recovered        boolean,
+    OUT downstream_key   text,
+    OUT check_first      boolean,
+    OUT first_attempt_at double precision,
+    OUT in_doubt         boolean
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '250ms'
+AS $function$
+DECLARE
+    v_now   timestamptz := clock_timestamp();
+    v_fence bigint;
+    v_row   guard.idempotency_keys;
+    v_path  text;
+    v_note  jsonb;
+    v_claim guard.result;
+BEGIN
+    -- Fast paths for a new key and for a replay, if the arguments are ordinary and there is no note. They give the same
+    -- result as claim_key. PL/pgSQL prepares each expression again in every transaction, so they use as few
+    -- expressions as possible.
+    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
+        AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16 AND p_note IS NULL
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
+    THEN
+        -- Look the key up before inserting it, because the insert would wait for any transaction that is changing the
+        -- key's row. Skip the lookup under SERIALIZABLE: it could cause serialization failures between requests with
+        -- unrelated keys (see claim_key).
+        IF current_setting('transaction_isolation') <> 'serializable' THEN
+            SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+        END IF;
+        IF FOUND THEN
+            IF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
+                AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
+            THEN
+                IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
+                    PERFORM pg_logical_emit_message(true, 'payonce', '');
+                END IF;
+                outcome := 'replay';
+                status := v_row.response_status;
+                headers := coalesce(v_row.response_headers::text, '{}');
+                body := v_row.response_body;
+                fence := '0';
+                recovered := false;
+                downstream_key := '';
+                check_first := false;
+                first_attempt_at := 0::float8;
+                in_doubt := false;
+                RETURN;
+            END IF;
+        -- With p_transactional, another session may be running this request through enter_request. That session would
+        -- hold the key's "presence" advisory lock (see lock_key), so insert the row only if that lock is free.
+        ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
+            v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
+            INSERT INTO guard.idempotency_keys AS k (
+                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
+            VALUES (
+                p_scope, p_key, p_target, p_request_hash, v_fence, v_now, v_now + p_lease_seconds * interval '1 second',
+                v_now, v_now + p_ttl_seconds * interval '1 second', p_token, p_schema)
+            ON CONFLICT (scope, key) DO NOTHING;
+            IF FOUND THEN
+                fence := v_fence::text;
+                IF clock_timestamp() - v_now > p_lease_seconds * interval '0.1 seconds' THEN -- see claim_key
+                    PERFORM guard.extend_request(p_scope => p_scope, p_key => p_key, p_fence => fence, p_lease_seconds => p_lease_seconds);
+                END IF;
+                outcome := 'claimed';
+                status := 0;
+                headers := '{}';
+                recovered := false;
+                -- This repeats the formula of guard.downstream_key, to save the nested call.
+                downstream_key := overlay(overlay(
+                    left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
+                    PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
+                check_first := false;
+                first_attempt_at := date_part('epoch', v_now);
+                in_doubt := false;
+                IF p_recovers THEN
+                    check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
+                END IF;
+                RETURN;
+            END IF;
+        END IF;
+    END IF;
+
+    IF octet_length(p_token) <> 16 THEN
+        RAISE EXCEPTION 'p_token must be 16 random bytes, or null' USING ERRCODE = 'IK017';
+    END IF;
+    IF p_note IS NOT NULL THEN
+        v_note := guard.read_note(p_note, 'p_note');
+    END IF;
+    v_path := guard.request_path(p_target);
+    -- Another server may be running this request through enter_request, which takes advisory locks on the key instead
+    -- of writing a row. Check for those locks, unless the key has a row with an active lease: claim_key then
+    -- refuses the request anyway.
+    IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
+             THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
+    THEN
+        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
+    ELSE
+        v_claim := guard.claim_key(
+            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
+            p_lease => make_interval(secs => least(p_lease_seconds, p_ttl_seconds)), p_ttl => make_interval(secs => p_ttl_seconds),
+            p_retry => CASE WHEN p_recovers THEN 'recovers' WHEN p_transactional THEN 'transactional' ELSE 'never' END,
+            p_previous_hash => p_previous_hash, p_token => p_token, p_schema => p_schema, p_note => v_note);
+    END IF;
+    v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
+    outcome := v_claim.outcome;
+    status := coalesce(v_claim.response_status, 0);
+    headers := coalesce(v_claim.response_headers::text, '{}');
+    body := v_claim.response_body;
+    fence := coalesce(v_claim.fence, 0)::text;
+    recovered := v_claim.recovered;
+    downstream_key := '';
+    check_first := recovered;
+    first_attempt_at := 0::float8;
+    in_doubt := outcome = 'in_doubt';
+    IF recovered OR outcome = 'mismatch' THEN
+        SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+        IF outcome = 'mismatch' AND FOUND AND v_row.completed_at IS NULL AND (v_row.app_schema <> p_schema) IS NOT TRUE THEN
+            in_doubt := NOT guard.is_held(p_scope, p_key);
+        END IF;
+        IF recovered OR in_doubt THEN
+            downstream_key := guard.downstream_key(p_scope, p_key, v_row.request_path, v_row.request_hash);
+            first_attempt_at := date_part('epoch', v_row.created_at);
+        END IF;
+    ELSIF outcome = 'claimed' THEN
+        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
+        first_attempt_at := date_part('epoch', v_now);
+        IF p_recovers OR p_note IS NOT NULL THEN
+            check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
+        END IF;
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.open_request_with_note IS
+'The same as open_request, with a note and two more results. p_note is null, or a JSON object of at most 2048 bytes that says
+what the key is for. Unless its first attempt succeeds or reports no_effect, such a key is kept until it is reconciled: see
+next_doubt. A retry of it runs only with p_recovers, and only if ten leases from now are within 23 hours of the first attempt.
+A retry keeps the first note, or adds its own if there is none. A note affects check_first as p_recovers does.
+in_doubt is true for the outcome in_doubt, and for a mismatch with a key that is in doubt. downstream_key is then that of the
+unfinished attempt. first_attempt_at is in seconds since 1970, and 0 unless the key is claimed or in doubt.
+Raises the errors of open_request, and IK020 for an invalid note.';
 
 -- Locks: the rows that it inserts, in the order of scope and key, so two batches cannot deadlock. If any request sets
 -- p_recovers, it also calls detect_loss, which may lock the row of guard.continuity.
@@ -1436,7 +1486,7 @@ BEGIN
         RETURN;
     END IF;
 
-    IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
+    IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
     recovered := false;
@@ -1452,7 +1502,7 @@ BEGIN
             outcome := 'claimed';
             fence := v_fence::text;
             check_first := coalesce(p_recovers[member] AND v_lost < p_ttl_seconds[member], false);
-            IF v_elapsed * 10 > p_lease_seconds[member] THEN -- see claim
+            IF v_elapsed * 10 > p_lease_seconds[member] THEN -- see claim_key
                 PERFORM guard.extend_request(p_scope => p_scopes[member], p_key => p_keys[member], p_fence => fence,
                                              p_lease_seconds => p_lease_seconds[member]);
             END IF;
@@ -1525,6 +1575,43 @@ COMMENT ON FUNCTION guard.record_commit(text, text, text) IS
 response. After that commit, a failure or crash leaves the key in doubt instead of running the handler again.
 Returns false if the key was taken over, completed or deleted: roll back in that case. Raises IK001, IK002 and IK007.';
 
+-- Above READ COMMITTED, a write to the key's row would fail the handler's commit, and under SERIALIZABLE even a read
+-- could. So a renewal never touches that row, and no ending touches the renewals.
+-- Locks: the renewal's row.
+CREATE OR REPLACE FUNCTION guard.renew_request(
+    p_scope         text,
+    p_key           text,
+    p_fence         text,
+    p_lease_seconds double precision,
+    OUT ok          boolean
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_fence bigint := p_fence::bigint;
+    v_until timestamptz;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => v_fence);
+    IF (p_lease_seconds > 0 AND p_lease_seconds <= 86400) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_lease_seconds must be more than 0 and at most 86400' USING ERRCODE = 'IK005';
+    END IF;
+    v_until := clock_timestamp() + make_interval(secs => p_lease_seconds);
+    INSERT INTO guard.renewals AS r (scope, key, fence, lease_until)
+    VALUES (p_scope, p_key, v_fence, v_until)
+    ON CONFLICT (scope, key, fence) DO UPDATE SET lease_until = greatest(r.lease_until, excluded.lease_until);
+    ok := true;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.renew_request(text, text, text, double precision) IS
+'Holds a claimed key for at least p_lease_seconds from now. Call it on another connection than the handler''s transaction.
+Unlike extend_request, it cannot make that transaction fail, and it does not tell whether the caller still holds the key: ok is
+always true. It has no effect after the attempt was ended or taken over. Raises IK001, IK002, IK005 and IK007.';
+
 -- Earlier releases of the packages call this. Locks: the same as open_request.
 CREATE OR REPLACE FUNCTION guard.begin_request(
     p_scope              text,
@@ -1561,10 +1648,10 @@ BEGIN
     IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
         v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     END IF;
-    v_claim := coalesce(v_claim, guard.claim_request(
+    v_claim := coalesce(v_claim, guard.claim_key(
         p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-        p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => p_recovers, p_transactional => false,
-        p_lease => p_lease, p_ttl => p_ttl));
+        p_lease => least(p_lease, p_ttl), p_ttl => p_ttl, p_previous_hash => p_previous_hash,
+        p_retry => CASE WHEN p_recovers THEN 'unless_noted' ELSE 'never' END));
     outcome := v_claim.outcome;
     fence := v_claim.fence;
     recovered := v_claim.recovered;
@@ -1579,7 +1666,7 @@ $function$;
 
 COMMENT ON FUNCTION guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval) IS
 'An earlier form of open_request, with the same outcomes. It takes no claim token, and claims an unfinished key again only if
-p_recovers is set. End the request with finish_request.';
+p_recovers is set and the key has no note. End the request with finish_request.';
 
 -- Earlier releases of the packages call this.
 -- Locks: the key's row.
@@ -1802,11 +1889,13 @@ DECLARE
 BEGIN
     RETURN QUERY
     SELECT k.scope, k.key,
-           guard.state(p_completed_at => k.completed_at, p_lease_until => k.lease_until,
-                       p_expires_at => k.expires_at, p_now => v_now),
+           guard.state(p_completed_at => k.completed_at, p_lease_until => greatest(k.lease_until, r.lease_until),
+                       p_expires_at => CASE WHEN k.note IS NULL THEN k.expires_at ELSE 'infinity' END, p_now => v_now),
            k.request_path, k.request_hash, k.fence, k.response_status, k.response_headers,
-           octet_length(k.response_body), k.locked_at, k.lease_until, k.completed_at, k.created_at, k.expires_at
+           octet_length(k.response_body), k.locked_at, greatest(k.lease_until, r.lease_until),
+           k.completed_at, k.created_at, k.expires_at
       FROM guard.idempotency_keys AS k
+      LEFT JOIN guard.renewals AS r ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
      WHERE k.scope = p_scope AND k.key = p_key;
 END;
 $function$;
@@ -1948,7 +2037,8 @@ BEGIN
                    'enter_request', 'store_request', 'record_claim', 'pin_claim',
                    'purge', 'purge_batch', 'purge_expired', 'purge_job', 'table_pages',
                    'version', 'require_version', 'check_installation', 'stats', 'sqlstates',
-                   'detect_loss', 'is_recovering', 'is_distributed'])
+                   'detect_loss', 'is_recovering', 'is_distributed', 'open_request_with_note', 'reference']),
+               ('reconciler', ARRAY['next_doubt'], ARRAY['lock_doubt', 'settle_doubt'])
            ) AS a (kind, entries, others)
       JOIN pg_proc AS p ON p.pronamespace = 'guard'::regnamespace AND p.proname = ANY (a.entries || a.others)
      WHERE p.prosecdef OR p.prokind = 'p'; -- This leaves out the stubs of retired functions.
@@ -1992,8 +2082,9 @@ DECLARE
     v_now  timestamptz := clock_timestamp();
     v_held boolean;
 BEGIN
-    SELECT k.completed_at IS NULL AND k.lease_until > v_now INTO v_held
+    SELECT k.completed_at IS NULL AND greatest(k.lease_until, r.lease_until) > v_now INTO v_held
       FROM guard.idempotency_keys AS k
+      LEFT JOIN guard.renewals AS r ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
      WHERE k.scope = p_scope AND k.key = p_key;
     RETURN coalesce(v_held, false);
 END;
@@ -2044,16 +2135,17 @@ COMMENT ON FUNCTION guard.mark_loss(timestamptz) IS
 'For the owner: records a loss of commits that cannot be detected, or ends the recovery window if p_at is null.';
 
 -- Returns the statements that build the key table's missing secondary indexes. Claims need none of these indexes. They
--- keep purge, stats and operator_list fast in a large table.
+-- keep purge, stats, next_doubt and operator_list fast in a large table.
 --
 -- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
 -- builds these indexes only if the table is small. For a large table, `payonce migrate` or an operator builds them.
 --
 -- A lookup of one key must always use the primary key, so these indexes are defined in ways that the planner cannot
 -- use for such a lookup:
---   - The two partial indexes have a condition on response_status. Lookups filter on completed_at instead, so the
+--   - The index of due keys requires a note, and no lookup states that condition plainly.
+--   - Two other partial indexes have a condition on response_status. Lookups filter on completed_at instead, so the
 --     planner cannot prove that the index condition holds.
---   - The third index stores the scope in the POSIX collation, and lookups use the C collation. Both sort alike, but
+--   - The remaining index stores the scope in the POSIX collation, and lookups use the C collation. Both sort alike, but
 --     the planner uses an index only if its collation is the same as the query's.
 --
 -- No index is on an expression, because PostgreSQL would prepare that expression again for every INSERT of a key.
@@ -2070,7 +2162,8 @@ BEGIN
       FROM (VALUES
                ('idempotency_keys_newest', '(created_at, scope COLLATE "POSIX")'),
                ('idempotency_keys_open', '(created_at) WHERE response_status IS NULL'),
-               ('idempotency_keys_expiry', '(expires_at) WHERE response_status IS NOT NULL')
+               ('idempotency_keys_expiry', '(expires_at) WHERE response_status IS NOT NULL'),
+               ('idempotency_keys_due', '(app_schema COLLATE "C", due_at) WHERE note IS NOT NULL')
            ) AS i (name, of),
            LATERAL (SELECT (SELECT x.indisvalid
                               FROM pg_index AS x
@@ -2121,6 +2214,43 @@ COMMENT ON FUNCTION guard.once(text, text, interval) IS
 'True the first time a key is seen, false for a duplicate within p_ttl (1 second to 3650 days). Call it in the transaction
 that does the work: a rollback forgets the key. Raises IK001, IK002, IK006, and IK015 if a request uses the key.';
 
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.operator_erase_note(p_scope text, p_key text, p_actor text, p_reason text)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now timestamptz := clock_timestamp();
+    v_row guard.idempotency_keys;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
+    PERFORM guard.check_operator(p_actor, p_reason);
+    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key FOR UPDATE;
+    IF v_row.note IS NULL THEN
+        RETURN false;
+    END IF;
+    IF guard.is_held(p_scope, p_key) THEN
+        RAISE EXCEPTION 'an attempt is running; erase the note when it has ended' USING ERRCODE = 'IK014';
+    END IF;
+    -- The note kept retries from running, and has_effects now does. The log needs a fencing token of its own.
+    UPDATE guard.idempotency_keys AS k
+       SET note = NULL, has_effects = true, fence = k.fence + 1, claim_token = NULL
+     WHERE k.scope = p_scope AND k.key = p_key;
+    INSERT INTO guard.operator_log AS l (scope, key, fence, action, actor, reason, forced, at)
+    VALUES (p_scope, p_key, v_row.fence + 1, 'erase_note', btrim(p_actor), btrim(p_reason), false, v_now);
+    RAISE WARNING 'this key had a note, and will no longer be reconciled';
+    RETURN true;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_erase_note(text, text, text, text) IS
+'Deletes a key''s note, and records p_actor and p_reason in guard.operator_log. The key is then no longer reconciled. Returns
+false if there is no note. Raises IK001, IK002 and IK014 for invalid arguments, and IK014 while an attempt holds the key.';
+
 -- Deletes a completed key, or all completed keys of a scope, for an operator.
 -- Locks: the rows that it deletes. If another transaction has changed one of them, this call waits for it to end.
 CREATE OR REPLACE FUNCTION guard.operator_forget(
@@ -2148,6 +2278,11 @@ BEGIN
     PERFORM guard.check_holder(p_scope => p_scope, p_key => CASE WHEN p_whole_scope THEN '*' ELSE p_key END, p_fence => 0);
     PERFORM guard.check_operator(p_actor, p_reason);
 
+    IF EXISTS (SELECT 1 FROM guard.idempotency_keys AS k
+                WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key) AND k.completed_at IS NOT NULL AND k.note IS NOT NULL)
+    THEN
+        RAISE WARNING 'a forgotten key had a note, and will no longer be reconciled';
+    END IF;
     -- Log each deletion under the key's fencing token plus one. The token itself is already in operator_log if an
     -- operator resolved the key earlier.
     WITH deleted AS (
@@ -2252,10 +2387,10 @@ BEGIN
     END IF;
     -- These conditions repeat those of guard.state, in a form that can use an index.
     v_where := v_where || CASE p_state
-        WHEN 'held' THEN format(' AND k.response_status IS NULL AND k.lease_until > %L', v_now)
-        WHEN 'in_doubt' THEN format(' AND k.response_status IS NULL AND k.lease_until <= %L', v_now)
-        WHEN 'completed' THEN format(' AND k.completed_at IS NOT NULL AND k.expires_at > %L', v_now)
-        WHEN 'expired' THEN format(' AND k.response_status IS NOT NULL AND k.expires_at <= %L', v_now)
+        WHEN 'held' THEN format(' AND k.response_status IS NULL AND greatest(k.lease_until, r.lease_until) > %L', v_now)
+        WHEN 'in_doubt' THEN format(' AND k.response_status IS NULL AND greatest(k.lease_until, r.lease_until) <= %L', v_now)
+        WHEN 'completed' THEN format(' AND k.completed_at IS NOT NULL AND (k.expires_at > %L OR k.note IS NOT NULL)', v_now)
+        WHEN 'expired' THEN format(' AND k.response_status IS NOT NULL AND k.expires_at <= %L AND k.note IS NULL', v_now)
         ELSE '' END;
     IF p_prefix <> '' THEN
         -- k.key || '' cannot use an index. With plain k.key, the planner might scan the whole primary key index to
@@ -2289,10 +2424,14 @@ BEGIN
 
     RETURN QUERY EXECUTE format($query$
         SELECT k.scope, k.key,
-               guard.state(p_completed_at => k.completed_at, p_lease_until => k.lease_until,
-                           p_expires_at => k.expires_at, p_now => %L),
-               k.request_path, k.fence, k.response_status, k.created_at, k.lease_until, k.completed_at, k.expires_at
-          FROM (SELECT k.* FROM %s AS k WHERE %s ORDER BY %s LIMIT %s) AS k
+               guard.state(p_completed_at => k.completed_at, p_lease_until => k.held_until,
+                           p_expires_at => CASE WHEN k.note IS NULL THEN k.expires_at ELSE 'infinity' END, p_now => %L),
+               k.request_path, k.fence, k.response_status, k.created_at, k.held_until, k.completed_at, k.expires_at
+          FROM (SELECT k.*, greatest(k.lease_until, r.lease_until) AS held_until
+                  FROM %s AS k
+                  LEFT JOIN guard.renewals AS r
+                    ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+                 WHERE %s ORDER BY %s LIMIT %s) AS k
          ORDER BY k.created_at DESC, k.scope, k.key
         $query$, v_now, CASE WHEN v_count < c_few THEN '(' || v_few || ')' ELSE 'guard.idempotency_keys' END, v_where,
         CASE p_state WHEN 'expired' THEN 'k.expires_at DESC' ELSE 'k.created_at DESC, k.scope, k.key' END, p_limit);
@@ -2342,7 +2481,7 @@ BEGIN
      WHERE k.scope = p_scope AND k.key = p_key
        FOR UPDATE;
     IF NOT FOUND THEN
-        IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
             PERFORM pg_logical_emit_message(true, 'payonce', '');
         END IF;
         outcome := 'gone';
@@ -2353,15 +2492,24 @@ BEGIN
         RETURN;
     END IF;
     v_now := clock_timestamp();
+    v_row.lease_until := greatest(v_row.lease_until, guard.find_renewal(p_scope, p_key, nullif(v_row.fence, v_row.abandoned_fence)));
     IF v_row.lease_until > v_now AND p_force IS NOT TRUE THEN
         outcome := 'held';
         RETURN;
+    END IF;
+
+    IF p_action = 'release' AND v_row.note IS NOT NULL THEN
+        RAISE WARNING 'this key had a note, and will no longer be reconciled';
+        v_row.note := NULL;
+        v_row.has_effects := true; -- in case the operator does not go on to release it
     END IF;
 
     -- Keep the TTL that the original claim requested.
     UPDATE guard.idempotency_keys AS k
        SET fence = k.fence + 1,
            claim_token = NULL,
+           note = v_row.note,
+           has_effects = v_row.has_effects,
            locked_at = v_now,
            lease_until = v_now + p_lease,
            expires_at = v_now + greatest(v_row.expires_at - v_row.locked_at, p_lease)
@@ -2380,7 +2528,46 @@ earlier holder''s fencing token becomes stale. The outcome is one of:
   held       An attempt is running and p_force is not set. Nothing changed.
   completed  The key already has a response. Nothing changed.
   gone       The key does not exist.
+The action release drops a note, with a warning. After resolve, a key with a note is still reconciled.
 Raises IK001, IK002, IK005 and IK014 for invalid arguments.';
+
+-- Locks: the same as operator_take.
+CREATE OR REPLACE FUNCTION guard.operator_take_attempt(
+    p_scope     text,
+    p_key       text,
+    p_fence     bigint,
+    p_action    text,
+    p_actor     text,
+    p_reason    text,
+    p_force     boolean DEFAULT false,
+    OUT outcome text,
+    OUT fence   bigint
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_row guard.idempotency_keys;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key FOR UPDATE;
+    IF NOT FOUND THEN
+        outcome := 'gone';
+    ELSIF v_row.completed_at IS NULL AND v_row.fence <> p_fence THEN
+        outcome := 'stale';
+    ELSE
+        SELECT t.outcome, t.fence INTO outcome, fence
+          FROM guard.operator_take(p_scope, p_key, p_action, p_actor, p_reason, p_force) AS t;
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_take_attempt(text, text, bigint, text, text, text, boolean) IS
+'The same as operator_take, for the attempt that the operator examined. p_fence is the fence that inspect showed. If another
+attempt has run since, the outcome is stale and nothing changes.';
 
 -- A procedure that commits can neither be SECURITY DEFINER nor set its search_path. This one therefore runs with its
 -- caller's privileges, qualifies every name, and leaves all access to the table to purge_batch.
@@ -2478,7 +2665,8 @@ END;
 $procedure$;
 
 COMMENT ON PROCEDURE guard.purge(int, int, interval, float8) IS
-'Deletes expired keys. A key in doubt stays for a further p_in_doubt_grace, and a key within its lease is never deleted.
+'Deletes expired keys. A key in doubt stays for a further p_in_doubt_grace, and then leaves a record in
+guard.dropped_doubts for 90 days. A key within its lease, or with a note, is never deleted.
 Call it outside a transaction: it commits after every p_batch rows (100 by default, 1 to 100000). It skips locked rows and
 stops before a statement_timeout. p_max_batches limits one call; null means no limit.
 p_share is the fraction of the time that it works (more than 0, at most 1); it pauses after each batch to make room for
@@ -2507,27 +2695,29 @@ DECLARE
     v_now   timestamptz := clock_timestamp();
     v_rows  tid[];
     v_error text;
+    v_whole boolean;
 BEGIN
     IF guard.is_distributed() THEN
         PERFORM 'pragma:disable:check'; -- plpgsql_check runs without Citus
         -- Citus cannot lock rows across shards, so each shard commits a batch of its own. The next batch starts from
         -- the position of the shard that is furthest behind. A worker that is down is left out.
         SELECT coalesce(sum((b.batch ->> 0)::int), 0), min((b.batch ->> 1)::timestamptz) FILTER (WHERE (b.batch ->> 0)::int = p_batch),
-               CASE WHEN NOT bool_or(s.success) THEN min(s.result) END
-          INTO deleted, last, v_error
+               CASE WHEN NOT bool_or(s.success) THEN min(s.result) END, bool_and(s.success)
+          INTO deleted, last, v_error, v_whole
           FROM run_command_on_shards('guard.idempotency_keys', format($query$
                    WITH gone AS (
-                       DELETE FROM %%1$s WHERE ctid = ANY ((
-                           ARRAY(SELECT ctid FROM %%1$s WHERE response_status IS NOT NULL AND expires_at BETWEEN %2$L AND %3$L
-                                  ORDER BY expires_at LIMIT %1$s FOR UPDATE SKIP LOCKED)
-                           || ARRAY(SELECT ctid FROM %%1$s WHERE response_status IS NULL AND expires_at <= %4$L AND lease_until <= %3$L
-                                     LIMIT %1$s FOR UPDATE SKIP LOCKED))[:%1$s])
-                       RETURNING expires_at, response_status)
-                   SELECT jsonb_build_array(count(*), max(expires_at) FILTER (WHERE response_status IS NOT NULL)) FROM gone
-               $query$, p_batch, to_jsonb(p_from) ->> 0, to_jsonb(v_now) ->> 0, to_jsonb(v_now - p_in_doubt_grace) ->> 0)) AS s,
+                       DELETE FROM %%1$s WHERE ctid = ANY (ARRAY(
+                           SELECT ctid FROM %%1$s WHERE response_status IS NOT NULL AND expires_at BETWEEN %2$L AND %3$L AND note IS NULL
+                            ORDER BY expires_at LIMIT %1$s FOR UPDATE SKIP LOCKED))
+                       RETURNING expires_at)
+                   SELECT jsonb_build_array(count(*), max(expires_at)) FROM gone
+               $query$, p_batch, to_jsonb(p_from) ->> 0, to_jsonb(v_now) ->> 0)) AS s,
                LATERAL (SELECT CASE WHEN s.success THEN s.result::jsonb END) AS b (batch);
         IF v_error IS NOT NULL THEN
             RAISE EXCEPTION 'no shard could be purged: %', v_error USING ERRCODE = '57P03';
+        END IF;
+        IF v_whole AND deleted < p_batch THEN
+            deleted := deleted + guard.purge_doubts(p_batch - deleted, p_in_doubt_grace, v_now);
         END IF;
         RETURN;
     END IF;
@@ -2537,32 +2727,97 @@ BEGIN
          WHERE k.response_status IS NOT NULL
            AND k.expires_at >= p_from
            AND k.expires_at <= v_now
+           AND k.note IS NULL
          ORDER BY k.expires_at
          LIMIT p_batch
            FOR UPDATE SKIP LOCKED
     )
     SELECT coalesce(array_agg(due.address), '{}'), max(due.expires_at) INTO v_rows, last
       FROM due;
-    -- A key in doubt shows that work may have happened, so it is kept for a grace period after it
-    -- expires. There are few such keys.
-    IF cardinality(v_rows) < p_batch THEN
-        v_rows := v_rows || ARRAY(
-            SELECT k.ctid
-              FROM guard.idempotency_keys AS k
-             WHERE k.response_status IS NULL
-               AND k.expires_at <= v_now - p_in_doubt_grace AND k.lease_until <= v_now
-             LIMIT p_batch - cardinality(v_rows)
-               FOR UPDATE SKIP LOCKED);
-    END IF;
     DELETE FROM guard.idempotency_keys AS k
      WHERE k.ctid = ANY (v_rows);
     deleted := cardinality(v_rows);
+    IF deleted < p_batch THEN
+        deleted := deleted + guard.purge_doubts(p_batch - deleted, p_in_doubt_grace, v_now);
+    END IF;
 END;
 $function$;
 
 COMMENT ON FUNCTION guard.purge_batch(int, timestamptz, interval) IS
 'Internal: deletes at most p_batch keys that expired at p_from or later, oldest first, for the procedure purge. Returns how many
 it deleted and when the last of them expired. On Citus, p_batch applies to each shard.';
+
+-- A key in doubt shows that work may have happened, so it is kept for a grace period after it expires. There are few
+-- such keys. Each row is first found and then locked, because Citus cannot lock rows across shards.
+-- Locks: the deleted rows, until the caller commits. It skips locked rows.
+CREATE OR REPLACE FUNCTION guard.purge_doubts(p_batch int, p_grace interval, p_now timestamptz)
+RETURNS int
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET jit = off
+AS $function$
+DECLARE
+    c_records CONSTANT int := 10000;
+    v_before  timestamptz := p_now - p_grace;
+    v_deleted int := 0;
+    v_scope   text;
+    v_key     text;
+    v_fence   bigint;
+BEGIN
+    FOR v_scope, v_key IN
+        SELECT k.scope, k.key
+          FROM guard.idempotency_keys AS k
+         WHERE k.response_status IS NULL AND k.note IS NULL AND k.expires_at <= v_before
+    LOOP
+        SELECT nullif(k.fence, k.abandoned_fence) INTO v_fence
+          FROM guard.idempotency_keys AS k
+         WHERE k.scope = v_scope AND k.key = v_key
+           AND k.completed_at IS NULL AND k.note IS NULL AND k.expires_at <= v_before AND k.lease_until <= p_now
+           FOR UPDATE SKIP LOCKED;
+        CONTINUE WHEN NOT FOUND;
+        CONTINUE WHEN guard.find_renewal(v_scope, v_key, v_fence) > p_now;
+        PERFORM guard.record_dropped_doubt(v_scope, v_key, 'purged');
+        DELETE FROM guard.idempotency_keys AS k WHERE k.scope = v_scope AND k.key = v_key;
+        v_deleted := v_deleted + 1;
+        IF v_deleted = p_batch THEN
+            RETURN v_deleted;
+        END IF;
+    END LOOP;
+
+    -- The hour keeps this transaction from locking the renewal of a handler that was only paused.
+    v_before := p_now - interval '1 hour';
+    FOR v_scope, v_key, v_fence IN
+        SELECT r.scope, r.key, r.fence FROM guard.renewals AS r WHERE r.lease_until <= v_before LIMIT c_records
+    LOOP
+        -- IS TRUE leaves the planner only the primary key.
+        PERFORM 1 FROM guard.renewals AS r
+          WHERE r.scope = v_scope AND r.key = v_key AND r.fence = v_fence AND (r.lease_until <= v_before) IS TRUE
+            FOR UPDATE SKIP LOCKED;
+        CONTINUE WHEN NOT FOUND;
+        DELETE FROM guard.renewals AS r WHERE r.scope = v_scope AND r.key = v_key AND r.fence = v_fence;
+    END LOOP;
+
+    v_before := p_now - interval '90 days';
+    FOR v_scope, v_key, v_fence IN
+        SELECT d.scope, d.key, d.fence FROM guard.dropped_doubts AS d WHERE d.dropped_at <= v_before LIMIT c_records
+    LOOP
+        PERFORM 1 FROM guard.dropped_doubts AS d
+          WHERE d.scope = v_scope AND d.key = v_key AND d.fence = v_fence
+            FOR UPDATE SKIP LOCKED;
+        CONTINUE WHEN NOT FOUND;
+        DELETE FROM guard.dropped_doubts AS d WHERE d.scope = v_scope AND d.key = v_key AND d.fence = v_fence;
+    END LOOP;
+    RETURN v_deleted;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.purge_doubts(int, interval, timestamptz) IS
+'Internal: deletes at most p_batch unfinished keys for purge_batch, and returns how many. If none are left, it also deletes old
+renewals and records of dropped doubt.';
 
 -- Locks: the same as purge_batch.
 CREATE OR REPLACE FUNCTION guard.purge_expired()
@@ -2657,6 +2912,327 @@ $function$;
 COMMENT ON FUNCTION guard.purge_job_name() IS
 'Internal: the name of this schema''s pg_cron job. pg_cron must be in this database.';
 
+-- A first attempt's success leaves nothing to reconcile. A retry's success does, because the attempt before it may
+-- have charged too.
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.drop_note(p_scope text, p_key text, p_fence bigint)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_address tid;
+BEGIN
+    IF current_setting('transaction_isolation') = 'serializable' THEN
+        PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        UPDATE guard.idempotency_keys AS k
+           SET note = NULL
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address
+           AND (k.note IS NOT NULL AND k.created_at = k.locked_at) IS TRUE;
+    ELSE
+        -- IS TRUE keeps the planner from choosing the partial index of noted keys (see missing_indexes).
+        UPDATE guard.idempotency_keys AS k
+           SET note = NULL
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = p_fence
+           AND k.completed_at IS NULL
+           AND (k.note IS NOT NULL AND k.created_at = k.locked_at) IS TRUE;
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.drop_note(text, text, bigint) IS
+'Internal: drops the note if the caller holds the key and is its first attempt.';
+
+-- Locks: the key's row, until the transaction ends. It waits for a handler that is committing.
+CREATE OR REPLACE FUNCTION guard.lock_doubt(
+    p_scope              text,
+    p_key                text,
+    p_ticket             text DEFAULT NULL,
+    p_schema             text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
+    OUT outcome          text,
+    OUT target           text,
+    OUT note             text,
+    OUT downstream_key   text,
+    OUT first_attempt_at double precision,
+    OUT status           int,
+    OUT headers          text,
+    OUT body             bytea
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_row guard.idempotency_keys;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
+    IF p_ticket !~ '^[0-9]+:(early|quiet|final)$' THEN
+        RAISE EXCEPTION 'p_ticket must be the ticket that next_doubt returned, or null' USING ERRCODE = 'IK021';
+    END IF;
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key
+       FOR NO KEY UPDATE;
+    outcome := CASE
+        WHEN v_row.app_schema IS NOT NULL AND v_row.app_schema IS DISTINCT FROM p_schema THEN 'other_schema'
+        WHEN v_row.note IS NULL AND p_ticket IS NULL THEN 'no_note'
+        WHEN v_row.note IS NULL OR v_row.fence::text <> split_part(p_ticket, ':', 1) THEN 'stale'
+        ELSE 'locked' END;
+    IF outcome IN ('other_schema', 'stale') THEN
+        v_row := NULL;
+    END IF;
+    target := coalesce(v_row.request_path, '');
+    note := v_row.note::text;
+    downstream_key := coalesce(guard.downstream_key(p_scope, p_key, target, v_row.request_hash), '');
+    first_attempt_at := coalesce(date_part('epoch', v_row.created_at), 0);
+    status := coalesce(v_row.response_status, 0);
+    headers := coalesce(v_row.response_headers::text, '{}');
+    body := v_row.response_body;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.lock_doubt(text, text, text, text) IS
+'Locks a key, first in the transaction that records its charge. A webhook passes no ticket. status is 0 unless the key has a
+stored response, which its client may have seen. The outcome is one of:
+  locked        Write your rows, and call settle_doubt.
+  no_note       Without a ticket: the key does not exist or needs no verdict. Record the charge if it is new.
+  stale         The key was claimed or settled after the hand-out. Roll back.
+  other_schema  The key belongs to another tenant. Roll back.
+Raises IK001, IK002 and IK021 for invalid arguments.';
+
+-- Citus cannot lock rows across shards, so a key is first found and then locked. A held key is never updated, because
+-- that could fail its handler's commit. The header of stats explains why enable_bitmapscan is off.
+-- Locks: the row that it hands out. It skips locked rows.
+CREATE OR REPLACE FUNCTION guard.next_doubt(
+    p_match  text DEFAULT '{}',
+    p_schema text DEFAULT coalesce(pg_catalog.current_schema()::text, '')
+)
+RETURNS TABLE (
+    scope            text,
+    key              text,
+    target           text,
+    note             text,
+    downstream_key   text,
+    first_attempt_at double precision,
+    ticket           text
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_hashjoin = off
+SET enable_mergejoin = off
+SET enable_sort = off
+SET plan_cache_mode = force_custom_plan
+SET jit = off
+AS $function$
+DECLARE
+    v_match   jsonb := guard.read_note(coalesce(p_match, '{}'), 'p_match');
+    v_now     timestamptz := clock_timestamp();
+    v_schema  text;
+    v_skipped int;
+    v_scope   text;
+    v_key     text;
+    v_seen    guard.idempotency_keys;
+    v_row     guard.idempotency_keys;
+    v_due     timestamptz;
+BEGIN
+    -- Keys that were claimed without a schema are a second range of the index. The two ranges take turns at random, so
+    -- that a backlog in one cannot block the other.
+    FOREACH v_schema IN ARRAY CASE WHEN random() < 0.5 THEN ARRAY[p_schema, NULL] ELSE ARRAY[NULL, p_schema] END LOOP
+        v_skipped := 0;
+        LOOP
+            SELECT k.scope, k.key, k.fence, k.due_at, k.lease_until
+              INTO v_scope, v_key, v_seen.fence, v_seen.due_at, v_seen.lease_until
+              FROM guard.idempotency_keys AS k
+              LEFT JOIN guard.renewals AS r
+                ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+             WHERE k.note IS NOT NULL AND k.due_at <= v_now AND k.note @> v_match
+               AND (k.app_schema COLLATE "C" = v_schema OR v_schema IS NULL AND k.app_schema IS NULL)
+               AND (k.completed_at IS NOT NULL OR greatest(k.lease_until, r.lease_until) <= v_now)
+             ORDER BY k.app_schema COLLATE "C", k.due_at
+             LIMIT 1 OFFSET v_skipped;
+            EXIT WHEN NOT FOUND;
+
+            SELECT * INTO v_row
+              FROM guard.idempotency_keys AS k
+             WHERE k.scope = v_scope AND k.key = v_key
+               FOR NO KEY UPDATE SKIP LOCKED;
+            IF NOT FOUND THEN
+                v_skipped := v_skipped + 1;
+            ELSIF v_row.note IS NOT NULL
+                AND (v_row.fence, v_row.due_at, v_row.lease_until) = (v_seen.fence, v_seen.due_at, v_seen.lease_until)
+            THEN
+                v_due := v_now + least(1 << least(coalesce(v_row.lookups, 0), 6), 60) * interval '1 minute';
+                UPDATE guard.idempotency_keys AS k
+                   SET due_at = v_due, lookups = coalesce(k.lookups, 0) + 1
+                 WHERE k.scope = v_scope AND k.key = v_key;
+                scope := v_scope;
+                key := v_key;
+                target := v_row.request_path;
+                note := v_row.note::text;
+                downstream_key := guard.downstream_key(scope, key, target, v_row.request_hash);
+                first_attempt_at := date_part('epoch', v_row.created_at);
+                -- What a look-up proves depends on when it began, not on when its verdict arrives.
+                ticket := v_row.fence::text || CASE WHEN v_now >= v_row.deadline + interval '24 hours' THEN ':final'
+                                                    WHEN v_now >= v_row.deadline + interval '1 hour' THEN ':quiet'
+                                                    ELSE ':early' END;
+                RETURN NEXT;
+                RETURN;
+            END IF;
+        END LOOP;
+    END LOOP;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.next_doubt(text, text) IS
+'Hands out one key with a note that is due for reconciling, or no row. Call it at READ COMMITTED and commit. Then ask the provider,
+and pass ticket to lock_doubt and settle_doubt in one transaction. If the result is unknown, do nothing: the key is handed out
+again after 1, 2, 4 and at most 60 minutes. A key is first due one lease after its claim, and never while an attempt holds it.
+The note must contain the JSON object p_match, and the key must have been claimed under p_schema or without a schema.
+first_attempt_at is in seconds since 1970. The three functions need a grant of their own. Raises IK020 for an invalid p_match.';
+
+-- The error does not quote the text, which may be personal data.
+CREATE OR REPLACE FUNCTION guard.read_note(p_text text, p_name text)
+RETURNS jsonb
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_note jsonb;
+BEGIN
+    IF octet_length(p_text) > 2048 THEN
+        RAISE EXCEPTION '% has % bytes, and the limit is 2048', p_name, octet_length(p_text) USING ERRCODE = 'IK020';
+    END IF;
+    BEGIN
+        v_note := p_text::jsonb;
+    EXCEPTION WHEN data_exception THEN
+        v_note := NULL;
+    END;
+    IF jsonb_typeof(v_note) IS DISTINCT FROM 'object' THEN
+        RAISE EXCEPTION '% must be a JSON object without NUL characters', p_name USING ERRCODE = 'IK020';
+    END IF;
+    -- jsonb writes every digit of a number such as 1e100000.
+    IF octet_length(v_note::text) > 8192 THEN
+        RAISE EXCEPTION '% has numbers with too many digits', p_name USING ERRCODE = 'IK020';
+    END IF;
+    RETURN v_note;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.read_note(text, text) IS
+'Internal: parses the note that was passed as the argument p_name. Raises IK020.';
+
+-- The formula must never change, or a provider would mistake a retry for a new payment. Each package has a copy.
+CREATE OR REPLACE FUNCTION guard.reference(p_downstream_key text, p_step text)
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_digest    bytea := sha256(convert_to(p_downstream_key || ':' || p_step, 'UTF8'));
+    v_reference text := '';
+BEGIN
+    IF ('' NOT IN (p_downstream_key, p_step)) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_downstream_key and p_step must not be null or empty' USING ERRCODE = 'IK021';
+    END IF;
+    FOR v_i IN 0..19 LOOP
+        v_reference := v_reference || substr('0123456789ABCDEFGHJKMNPQRSTVWXYZ', get_byte(v_digest, v_i) % 32 + 1, 1);
+    END LOOP;
+    RETURN v_reference;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.reference(text, text) IS
+'Returns 20 capital letters and digits that identify one provider call, and are the same for every attempt at a request. Give
+each call its own p_step, such as charge or refund-1. Environments that share a provider account put their name in p_step.
+Raises IK021 for an empty argument.';
+
+-- Locks: the same as lock_doubt.
+CREATE OR REPLACE FUNCTION guard.settle_doubt(
+    p_scope     text,
+    p_key       text,
+    p_ticket    text,
+    p_verdict   text,
+    p_status    int,
+    p_headers   text,
+    p_body      bytea,
+    p_schema    text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
+    OUT outcome text
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_stage text := split_part(p_ticket, ':', 2);
+    v_row   guard.idempotency_keys;
+    v_kept  timestamptz;
+BEGIN
+    IF (p_verdict = 'paid' OR p_verdict IN ('unpaid', 'closed') AND p_ticket IS NOT NULL) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_verdict must be paid, or with a ticket unpaid or closed' USING ERRCODE = 'IK021';
+    END IF;
+    outcome := (guard.lock_doubt(p_scope, p_key, p_ticket, p_schema)).outcome;
+    IF outcome <> 'locked' THEN
+        RETURN;
+    END IF;
+    -- A call may still be on its way to the provider, or missing from its look-up.
+    IF p_verdict = 'unpaid' AND v_stage = 'early' THEN
+        outcome := 'too_early';
+        RETURN;
+    END IF;
+
+    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+    -- This never replaces a stored response.
+    PERFORM guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence,
+                           p_status => p_status, p_headers => p_headers::jsonb, p_body => p_body);
+    v_kept := clock_timestamp() + interval '720 hours';
+    v_row.due_at := v_row.deadline + interval '24 hours';
+    IF v_stage = 'final' THEN
+        v_row.note := NULL;
+    END IF;
+    -- With a new fencing token, an attempt that is still running cannot take this response for its own and commit.
+    UPDATE guard.idempotency_keys AS k
+       SET fence = k.fence + 1,
+           claim_token = NULL,
+           verdict = p_verdict,
+           note = v_row.note,
+           due_at = v_row.due_at,
+           lookups = NULL,
+           expires_at = greatest(k.expires_at, v_kept)
+     WHERE k.scope = p_scope AND k.key = p_key;
+    outcome := 'settled';
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.settle_doubt(text, text, text, text, int, text, bytea, text) IS
+'Gives the verdict on a key, in the transaction of lock_doubt. The response is stored unless the key has one, and is replayed for
+at least 30 days. p_headers is a JSON object or null. p_verdict is one of:
+  paid    The provider has a charge, which this transaction records. Pass a success only if the order is fulfilled.
+  unpaid  The provider has no charge. Pass a decline. It needs a hand-out an hour after the deadline, which is ten leases after
+          the last claim.
+  closed  The same, but the reference can never be paid, so there is no wait.
+Commit if the outcome is settled or no_note. Roll back if it is too_early, stale or other_schema.
+A day after the deadline, the key is handed out again, to find late charges. The verdict on that hand-out drops the note.
+Raises the errors of lock_doubt and complete, and IK021 for another verdict.';
+
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.release(p_scope text, p_key text, p_fence bigint)
 RETURNS boolean
@@ -2674,12 +3250,14 @@ BEGIN
         v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
         DELETE FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key
-           AND k.ctid = v_address;
+           AND k.ctid = v_address
+           AND (k.note IS NULL OR k.created_at = k.locked_at);
     ELSE
         DELETE FROM guard.idempotency_keys AS k
          WHERE k.scope = p_scope AND k.key = p_key
            AND k.fence = p_fence
-           AND k.completed_at IS NULL;
+           AND k.completed_at IS NULL
+           AND (k.note IS NULL OR k.created_at = k.locked_at);
     END IF;
     RETURN FOUND;
 END;
@@ -2688,6 +3266,7 @@ $function$;
 COMMENT ON FUNCTION guard.release(text, text, bigint) IS
 'Deletes the key, so that a retry runs as a new request. Call it only if the work certainly had no effect; otherwise call abandon.
 Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
+A key with a note is released only by its first attempt.
 Raises IK001, IK002 and IK007 for invalid arguments.';
 
 -- Raises an error if the installed guard is older than p_version. It is IMMUTABLE so that PostgreSQL calls it when it
@@ -2773,21 +3352,27 @@ $function$;
 COMMENT ON FUNCTION guard.check_replay(text, text, text, guard.result) IS
 'Internal: returns p_result, unless it replays a response that was stored under another schema than p_schema.';
 
--- Decides whether a request may run. open_request and enter_request handle a new key and a replay in their own fast
--- paths, and use this function for everything else.
--- Locks: the same as guard.claim.
-CREATE OR REPLACE FUNCTION guard.claim_request(
+-- Decides whether a request runs, is replayed or is refused. Every way to claim a key ends here, apart from the fast
+-- paths for a new key and a replay.
+-- Locks: the key's row, unless the outcome is replay, conflict or mismatch. Those outcomes write nothing.
+-- Waits: only for another open transaction that has claimed or changed this key. Set lock_timeout to limit that wait.
+-- Standbys: if a commit's wait for the synchronous standby was cancelled, its rows are visible here, but a failover can
+-- still lose them. A function that bases its result on a row without writing to it therefore emits an empty WAL
+-- message. The caller's commit then waits until the standby has everything before that message, including the row.
+-- Plans: a session caches its query plans, and a plan that was made while the table was small may scan the whole table.
+-- Every function that looks up one key therefore turns enable_seqscan off.
+CREATE OR REPLACE FUNCTION guard.claim_key(
     p_scope         text,
     p_key           text,
     p_request_path  text,
     p_request_hash  bytea,
-    p_previous_hash bytea,
-    p_token         bytea,
-    p_recovers      boolean,
-    p_transactional boolean,
     p_lease         interval,
     p_ttl           interval,
-    p_schema        text DEFAULT NULL
+    p_retry         text,
+    p_previous_hash bytea DEFAULT NULL,
+    p_token         bytea DEFAULT NULL,
+    p_schema        text DEFAULT NULL,
+    p_note          jsonb DEFAULT NULL
 )
 RETURNS guard.result
 LANGUAGE plpgsql
@@ -2797,64 +3382,131 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_claim guard.result;
-    v_row   guard.idempotency_keys;
+    v_row      guard.idempotency_keys;
+    v_now      timestamptz;
+    v_expired  boolean;
+    v_same     boolean;
+    v_until    timestamptz;
+    v_fence    bigint;
+    v_result   guard.result;
+    v_due      timestamptz;
+    v_deadline timestamptz;
+    -- Under SERIALIZABLE a lookup locks a whole index page, so claims of two different new keys could fail each other.
+    -- At that isolation level, the insert is therefore tried before the lookup.
+    v_look     boolean := current_setting('transaction_isolation') <> 'serializable';
 BEGIN
-    IF octet_length(p_token) <> 16 THEN
-        RAISE EXCEPTION 'p_token must be 16 random bytes, or null' USING ERRCODE = 'IK017';
-    END IF;
-    v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
-                           p_request_hash => p_request_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
-    IF v_claim.outcome = 'mismatch' AND p_previous_hash <> p_request_hash THEN
-        v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
-                               p_request_hash => p_previous_hash, p_lease => least(p_lease, p_ttl), p_ttl => p_ttl);
-    END IF;
-    IF v_claim.outcome <> 'claimed' THEN
-        RETURN v_claim;
+    IF (p_lease > interval '0' AND p_lease <= interval '1 day' AND p_ttl >= p_lease AND p_ttl <= interval '3600 days') IS NOT TRUE THEN
+        PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
+                                  p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
     END IF;
 
-    IF v_claim.recovered THEN
-        -- Unless p_recovers is set, a transactional request may run again only if the earlier attempt committed no
-        -- work. An attempt that commits work sets has_effects on the key's row (see record_commit). The takeover has
-        -- locked that row, so the value read here is up to date.
-        SELECT * INTO v_row
-          FROM guard.idempotency_keys AS k
-         WHERE k.scope = p_scope AND k.key = p_key;
-        IF v_row.app_schema <> p_schema OR (p_recovers OR p_transactional AND v_row.has_effects IS NOT TRUE) IS NOT TRUE THEN
-            -- guard.claim has already taken the key over, but this request is not allowed to run. So end the new
-            -- lease. Also restore the previous fencing token, so that an earlier attempt that was only paused can
-            -- still finish.
-            --
-            -- Exception: keep the new fencing token if the key's TTL had expired. An expired key can be reused for a
-            -- different request, so the row may describe a request that the earlier attempt must not complete.
-            UPDATE guard.idempotency_keys AS k
-               SET lease_until = k.locked_at,
-                   fence = CASE WHEN k.created_at < k.locked_at THEN k.fence - 1 ELSE k.fence END
+    -- The loop repeats only if another transaction changed the key between two statements.
+    FOR v_turn IN 1..100 LOOP
+        v_now := clock_timestamp();
+
+        IF v_look THEN
+            SELECT * INTO v_row
+              FROM guard.idempotency_keys AS k
              WHERE k.scope = p_scope AND k.key = p_key;
-            v_claim.outcome := CASE WHEN v_row.app_schema <> p_schema THEN 'other_schema' ELSE 'in_doubt' END;
-            v_claim.recovered := v_claim.outcome = 'in_doubt';
-            v_claim.fence := NULL;
-            RETURN v_claim;
+
+            IF FOUND THEN
+                v_same := v_row.request_hash IN (p_request_hash, p_previous_hash) AND v_row.request_path = p_request_path;
+                v_expired := v_row.expires_at <= v_now AND v_row.note IS NULL;
+                IF v_row.completed_at IS NULL THEN
+                    v_until := v_row.lease_until;
+                    IF v_until <= v_now AND (v_same OR v_expired) THEN
+                        v_until := greatest(v_until, guard.find_renewal(p_scope, p_key, nullif(v_row.fence, v_row.abandoned_fence)));
+                    END IF;
+                    v_expired := v_expired AND v_until <= v_now;
+                END IF;
+                IF v_same AND NOT v_expired THEN
+                    IF v_row.completed_at IS NOT NULL THEN
+                        v_result.outcome := 'replay';
+                        v_result.response_status := v_row.response_status;
+                        v_result.response_headers := v_row.response_headers;
+                        v_result.response_body := v_row.response_body;
+                    ELSIF v_until > v_now THEN
+                        v_result.outcome := 'conflict';
+                        v_result.retry_after_ms := guard.retry_after_ms(v_until - v_now);
+                    END IF;
+                END IF;
+                IF v_result.outcome IS NULL THEN
+                    PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
+                                              p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+                    IF v_same IS NOT TRUE AND NOT v_expired THEN
+                        v_result.outcome := 'mismatch';
+                    END IF;
+                END IF;
+                IF v_result.outcome IS NOT NULL THEN
+                    v_result.recovered := false;
+                    IF current_setting('synchronous_standby_names') <> '' THEN
+                        PERFORM pg_logical_emit_message(true, 'payonce', '');
+                    END IF;
+                    RETURN v_result;
+                END IF;
+
+                -- The lease or the TTL has expired. Take the row over, unless it changed since it was read.
+                PERFORM 1
+                  FROM guard.idempotency_keys AS k
+                 WHERE k.scope = p_scope AND k.key = p_key
+                   AND k.fence = v_row.fence
+                   AND k.lease_until = v_row.lease_until
+                   AND k.expires_at = v_row.expires_at
+                   AND (k.completed_at IS NULL) = (v_row.completed_at IS NULL)
+                   AND (k.note IS NULL)::int = (v_row.note IS NULL)::int
+                   FOR NO KEY UPDATE;
+                CONTINUE WHEN NOT FOUND;
+                RETURN guard.take_over(
+                    p_scope => p_scope, p_key => p_key, p_request_path => p_request_path, p_request_hash => p_request_hash,
+                    p_lease => p_lease, p_ttl => p_ttl, p_retry => p_retry, p_token => p_token, p_schema => p_schema,
+                    p_note => p_note, p_same => v_same IS TRUE, p_expired => v_expired);
+            END IF;
         END IF;
-        -- If the key's TTL had expired, return without storing p_token, or cancel_request could find this row by that
-        -- token and delete it. The row must stay: the earlier attempt never finished, so it is still in doubt.
-        -- cancel_request cannot see that, because taking over an expired key resets created_at, which makes the row
-        -- look like a first claim.
-        IF v_row.created_at = v_row.locked_at THEN
-            RETURN v_claim;
+
+        -- The key may be new, so validate the arguments before inserting it. A text that is short in bytes is also
+        -- short in characters, so this cheap test lets the usual arguments skip check_claim.
+        IF ('' NOT IN (p_scope, p_key, p_request_path) AND octet_length(p_scope || p_key || p_request_path) <= 255
+            AND octet_length(p_request_hash) = 32) IS NOT TRUE
+        THEN
+            PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
+                                      p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
         END IF;
+        IF p_note IS NOT NULL THEN
+            v_deadline := v_now + 10 * p_lease;
+            v_due := v_now + p_lease;
+        END IF;
+        INSERT INTO guard.idempotency_keys AS k (
+            scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at,
+            claim_token, app_schema, note, deadline, due_at)
+        VALUES (
+            p_scope, p_key, p_request_path, p_request_hash,
+            (date_part('epoch', v_now) * 1000000)::bigint,
+            v_now, v_now + p_lease, v_now, v_now + p_ttl, p_token, p_schema, p_note, v_deadline, v_due)
+        ON CONFLICT (scope, key) DO NOTHING
+        RETURNING k.fence INTO v_fence;
+
+        IF FOUND THEN
+            v_result.recovered := false;
+            EXIT;
+        END IF;
+        v_look := true;
+    END LOOP;
+
+    IF v_fence IS NULL THEN
+        RAISE EXCEPTION 'the key changed hands 100 times during one claim; try again' USING ERRCODE = 'IK010';
     END IF;
-    IF p_token IS NOT NULL THEN
-        UPDATE guard.idempotency_keys AS k
-           SET claim_token = p_token
-         WHERE k.scope = p_scope AND k.key = p_key;
+    -- If the write waited for another transaction, part of the lease has already passed, so restart the lease.
+    IF clock_timestamp() > v_now + p_lease / 10 THEN
+        PERFORM guard.extend(p_scope => p_scope, p_key => p_key, p_fence => v_fence, p_lease => p_lease);
     END IF;
-    RETURN v_claim;
+    v_result.outcome := 'claimed';
+    v_result.fence := v_fence;
+    RETURN v_result;
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval, text) IS
-'Internal: the rules of open_request. It compares p_schema before a takeover, and the caller stores it.';
+COMMENT ON FUNCTION guard.claim_key IS
+'Internal: the rules of claim and open_request. take_over describes p_retry.';
 
 -- Writes the key's row for an attempt that began with enter_request, which itself writes no row. p_ticket is the
 -- string that enter_request returned (see read_ticket). The ticket's claim token is stored in the row, so that a later
@@ -2913,13 +3565,12 @@ BEGIN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- Call claim_request only if the dry run above succeeded. The row may hold another attempt's claim token.
-    -- claim_request would erase that token even if it then returned in_doubt, and the other attempt could no longer
-    -- recognize the row as its own.
+    -- Call claim_key only if the dry run above succeeded. A refusal would update the row, which another attempt may
+    -- still be about to complete.
     IF v_claim.outcome = 'claimed' THEN
-        v_claim := guard.claim_request(
+        v_claim := guard.claim_key(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-            p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => false, p_transactional => true,
+            p_previous_hash => p_previous_hash, p_retry => 'transactional',
             p_lease => v_lease, p_ttl => v_ttl, p_schema => v_schema);
         UPDATE guard.idempotency_keys AS k
            SET claim_token = v_token,
@@ -3035,6 +3686,9 @@ BEGIN
                 'detail', 'Only the first caller received the response. Look up the result instead of retrying.',
                 'status', p_status, 'code', 'answer_not_stored', 'retry', 'never')::text, 'UTF8');
         END IF;
+        IF v_meaning = 'success' THEN
+            PERFORM guard.drop_note(p_scope, p_key, p_fence);
+        END IF;
         v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => p_fence,
                                    p_status => p_status, p_headers => p_headers, p_body => p_body);
         -- This attempt lost its claim, but its work is done. Claim the key again and store the response, unless another
@@ -3043,11 +3697,16 @@ BEGIN
             v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
                                     p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
             IF v_result.outcome = 'claimed' THEN
+                p_recovered := v_result.recovered;
                 v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_result.fence,
                                            p_status => p_status, p_headers => p_headers, p_body => p_body);
             END IF;
         END IF;
         IF v_result.outcome = 'completed' THEN
+            -- This attempt's failure proves nothing about the attempt before it.
+            IF p_recovered AND v_meaning = 'failure' THEN
+                PERFORM guard.record_dropped_doubt(p_scope, p_key, 'covered');
+            END IF;
             v_result.response_body := NULL; -- the caller has it
             RETURN v_result;
         END IF;
@@ -3065,7 +3724,11 @@ BEGIN
         v_result.outcome := 'abandoned';
         IF v_row.has_effects IS NOT TRUE AND v_meaning <> 'unknown'
             AND (v_meaning = 'no_effect' AND NOT p_recovered OR p_transaction = 'ended' AND NOT p_recovers)
+            AND (v_row.note IS NULL OR p_result = 'no_effect' AND v_row.created_at = v_row.locked_at)
         THEN
+            IF p_recovered AND v_held THEN
+                PERFORM guard.record_dropped_doubt(p_scope, p_key, 'covered');
+            END IF;
             PERFORM guard.release(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
             v_result.outcome := 'released';
         -- A timeout middleware may have sent this error while the handler is still running. Keep the lease in that
@@ -3086,7 +3749,7 @@ BEGIN
     IF v_row.completed_at IS NOT NULL
         AND (v_row.fence = p_fence OR v_row.request_hash = p_request_hash AND v_row.request_path = guard.request_path(p_target))
     THEN
-        IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
             PERFORM pg_logical_emit_message(true, 'payonce', '');
         END IF;
         v_result.outcome := CASE WHEN v_row.fence = p_fence THEN 'completed' ELSE 'replay' END;
@@ -3134,6 +3797,48 @@ $function$;
 
 COMMENT ON FUNCTION guard.find_downstream_key(text, text, text, bytea, bytea, boolean) IS
 'Internal: returns the downstream key for the hash under which the key was claimed.';
+
+-- Reads an attempt's renewal before its key is taken from it.
+-- Locks: none after it returns. Above READ COMMITTED, it waits for a renewal that is being committed.
+CREATE OR REPLACE FUNCTION guard.find_renewal(p_scope text, p_key text, p_fence bigint)
+RETURNS timestamptz
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_until timestamptz;
+BEGIN
+    IF p_fence IS NULL THEN
+        RETURN NULL;
+    END IF;
+    IF current_setting('transaction_isolation') NOT IN ('repeatable read', 'serializable') THEN
+        SELECT r.lease_until INTO v_until
+          FROM guard.renewals AS r
+         WHERE r.scope = p_scope AND r.key = p_key AND r.fence = p_fence;
+        RETURN v_until;
+    END IF;
+    -- A lookup would miss a renewal that is newer than the snapshot, whereas an upsert fails on it. The upsert is
+    -- rolled back, or its lock would block the next renewal.
+    BEGIN
+        INSERT INTO guard.renewals AS r (scope, key, fence, lease_until)
+        VALUES (p_scope, p_key, p_fence, '-infinity')
+        ON CONFLICT (scope, key, fence) DO UPDATE SET lease_until = r.lease_until
+        RETURNING nullif(r.lease_until, '-infinity') INTO v_until;
+        RAISE EXCEPTION 'undo the upsert' USING ERRCODE = 'IK019';
+    EXCEPTION
+        WHEN SQLSTATE 'IK019' THEN
+            RETURN v_until;
+        WHEN serialization_failure THEN
+            RETURN clock_timestamp() + interval '1 second';
+    END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.find_renewal(text, text, bigint) IS
+'Internal: returns until when the attempt renewed its lease, or null. A renewal that the snapshot hides counts as running.';
 
 -- Takes and checks the advisory locks that keep duplicates of a request from running together. enter_request needs
 -- these locks because it writes no row for its key. If two attempts run despite the locks, the primary key lets only
@@ -3244,7 +3949,7 @@ COMMENT ON FUNCTION guard.lock_key(text, text, text, bytea, double precision, ti
 'Internal: take locks the key for this transaction, and share keeps it from being taken. pin and unpin move the lock to the
 session and back. Each returns false if another session has the key. compare returns false if that session runs another request.';
 
--- Makes a dry run of a claim: it calls claim_request and rolls back the writes. The rollback also releases the lock on
+-- Makes a dry run of a claim: it calls claim_key and rolls back the writes. The rollback also releases the lock on
 -- the key's row. If the handler's transaction kept that lock, a handler that hangs would block the key forever.
 -- Locks: the same as guard.claim, but they are released before this function returns.
 CREATE OR REPLACE FUNCTION guard.preview_claim(
@@ -3267,10 +3972,10 @@ AS $function$
 DECLARE
     v_claim guard.result;
 BEGIN
-    v_claim := guard.claim_request(
+    v_claim := guard.claim_key(
         p_scope => p_scope, p_key => p_key, p_request_path => p_request_path, p_request_hash => p_request_hash,
-        p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => false, p_transactional => true,
-        p_lease => p_lease, p_ttl => p_ttl, p_schema => p_schema);
+        p_previous_hash => p_previous_hash, p_retry => 'transactional',
+        p_lease => least(p_lease, p_ttl), p_ttl => p_ttl, p_schema => p_schema);
     RAISE EXCEPTION 'undo the claim' USING ERRCODE = 'IK019';
 EXCEPTION
     WHEN SQLSTATE 'IK019' THEN
@@ -3284,7 +3989,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.preview_claim(text, text, text, bytea, bytea, interval, interval, text) IS
-'Internal: returns what claim_request would decide for a transactional route, and leaves the key unchanged.';
+'Internal: returns what claim_key would decide for a transactional route, and leaves the key unchanged.';
 
 -- Checks a ticket from enter_request, and returns the time at which it was issued. A ticket is these bytes, in hex:
 --   - The claim token: 8 bytes for that time, in microseconds since 1970, and 8 random bytes.
@@ -3310,6 +4015,33 @@ $function$;
 COMMENT ON FUNCTION guard.read_ticket(text) IS
 'Internal: returns the time at which a ticket was issued. Raises IK017.';
 
+-- A key with a note needs no record, because its reconciler still examines it.
+-- Locks: the caller has locked the key's row.
+CREATE OR REPLACE FUNCTION guard.record_dropped_doubt(p_scope text, p_key text, p_reason text)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now timestamptz := clock_timestamp();
+    v_row guard.idempotency_keys;
+BEGIN
+    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+    IF FOUND AND v_row.note IS NULL THEN
+        INSERT INTO guard.dropped_doubts AS d (
+            scope, key, fence, reason, request_path, request_hash, first_attempt_at, dropped_at)
+        VALUES (p_scope, p_key, v_row.fence, p_reason, v_row.request_path, v_row.request_hash, v_row.created_at, v_now)
+        ON CONFLICT (scope, key, fence) DO NOTHING;
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.record_dropped_doubt(text, text, text) IS
+'Internal: keeps a trace of an unfinished attempt that its key will no longer show.';
+
 -- Decides a request's outcome when another session holds the advisory locks on its key (see lock_key). The request is
 -- not always refused, because the other session might just be replaying a stored response. If the key has an unexpired
 -- row, that row determines the outcome: replay, conflict or mismatch.
@@ -3332,6 +4064,7 @@ DECLARE
     v_now    timestamptz := clock_timestamp();
     v_row    guard.idempotency_keys;
     v_same   boolean;
+    v_live   boolean;
     v_result guard.result;
 BEGIN
     -- First ask whether the session that holds the locks is running the same request, and then read the key's row. In
@@ -3340,13 +4073,14 @@ BEGIN
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k
      WHERE k.scope = p_scope AND k.key = p_key;
-    IF v_row.expires_at > v_now THEN
+    v_live := v_row.expires_at > v_now OR v_row.note IS NOT NULL;
+    IF v_live THEN
         v_same := v_row.request_path = guard.request_path(p_target) AND v_row.request_hash IN (p_request_hash, p_previous_hash);
     END IF;
     v_result.outcome := CASE WHEN v_same THEN 'conflict' ELSE 'mismatch' END;
     v_result.recovered := false;
-    IF v_same AND v_row.expires_at > v_now AND v_row.completed_at IS NOT NULL THEN
-        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
+    IF v_same AND v_live AND v_row.completed_at IS NOT NULL THEN
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
             PERFORM pg_logical_emit_message(true, 'payonce', '');
         END IF;
         v_result.outcome := 'replay';
@@ -3382,6 +4116,115 @@ $function$;
 
 COMMENT ON FUNCTION guard.request_path(text) IS
 'Internal: the target itself, or its hash if it is longer than claim accepts.';
+
+-- Decides whether a request may have a key whose lease or TTL has expired. p_same means that it is the request that
+-- the row describes. If the earlier attempt did not finish, p_retry says when another may run:
+--   never          Never.
+--   transactional  If the earlier attempt committed no work (see record_commit), and there is no note.
+--   recovers       Always. With a note, only while the provider still remembers the first attempt's idempotency key.
+--   unless_noted   If there is no note. This is for callers that cannot say whether they recover.
+-- Locks: the caller has locked the key's row.
+CREATE OR REPLACE FUNCTION guard.take_over(
+    p_scope        text,
+    p_key          text,
+    p_request_path text,
+    p_request_hash bytea,
+    p_lease        interval,
+    p_ttl          interval,
+    p_retry        text,
+    p_token        bytea,
+    p_schema       text,
+    p_note         jsonb,
+    p_same         boolean,
+    p_expired      boolean
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now      timestamptz := clock_timestamp();
+    v_row      guard.idempotency_keys;
+    v_is_retry boolean;
+    v_result   guard.result;
+BEGIN
+    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+    v_result.recovered := v_row.completed_at IS NULL;
+    v_is_retry := v_result.recovered AND p_same AND (v_row.app_schema <> p_schema) IS NOT TRUE;
+    -- The earlier attempt ran before the application had a note. Its key is reconciled even if this retry is refused.
+    IF v_is_retry AND v_row.note IS NULL AND p_note IS NOT NULL THEN
+        v_row.note := p_note;
+        v_row.deadline := v_now + 10 * p_lease;
+        v_row.due_at := v_now;
+    END IF;
+
+    v_result.outcome := CASE
+        WHEN NOT v_result.recovered THEN 'claimed'
+        WHEN v_row.app_schema <> p_schema AND NOT p_expired THEN 'other_schema'
+        WHEN v_row.note IS NOT NULL THEN CASE
+            WHEN p_retry = 'recovers' AND v_now + 10 * p_lease <= v_row.created_at + interval '23 hours' THEN 'claimed'
+            ELSE 'in_doubt' END
+        WHEN p_retry = 'never' OR p_retry = 'transactional' AND v_row.has_effects THEN 'in_doubt'
+        ELSE 'claimed' END;
+    IF v_result.outcome <> 'claimed' THEN
+        -- Keep the key for as long as its client retries. An attempt that was only paused can still finish.
+        v_row.expires_at := greatest(v_row.expires_at, v_now + p_ttl);
+        UPDATE guard.idempotency_keys AS k
+           SET expires_at = v_row.expires_at, note = v_row.note, deadline = v_row.deadline, due_at = v_row.due_at
+         WHERE k.scope = p_scope AND k.key = p_key;
+        v_result.recovered := v_result.outcome = 'in_doubt';
+        RETURN v_result;
+    END IF;
+
+    IF NOT v_is_retry THEN
+        IF v_result.recovered THEN
+            PERFORM guard.record_dropped_doubt(p_scope, p_key, 'overwritten');
+            -- The row will look like a first claim, which cancel_request would delete together with its doubt.
+            p_token := NULL;
+        END IF;
+        v_row.request_hash := p_request_hash;
+        v_row.created_at := v_now;
+        v_row.note := p_note;
+        v_row.deadline := NULL;
+    ELSIF p_retry = 'transactional' AND v_row.abandoned_fence IS DISTINCT FROM v_row.fence THEN
+        -- The earlier attempt may be slow and unable to renew its lease. With equal leases, each retry would take the
+        -- key from the attempt that is about to finish.
+        p_lease := greatest(p_lease, least(2 * (v_row.lease_until - v_row.locked_at), 10 * p_lease, interval '1 day'));
+    END IF;
+    v_row.deadline := CASE WHEN v_row.note IS NOT NULL THEN greatest(v_row.deadline, v_now + 10 * p_lease) END;
+    v_row.due_at := CASE WHEN v_row.note IS NOT NULL THEN v_now + p_lease END;
+    v_row.app_schema := coalesce(p_schema, CASE WHEN NOT p_expired THEN v_row.app_schema END);
+    UPDATE guard.idempotency_keys AS k
+       SET request_path = p_request_path,
+           request_hash = v_row.request_hash,
+           fence = k.fence + 1,
+           response_status = NULL,
+           response_headers = NULL,
+           response_body = NULL,
+           locked_at = v_now,
+           lease_until = v_now + p_lease,
+           completed_at = NULL,
+           claim_token = p_token,
+           has_effects = CASE WHEN k.completed_at IS NULL THEN k.has_effects END,
+           app_schema = v_row.app_schema,
+           created_at = v_row.created_at,
+           expires_at = v_now + p_ttl,
+           note = v_row.note,
+           deadline = v_row.deadline,
+           due_at = v_row.due_at,
+           lookups = NULL,
+           verdict = NULL
+     WHERE k.scope = p_scope AND k.key = p_key
+    RETURNING k.fence INTO v_result.fence;
+    RETURN v_result;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.take_over IS
+'Internal: returns claimed, in_doubt or other_schema for a key whose lease or TTL has expired.';
 
 -- The job belongs to the owner of this schema, whoever calls. Statements on schema cron are
 -- dynamic, because the extension may be missing.
@@ -3511,6 +4354,8 @@ BEGIN
         ('IK017', 'invalid_token', 'the claim token is not 16 bytes, or the ticket is not one of enter_request'),
         ('IK018', 'invalid_result', 'the result is not by_status, success, failure, no_effect or unknown'),
         ('IK019', 'not_stored', 'the response was not stored, so the transaction must not commit'),
+        ('IK020', 'invalid_note', 'the note is not a JSON object of at most 2048 bytes'),
+        ('IK021', 'invalid_reconciling', 'a verdict, its ticket or the step of a reference is invalid'),
         ('IK101', 'invalid_charge', 'a parameter of a payments function is out of range'),
         ('IK102', 'journal_is_append_only', 'the journal refuses UPDATE, DELETE and TRUNCATE'),
         ('IK103', 'order_has_charges', 'an order that has charges cannot be deleted'),
@@ -3582,26 +4427,30 @@ BEGIN
            -- in_doubt_since also covers a key that was taken over, while its new attempt runs.
            min(k.created_at) FILTER (WHERE k.lease_until <= v_now OR k.locked_at > k.created_at)
       INTO held, in_doubt, oldest_lease_past_due, in_doubt_since
-      FROM guard.idempotency_keys AS k
-     WHERE k.response_status IS NULL;
+      FROM (SELECT k.created_at, k.locked_at, greatest(k.lease_until, r.lease_until) AS lease_until
+              FROM guard.idempotency_keys AS k
+              LEFT JOIN guard.renewals AS r
+                ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+             WHERE k.response_status IS NULL) AS k;
 
     SELECT min(k.expires_at) INTO oldest_expired_at
       FROM guard.idempotency_keys AS k
-     WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now;
+     WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now AND k.note IS NULL;
 
     -- Keys per page at the last VACUUM or ANALYZE; null before the first one.
     SELECT c.reltuples / c.relpages INTO v_density
       FROM pg_class AS c
      WHERE c.oid = 'guard.idempotency_keys'::regclass AND c.relpages > 0 AND c.reltuples > 0;
     IF v_pages <= c_pages OR v_density IS NULL THEN
-        SELECT count(*) FILTER (WHERE k.expires_at > v_now), count(*) FILTER (WHERE k.expires_at <= v_now)
+        SELECT count(*) FILTER (WHERE k.expires_at > v_now OR k.note IS NOT NULL),
+               count(*) FILTER (WHERE k.expires_at <= v_now AND k.note IS NULL)
           INTO completed, expired
           FROM guard.idempotency_keys AS k
          WHERE k.completed_at IS NOT NULL;
     ELSE
         SELECT count(*) INTO expired
           FROM (SELECT 1 FROM guard.idempotency_keys AS k
-                 WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now
+                 WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now AND k.note IS NULL
                  LIMIT c_expired) AS e;
         IF expired = c_expired THEN
             SELECT greatest(expired, (v_pages * v_density * count(*) FILTER (WHERE b.bound <= v_now) / greatest(count(*), 1))::bigint)
@@ -3735,7 +4584,7 @@ BEGIN
     ticket := '';
     downstream_key := '';
     confirm := confirm AND outcome = 'replay';
-    IF confirm THEN -- see claim
+    IF confirm THEN -- see claim_key
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
 END;
@@ -4040,7 +4889,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN 15;
+    RETURN 16;
 END;
 $function$;
 
@@ -4062,7 +4911,7 @@ DECLARE
         'guard.check_operator(text, text)',
         'guard.check_replay(text, text, text, guard.result)',
         'guard.claim(text, text, text, bytea, interval, interval)',
-        'guard.claim_request(text, text, text, bytea, bytea, bytea, boolean, boolean, interval, interval, text)',
+        'guard.claim_key(text, text, text, bytea, interval, interval, text, bytea, bytea, text, jsonb)',
         'guard.claim_ticket(text, text, text, text, bytea, bytea, double precision, double precision)',
         'guard.classify_result(text, int, boolean)',
         'guard.close_request(text, text, text, boolean, text, bytea, int, text, bytea, text, text, boolean, boolean, double precision, text)',
@@ -4073,11 +4922,13 @@ DECLARE
         'guard.detect_platform()',
         'guard.distribute(text)',
         'guard.downstream_key(text, text, text, bytea)',
+        'guard.drop_note(text, text, bigint)',
         'guard.end_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, text, text, boolean, boolean, interval)',
         'guard.enter_request(text, text, text, bytea, bytea, double precision, double precision, text)',
         'guard.extend(text, text, bigint, interval)',
         'guard.extend_request(text, text, text, double precision)',
         'guard.find_downstream_key(text, text, text, bytea, bytea, boolean)',
+        'guard.find_renewal(text, text, bigint)',
         'guard.finish_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, boolean, text, boolean, boolean, interval)',
         'guard.get_lineage()',
         'guard.grant_access(text, text)',
@@ -4089,50 +4940,65 @@ DECLARE
         'guard.is_held(text, text)',
         'guard.is_recovering(interval)',
         'guard.list_access()',
+        'guard.lock_doubt(text, text, text, text)',
         'guard.lock_key(text, text, text, bytea, double precision, timestamptz, text)',
         'guard.mark_loss(timestamptz)',
         'guard.missing_indexes()',
+        'guard.next_doubt(text, text)',
         'guard.once(text, text, interval)',
         'guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision, text)',
+        'guard.open_request_with_note(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision, text, text)',
         'guard.open_requests(text[], text[], text[], bytea[], bytea[], boolean[], double precision[], double precision[])',
+        'guard.operator_erase_note(text, text, text, text)',
         'guard.operator_forget(text, text, text, text, boolean)',
         'guard.operator_history(text, text)',
         'guard.operator_list(text, text, text, interval, int)',
         'guard.operator_take(text, text, text, text, text, boolean, interval)',
+        'guard.operator_take_attempt(text, text, bigint, text, text, text, boolean)',
         'guard.pin_claim(text, text, text, text, bytea, boolean, double precision)',
         'guard.preview_claim(text, text, text, bytea, bytea, interval, interval, text)',
         'guard.purge(int, int, interval, float8)',
         'guard.purge_batch(int, timestamptz, interval)',
+        'guard.purge_doubts(int, interval, timestamptz)',
         'guard.purge_expired()',
         'guard.purge_job()',
         'guard.purge_job_name()',
+        'guard.read_note(text, text)',
         'guard.read_ticket(text)',
         'guard.record_claim(text, text, text, text, bytea, boolean, bytea, double precision, double precision)',
         'guard.record_commit(text, text, text)',
+        'guard.record_dropped_doubt(text, text, text)',
+        'guard.reference(text, text)',
         'guard.refuse_locked_key(text, text, text, bytea, bytea)',
         'guard.release(text, text, bigint)',
+        'guard.renew_request(text, text, text, double precision)',
         'guard.request_path(text)',
         'guard.require_version(int)',
         'guard.retry_after_ms(interval)',
         'guard.schedule_purge(text)',
+        'guard.settle_doubt(text, text, text, text, int, text, bytea, text)',
         'guard.sqlstates()',
         'guard.state(timestamptz, timestamptz, timestamptz, timestamptz)',
         'guard.stats()',
         'guard.store_request(text, text, text, text, bytea, int, text, bytea, text, text, boolean, bytea, double precision, double precision)',
         'guard.table_pages()',
+        'guard.take_over(text, text, text, bytea, interval, interval, text, bytea, text, jsonb, boolean, boolean)',
         'guard.unclaim(text, text, interval)',
         'guard.undo_claim(text, text, bytea, interval)',
         'guard.unschedule_purge()',
         'guard.version()']::text[];
     -- The functions that only earlier releases have.
-    c_retired  CONSTANT text[] := ARRAY[]::text[];
+    c_retired  CONSTANT text[] := ARRAY[
+        'guard.claim_request']::text[];
     -- The tables, views and types.
     c_tables   CONSTANT text[] := ARRAY[
         'guard.continuity',
+        'guard.dropped_doubts',
         'guard.idempotency_keys',
         'guard.operator_log',
+        'guard.renewals',
         'guard.result']::text[];
-    c_gone     CONSTANT text := 'Gone since version 15.';
+    c_gone     CONSTANT text := 'Gone since version 16.';
     c_had      CONSTANT pg_catalog.oid[] := pg_catalog.current_setting('payonce.had');
     -- The service's role, or null if this install grants nothing to a new role.
     c_app      CONSTANT pg_catalog.oid := (

@@ -35,7 +35,10 @@ $$;
 CREATE FUNCTION elapse(p_time interval) RETURNS void LANGUAGE sql AS $$
     UPDATE guard.idempotency_keys
        SET locked_at = locked_at - p_time, lease_until = lease_until - p_time, created_at = created_at - p_time,
-           completed_at = completed_at - p_time, expires_at = expires_at - p_time;
+           completed_at = completed_at - p_time, expires_at = expires_at - p_time,
+           deadline = deadline - p_time, due_at = due_at - p_time;
+    UPDATE guard.renewals SET lease_until = lease_until - p_time;
+    UPDATE guard.dropped_doubts SET first_attempt_at = first_attempt_at - p_time, dropped_at = dropped_at - p_time;
 $$;
 
 -- Returns all rows with their ctids. Two results are equal only if nothing was written in between.
@@ -112,14 +115,18 @@ BEGIN
     IF p_general THEN
         SELECT (c.outcome, coalesce(c.response_status, 0), coalesce(c.response_headers, '{}'), c.response_body, c.fence IS NOT NULL,
                 c.recovered, c.outcome = 'claimed', c.recovered) INTO v_result
-          FROM guard.claim_request('scope', 'key', p_target, sha256(p_body), sha256(p_previous), c_token, false, false, '1 hour', '2 hours') AS c;
+          FROM guard.claim_key('scope', 'key', p_target, sha256(p_body), '1 hour', '2 hours', 'never', sha256(p_previous), c_token) AS c;
     ELSE
         SELECT (o.outcome, o.status, o.headers, o.body, o.fence <> '0', o.recovered, o.downstream_key <> '', o.check_first) INTO v_result
           FROM guard.open_request('scope', 'key', p_target, sha256(p_body), sha256(p_previous), c_token, false, false, 3600, 7200) AS o;
     END IF;
     RETURN v_result || (
         SELECT (k.request_path, k.request_hash, k.fence - v_fence, k.claim_token, k.has_effects, k.response_status, k.response_body,
-                k.lease_until - k.locked_at, k.expires_at - coalesce(k.completed_at, k.locked_at), k.created_at = k.locked_at)::text
+                k.lease_until - k.locked_at,
+                -- A refusal extends the TTL from the current time, which differs between the two calls.
+                date_trunc(CASE WHEN v_result ~ 'in_doubt' THEN 'hour' ELSE 'microsecond' END,
+                           k.expires_at - coalesce(k.completed_at, k.locked_at)),
+                k.created_at = k.locked_at)::text
           FROM guard.idempotency_keys AS k);
 END;
 $$;
@@ -131,4 +138,16 @@ CREATE FUNCTION open_keys(p_keys text[], p_recovers boolean DEFAULT false) RETUR
            guard.open_requests(array_fill('scope'::text, n), p_keys, array_fill('POST /v1/charges'::text, n), array_fill(sha256('body'), n),
                                array_fill(decode(md5('token'), 'hex'), n), array_fill(p_recovers, n),
                                array_fill(60::float8, n), array_fill(86400::float8, n)) AS o;
+$$;
+
+-- open_key with a note.
+CREATE FUNCTION open_noted(p_options text DEFAULT '', p_note text DEFAULT '{"order": 1}', p_key text DEFAULT 'key', p_schema text DEFAULT NULL)
+RETURNS text LANGUAGE sql AS $$
+    SELECT concat_ws(' ', o.outcome, CASE WHEN o.check_first THEN 'check' END)
+      FROM guard.open_request_with_note('scope', p_key, 'POST /v1/charges', sha256('body'), NULL, decode(md5('token'), 'hex'),
+                                        p_options ~ 'recovers', p_options ~ 'transactional', 60, 86400, p_schema, p_note) AS o;
+$$;
+
+CREATE FUNCTION settle(p_verdict text, p_status int, p_ticket text DEFAULT recall()) RETURNS text LANGUAGE sql AS $$
+    SELECT guard.settle_doubt('scope', 'key', p_ticket, p_verdict, p_status, NULL, 'settled');
 $$;

@@ -14,7 +14,7 @@ func TestAttempts(t *testing.T) {
 	for name, changes := range map[string][]replacement{
 		"as installed": nil,
 		"without shortcuts": {
-			{"open_request", "IF '' NOT IN", "IF false AND '' NOT IN"},
+			{"open_request_with_note", "IF '' NOT IN", "IF false AND '' NOT IN"},
 			{"close_request", "IF (p_result = 'by_status'", "IF false AND (p_result = 'by_status'"},
 			{"enter_request", "IF v_locked AND", "IF false AND"},
 			{"store_request", "IF (p_result = 'by_status'", "IF false AND (p_result = 'by_status'"},

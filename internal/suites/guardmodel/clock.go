@@ -38,8 +38,8 @@ var epoch = time.Date(2030, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // clockReaders are the guard functions that read the clock.
 var clockReaders = []string{
-	"claim", "complete", "extend", "abandon", "purge_batch", "open_request", "close_request", "open_requests", "close_requests",
-	"begin_request", "enter_request", "store_request", "claim_ticket", "lock_key", "refuse_locked_key",
+	"claim_key", "take_over", "complete", "extend", "abandon", "purge_batch", "open_request_with_note", "close_request",
+	"open_requests", "close_requests", "begin_request", "enter_request", "store_request", "claim_ticket", "lock_key", "refuse_locked_key",
 }
 
 // cloneStepped clones the database and makes its guard functions use the stepped clock.
@@ -48,7 +48,7 @@ func (t Target) cloneStepped(ctx context.Context, changes ...replacement) (Targe
 		changes = append(changes, replacement{function, "clock_timestamp()", "proof.now()"})
 	}
 	// Turn off the lock timeout, so that only the test's schedule decides how long a call waits.
-	for _, function := range []string{"open_request", "open_requests"} {
+	for _, function := range []string{"open_request_with_note", "open_requests"} {
 		changes = append(changes, replacement{function, "'250ms'", "'0'"})
 	}
 	copied, drop, err := t.clone(ctx, changes...)

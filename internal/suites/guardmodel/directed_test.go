@@ -25,7 +25,7 @@ func breakpoint(number int, function, before string) replacement {
 const (
 	beforeInsert   = "INSERT INTO guard.idempotency_keys AS k ("
 	beforeReRead   = "v_look := true;"
-	beforeTakeover = "UPDATE guard.idempotency_keys AS k"
+	beforeTakeover = "-- The lease or the TTL has expired."
 )
 
 // TestFF03_PurgedUnderAClaim pauses a claim after it has found an existing row for its key, and purges that row (fault
@@ -44,7 +44,7 @@ func TestFF03_PurgedUnderAClaim(t *testing.T) {
 	} {
 		t.Run("between conflict and re-read, "+name, func(t *testing.T) {
 			t.Parallel()
-			p := newPaused(t, target, breakpoint(1, "claim", beforeInsert), breakpoint(2, "claim", beforeReRead))
+			p := newPaused(t, target, breakpoint(1, "claim_key", beforeInsert), breakpoint(2, "claim_key", beforeReRead))
 			p.stop(1)
 			p.stop(2)
 			p.start()
@@ -58,7 +58,7 @@ func TestFF03_PurgedUnderAClaim(t *testing.T) {
 		})
 		t.Run("between look and takeover, "+name, func(t *testing.T) {
 			t.Parallel()
-			p := newPaused(t, target, breakpoint(1, "claim", beforeTakeover))
+			p := newPaused(t, target, breakpoint(1, "claim_key", beforeTakeover))
 			claimAndComplete(p.desk, p.owner)
 			p.move(expireKeySQL)
 			p.stop(1)
@@ -76,7 +76,7 @@ func TestFF03_PurgedUnderAClaim(t *testing.T) {
 func TestClaimGivesUp(t *testing.T) {
 	t.Parallel()
 	p := newPaused(t, newTarget(t), replacement{
-		"claim", "WHERE k.scope = p_scope AND k.key = p_key;", "WHERE k.scope = p_scope AND k.key = p_key AND false;",
+		"claim_key", "WHERE k.scope = p_scope AND k.key = p_key;", "WHERE k.scope = p_scope AND k.key = p_key AND false;",
 	})
 	claimAndComplete(p.desk, p.owner)
 	p.start()

@@ -15,6 +15,8 @@
 //     open_request and close_request. The first is called in every state of a key,
 //     and the second with every kind of handler result. Both run with and without
 //     their fast paths.
+//   - Lifecycles: seeded random calls for one key over days, at each isolation
+//     level: claims, renewals, endings, hand-outs to a reconciler and verdicts.
 //   - Different keys: transactions that each write their own key, in every order.
 //     None may make another fail, even under SERIALIZABLE. Replays and takeovers
 //     can cause such a failure, and are covered by TestSerializableReads instead.

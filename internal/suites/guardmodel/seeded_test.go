@@ -26,6 +26,7 @@ const (
 	byMachine       = "state machine"
 	byDifferentKeys = "different keys"
 	byAttempts      = "attempts"
+	byLifecycles    = "lifecycles"
 )
 
 var (
@@ -39,8 +40,8 @@ var (
 // Pieces of SQL that several seeded bugs replace.
 const (
 	holderCheck   = "AND k.fence = p_fence\n           AND k.completed_at IS NULL"
-	leaseRuns     = "v_row.lease_until > v_now"
-	requestEquals = "v_row.request_hash = p_request_hash AND v_row.request_path = p_request_path"
+	leaseRuns     = "v_until > v_now"
+	requestEquals = "v_row.request_hash IN (p_request_hash, p_previous_hash) AND v_row.request_path = p_request_path"
 	newFence      = "(date_part('epoch', v_now) * 1000000)::bigint"
 	unchangedRow  = `AND k.fence = v_row.fence
                    AND k.lease_until = v_row.lease_until
@@ -55,50 +56,50 @@ const (
 )
 
 func seededBugs() []seededBug {
-	return []seededBug{
+	return append([]seededBug{
 		{"complete does not check the fence", "complete", holderCheck, "AND k.completed_at IS NULL", byAll},
 		{"complete overwrites a response", "complete", holderCheck, "AND k.fence = p_fence", byAll},
 		{
 			"complete does not check the fence above READ COMMITTED", "holder_row",
 			"WHERE k.fence = p_fence\n       AND ", "WHERE ", bySchedule,
 		},
-		{"claim: lease_until > now became >=", "claim", leaseRuns, "v_row.lease_until >= v_now", bySchedule},
-		{"claim: lease_until > now became <", "claim", leaseRuns, "v_row.lease_until < v_now", byAll},
+		{"claim: lease_until > now became >=", "claim_key", leaseRuns, "v_until >= v_now", bySchedule},
+		{"claim: lease_until > now became <", "claim_key", leaseRuns, "v_until < v_now", byAll},
 		{
-			"claim: expires_at <= now became <", "claim",
+			"claim: expires_at <= now became <", "claim_key",
 			"v_row.expires_at <= v_now", "v_row.expires_at < v_now", bySchedule,
 		},
 		{
-			"claim inserts first and does not look again", "claim", whetherInserted,
+			"claim inserts first and does not look again", "claim_key", whetherInserted,
 			"v_result.recovered := false; v_fence := coalesce(v_fence, " + newFence + "); EXIT;\n", byRace,
 		},
-		{"claim takes over without comparing", "claim", unchangedRow, "", byRace},
+		{"claim takes over without comparing", "claim_key", unchangedRow, "", byRace},
 		{
-			"claim compares nothing but the fence when it takes over", "claim",
+			"claim compares nothing but the fence when it takes over", "claim_key",
 			unchangedRow, "AND k.fence = v_row.fence", byRace,
 		},
 		{
-			"claim takes over a running claim past its life", "claim",
-			"AND (v_row.completed_at IS NOT NULL OR v_row.lease_until <= v_now)", "", byAll,
+			"claim takes over a running claim past its life", "claim_key",
+			"v_expired AND v_until <= v_now", "v_expired", byAll,
 		},
 		{
-			"claim forgets that work past its life is in doubt", "claim",
-			"v_result.recovered := v_row.completed_at IS NULL", "v_result.recovered := NOT v_expired", byAll,
+			"claim forgets that work past its life is in doubt", "take_over",
+			"v_result.recovered := v_row.completed_at IS NULL", "v_result.recovered := NOT p_expired", byAll,
 		},
 		{
-			"claim looks at conflict before mismatch", "claim",
+			"claim looks at conflict before mismatch", "claim_key",
 			"IF v_same AND", "IF (v_same OR v_row.completed_at IS NULL AND v_row.lease_until > v_now) AND", byAll,
 		},
-		{"claim does not compare the path", "claim", requestEquals, "v_row.request_hash = p_request_hash", byAll},
-		{"the fence starts at 1 after a release", "claim", newFence, "1", byAll},
-		{"a takeover keeps the fence", "claim", "fence = k.fence + 1", "fence = k.fence", byAll},
+		{"claim does not compare the path", "claim_key", requestEquals, "v_row.request_hash = p_request_hash", byAll},
+		{"the fence starts at 1 after a release", "claim_key", newFence, "1", byAll},
+		{"a takeover keeps the fence", "take_over", "fence = k.fence + 1", "fence = k.fence", byAll},
 		{"close_request ignores the fence", "close_request", "AND k.fence = v_fence", "", bySchedule},
 		{"close_requests ignores the fence", "close_requests", "AND o.fence = m.fence", "", byRace},
 		{"close_requests overwrites a response", "close_requests", "AND o.completed_at IS NULL", "", bySchedule},
 		{"open_requests claims a duplicate twice", "open_requests", "array_remove(v_inserted, v_name)", "v_inserted", byRace},
 		{"open_requests replays an expired key", "open_requests", "ELSE v_row.expires_at END", "ELSE 'infinity' END", bySchedule},
-		{"open_request replays an expired key", "open_request", "AND v_row.expires_at > v_now", "", byTable},
-		{"open_request ignores the lock of enter_request", "open_request", "CASE WHEN p_transactional THEN", "CASE WHEN false THEN", byTable},
+		{"open_request replays an expired key", "open_request_with_note", "AND v_row.expires_at > v_now", "", byTable},
+		{"open_request ignores the lock of enter_request", "open_request_with_note", "CASE WHEN p_transactional THEN", "CASE WHEN false THEN", byTable},
 		{"close_request stores a 307 as a success", "close_request", "BETWEEN 200 AND 306", "BETWEEN 200 AND 307", byTable},
 		{"enter_request replays an expired key", "enter_request", "AND v_row.expires_at > v_now", "", byTable},
 		{"enter_request replays another path's response", "enter_request", "AND v_row.request_path = p_target", "", byTable},
@@ -107,14 +108,14 @@ func seededBugs() []seededBug {
 		{"release ignores the fence", "release", holderCheck, "AND k.completed_at IS NULL", byAll},
 		{"abandon ignores the fence", "abandon", holderCheck, "AND k.completed_at IS NULL", byAll},
 		{"extend ignores the fence", "hold", "AND k.fence = p_fence\n", "\n", byAll},
-		{"purge deletes running claims", "purge_batch", "AND k.lease_until <= v_now", "", byAll},
+		{"purge deletes running claims", "purge_doubts", "AND k.lease_until <= p_now", "", byAll},
 		{"purge deletes keys that live", "purge_batch", "AND k.expires_at <= v_now\n", "\n", byAll},
 		{"complete reads through the index above READ COMMITTED", "complete", aboveReadCommitted, "false", byOverlap},
 		{
-			"claim looks before it inserts under SERIALIZABLE", "claim",
+			"claim looks before it inserts under SERIALIZABLE", "claim_key",
 			"current_setting('transaction_isolation') <> 'serializable'", "true", byOverlap,
 		},
-	}
+	}, listLifecycleBugs()...)
 }
 
 // checkers returns the checkers by name. Each puts a deliberate bug into the SQL of a copy of the database, and
@@ -126,6 +127,7 @@ func checkers() map[string]func(context.Context, Target, replacement) error {
 		byMachine:       findByMachine,
 		byDifferentKeys: findByDifferentKeys,
 		byAttempts:      findByAttempts,
+		byLifecycles:    findByLifecycles,
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 func Run(t *testing.T, target Target) {
 	t.Run("histories", func(t *testing.T) { runHistories(t, target, pgx.ReadCommitted, 10) })
 	t.Run("state machine", func(t *testing.T) { checkMachine(t.Context(), t, target) })
+	t.Run("lifecycles", func(t *testing.T) { RunLifecycles(t, target, 20) })
 	for _, part := range []struct {
 		name string
 		test func(desk)

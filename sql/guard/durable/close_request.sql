@@ -43,6 +43,7 @@ BEGIN
                response_headers = v_headers,
                response_body = p_body,
                completed_at = v_now,
+               note = CASE WHEN k.created_at <> k.locked_at THEN k.note END, -- see drop_note
                expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
          WHERE k.scope = p_scope AND k.key = p_key
            AND k.fence = v_fence
@@ -90,6 +91,7 @@ p_transaction is one of:
   ended       The transaction rolled back. An error or a success releases the key, unless it has recorded effects or
               p_recovers is set.
   none        The handler used no transaction of the guard. An error is treated as unknown.
+A key with a note is released only if its first attempt passes no_effect as p_result.
 With p_recovers, an error with status 408, 503 or 504 keeps the lease until it expires, because the handler may still be running.
 The outcome is one of:
   completed, released, abandoned  Send the handler''s response.

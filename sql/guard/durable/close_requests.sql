@@ -34,6 +34,7 @@ BEGIN
            response_headers = m.headers,
            response_body = m.body,
            completed_at = v_now,
+           note = CASE WHEN k.created_at <> k.locked_at THEN k.note END, -- see drop_note
            expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
       FROM unnest(p_scopes, p_keys, v_fences, p_statuses, v_headers, p_bodies)
            WITH ORDINALITY AS m (scope, key, fence, status, headers, body, position),

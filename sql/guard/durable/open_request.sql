@@ -1,6 +1,4 @@
--- Locks: the same as guard.claim. With p_transactional, open_request may first take advisory locks on the key, to
--- detect a duplicate that is running through enter_request (see lock_key). The short lock_timeout keeps a blocked call
--- from claiming the key long after its caller gave up.
+-- Locks: the same as open_request_with_note, which decides everything.
 CREATE OR REPLACE FUNCTION guard.open_request(
     p_scope            text,
     p_key              text,
@@ -27,111 +25,20 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
-SET lock_timeout = '250ms'
 AS $function$
 DECLARE
-    v_now   timestamptz := clock_timestamp();
-    v_fence bigint;
-    v_row   guard.idempotency_keys;
-    v_path  text;
-    v_claim guard.result;
+    v_claim record;
 BEGIN
-    -- Fast paths for a new key and for a replay, if the arguments are ordinary. They give the same result as
-    -- claim_request. PL/pgSQL prepares each expression again in every transaction, so they use as few expressions as
-    -- possible.
-    IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
-        AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
-        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
-    THEN
-        -- Look the key up before inserting it, because the insert would wait for any transaction that is changing the
-        -- key's row. Skip the lookup under SERIALIZABLE: it could cause serialization failures between requests with
-        -- unrelated keys (see guard.claim).
-        IF current_setting('transaction_isolation') <> 'serializable' THEN
-            SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
-        END IF;
-        IF FOUND THEN
-            IF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
-                AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
-            THEN
-                IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
-                    PERFORM pg_logical_emit_message(true, 'payonce', '');
-                END IF;
-                outcome := 'replay';
-                status := v_row.response_status;
-                headers := coalesce(v_row.response_headers::text, '{}');
-                body := v_row.response_body;
-                fence := '0';
-                recovered := false;
-                downstream_key := '';
-                check_first := false;
-                RETURN;
-            END IF;
-        -- With p_transactional, another session may be running this request through enter_request. That session would
-        -- hold the key's "presence" advisory lock (see lock_key), so insert the row only if that lock is free.
-        ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
-            v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
-            INSERT INTO guard.idempotency_keys AS k (
-                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
-            VALUES (
-                p_scope, p_key, p_target, p_request_hash, v_fence, v_now, v_now + p_lease_seconds * interval '1 second',
-                v_now, v_now + p_ttl_seconds * interval '1 second', p_token, p_schema)
-            ON CONFLICT (scope, key) DO NOTHING;
-            IF FOUND THEN
-                fence := v_fence::text;
-                IF clock_timestamp() - v_now > p_lease_seconds * interval '0.1 seconds' THEN -- see claim
-                    PERFORM guard.extend_request(p_scope => p_scope, p_key => p_key, p_fence => fence, p_lease_seconds => p_lease_seconds);
-                END IF;
-                outcome := 'claimed';
-                status := 0;
-                headers := '{}';
-                recovered := false;
-                -- This repeats the formula of guard.downstream_key, to save the nested call.
-                downstream_key := overlay(overlay(
-                    left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
-                    PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
-                check_first := false;
-                IF p_recovers THEN
-                    check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
-                END IF;
-                RETURN;
-            END IF;
-        END IF;
-    END IF;
-
-    v_path := guard.request_path(p_target);
-    -- Another server may be running this request through enter_request, which takes advisory locks on the key instead
-    -- of writing a row. Check for those locks, unless the key has a row with an active lease: claim_request then
-    -- refuses the request anyway.
-    IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
-             THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
-    THEN
-        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
-    ELSE
-        v_claim := guard.claim_request(
-            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-            p_previous_hash => p_previous_hash, p_token => p_token, p_recovers => p_recovers, p_transactional => p_transactional,
-            p_lease => make_interval(secs => p_lease_seconds), p_ttl => make_interval(secs => p_ttl_seconds), p_schema => p_schema);
-    END IF;
-    v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
+    v_claim := guard.open_request_with_note(p_scope, p_key, p_target, p_request_hash, p_previous_hash, p_token, p_recovers,
+                                            p_transactional, p_lease_seconds, p_ttl_seconds, p_schema, NULL);
     outcome := v_claim.outcome;
-    status := coalesce(v_claim.response_status, 0);
-    headers := coalesce(v_claim.response_headers::text, '{}');
-    body := v_claim.response_body;
-    fence := coalesce(v_claim.fence, 0)::text;
+    status := v_claim.status;
+    headers := v_claim.headers;
+    body := v_claim.body;
+    fence := v_claim.fence;
     recovered := v_claim.recovered;
-    downstream_key := '';
-    check_first := recovered;
-    IF outcome = 'claimed' THEN
-        IF p_schema IS NOT NULL THEN
-            UPDATE guard.idempotency_keys AS k
-               SET app_schema = p_schema
-             WHERE k.scope = p_scope AND k.key = p_key;
-        END IF;
-        downstream_key := guard.find_downstream_key(p_scope, p_key, v_path, p_request_hash, p_previous_hash, recovered);
-        IF p_recovers AND NOT recovered THEN
-            check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
-        END IF;
-    END IF;
+    downstream_key := CASE WHEN outcome = 'claimed' THEN v_claim.downstream_key ELSE '' END;
+    check_first := v_claim.check_first;
 END;
 $function$;
 

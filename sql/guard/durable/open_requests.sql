@@ -75,7 +75,7 @@ BEGIN
         RETURN;
     END IF;
 
-    IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
+    IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
     recovered := false;
@@ -91,7 +91,7 @@ BEGIN
             outcome := 'claimed';
             fence := v_fence::text;
             check_first := coalesce(p_recovers[member] AND v_lost < p_ttl_seconds[member], false);
-            IF v_elapsed * 10 > p_lease_seconds[member] THEN -- see claim
+            IF v_elapsed * 10 > p_lease_seconds[member] THEN -- see claim_key
                 PERFORM guard.extend_request(p_scope => p_scopes[member], p_key => p_keys[member], p_fence => fence,
                                              p_lease_seconds => p_lease_seconds[member]);
             END IF;

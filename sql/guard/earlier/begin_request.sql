@@ -34,10 +34,10 @@ BEGIN
     IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
         v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     END IF;
-    v_claim := coalesce(v_claim, guard.claim_request(
+    v_claim := coalesce(v_claim, guard.claim_key(
         p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-        p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => p_recovers, p_transactional => false,
-        p_lease => p_lease, p_ttl => p_ttl));
+        p_lease => least(p_lease, p_ttl), p_ttl => p_ttl, p_previous_hash => p_previous_hash,
+        p_retry => CASE WHEN p_recovers THEN 'unless_noted' ELSE 'never' END));
     outcome := v_claim.outcome;
     fence := v_claim.fence;
     recovered := v_claim.recovered;
@@ -52,4 +52,4 @@ $function$;
 
 COMMENT ON FUNCTION guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval) IS
 'An earlier form of open_request, with the same outcomes. It takes no claim token, and claims an unfinished key again only if
-p_recovers is set. End the request with finish_request.';
+p_recovers is set and the key has no note. End the request with finish_request.';

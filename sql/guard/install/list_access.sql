@@ -18,7 +18,8 @@ BEGIN
                    'enter_request', 'store_request', 'record_claim', 'pin_claim',
                    'purge', 'purge_batch', 'purge_expired', 'purge_job', 'table_pages',
                    'version', 'require_version', 'check_installation', 'stats', 'sqlstates',
-                   'detect_loss', 'is_recovering', 'is_distributed'])
+                   'detect_loss', 'is_recovering', 'is_distributed', 'open_request_with_note', 'reference']),
+               ('reconciler', ARRAY['next_doubt'], ARRAY['lock_doubt', 'settle_doubt'])
            ) AS a (kind, entries, others)
       JOIN pg_proc AS p ON p.pronamespace = 'guard'::regnamespace AND p.proname = ANY (a.entries || a.others)
      WHERE p.prosecdef OR p.prokind = 'p'; -- This leaves out the stubs of retired functions.

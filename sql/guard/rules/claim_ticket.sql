@@ -55,13 +55,12 @@ BEGIN
         RETURN v_claim;
     END IF;
     v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- Call claim_request only if the dry run above succeeded. The row may hold another attempt's claim token.
-    -- claim_request would erase that token even if it then returned in_doubt, and the other attempt could no longer
-    -- recognize the row as its own.
+    -- Call claim_key only if the dry run above succeeded. A refusal would update the row, which another attempt may
+    -- still be about to complete.
     IF v_claim.outcome = 'claimed' THEN
-        v_claim := guard.claim_request(
+        v_claim := guard.claim_key(
             p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-            p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => false, p_transactional => true,
+            p_previous_hash => p_previous_hash, p_retry => 'transactional',
             p_lease => v_lease, p_ttl => v_ttl, p_schema => v_schema);
         UPDATE guard.idempotency_keys AS k
            SET claim_token = v_token,

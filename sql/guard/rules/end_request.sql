@@ -55,6 +55,9 @@ BEGIN
                 'detail', 'Only the first caller received the response. Look up the result instead of retrying.',
                 'status', p_status, 'code', 'answer_not_stored', 'retry', 'never')::text, 'UTF8');
         END IF;
+        IF v_meaning = 'success' THEN
+            PERFORM guard.drop_note(p_scope, p_key, p_fence);
+        END IF;
         v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => p_fence,
                                    p_status => p_status, p_headers => p_headers, p_body => p_body);
         -- This attempt lost its claim, but its work is done. Claim the key again and store the response, unless another
@@ -63,11 +66,16 @@ BEGIN
             v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
                                     p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
             IF v_result.outcome = 'claimed' THEN
+                p_recovered := v_result.recovered;
                 v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_result.fence,
                                            p_status => p_status, p_headers => p_headers, p_body => p_body);
             END IF;
         END IF;
         IF v_result.outcome = 'completed' THEN
+            -- This attempt's failure proves nothing about the attempt before it.
+            IF p_recovered AND v_meaning = 'failure' THEN
+                PERFORM guard.record_dropped_doubt(p_scope, p_key, 'covered');
+            END IF;
             v_result.response_body := NULL; -- the caller has it
             RETURN v_result;
         END IF;
@@ -85,7 +93,11 @@ BEGIN
         v_result.outcome := 'abandoned';
         IF v_row.has_effects IS NOT TRUE AND v_meaning <> 'unknown'
             AND (v_meaning = 'no_effect' AND NOT p_recovered OR p_transaction = 'ended' AND NOT p_recovers)
+            AND (v_row.note IS NULL OR p_result = 'no_effect' AND v_row.created_at = v_row.locked_at)
         THEN
+            IF p_recovered AND v_held THEN
+                PERFORM guard.record_dropped_doubt(p_scope, p_key, 'covered');
+            END IF;
             PERFORM guard.release(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
             v_result.outcome := 'released';
         -- A timeout middleware may have sent this error while the handler is still running. Keep the lease in that
@@ -106,7 +118,7 @@ BEGIN
     IF v_row.completed_at IS NOT NULL
         AND (v_row.fence = p_fence OR v_row.request_hash = p_request_hash AND v_row.request_path = guard.request_path(p_target))
     THEN
-        IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
             PERFORM pg_logical_emit_message(true, 'payonce', '');
         END IF;
         v_result.outcome := CASE WHEN v_row.fence = p_fence THEN 'completed' ELSE 'replay' END;

@@ -1,4 +1,4 @@
--- Makes a dry run of a claim: it calls claim_request and rolls back the writes. The rollback also releases the lock on
+-- Makes a dry run of a claim: it calls claim_key and rolls back the writes. The rollback also releases the lock on
 -- the key's row. If the handler's transaction kept that lock, a handler that hangs would block the key forever.
 -- Locks: the same as guard.claim, but they are released before this function returns.
 CREATE OR REPLACE FUNCTION guard.preview_claim(
@@ -21,10 +21,10 @@ AS $function$
 DECLARE
     v_claim guard.result;
 BEGIN
-    v_claim := guard.claim_request(
+    v_claim := guard.claim_key(
         p_scope => p_scope, p_key => p_key, p_request_path => p_request_path, p_request_hash => p_request_hash,
-        p_previous_hash => p_previous_hash, p_token => NULL, p_recovers => false, p_transactional => true,
-        p_lease => p_lease, p_ttl => p_ttl, p_schema => p_schema);
+        p_previous_hash => p_previous_hash, p_retry => 'transactional',
+        p_lease => least(p_lease, p_ttl), p_ttl => p_ttl, p_schema => p_schema);
     RAISE EXCEPTION 'undo the claim' USING ERRCODE = 'IK019';
 EXCEPTION
     WHEN SQLSTATE 'IK019' THEN
@@ -38,4 +38,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.preview_claim(text, text, text, bytea, bytea, interval, interval, text) IS
-'Internal: returns what claim_request would decide for a transactional route, and leaves the key unchanged.';
+'Internal: returns what claim_key would decide for a transactional route, and leaves the key unchanged.';

@@ -20,6 +20,7 @@ DECLARE
     v_now    timestamptz := clock_timestamp();
     v_row    guard.idempotency_keys;
     v_same   boolean;
+    v_live   boolean;
     v_result guard.result;
 BEGIN
     -- First ask whether the session that holds the locks is running the same request, and then read the key's row. In
@@ -28,13 +29,14 @@ BEGIN
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k
      WHERE k.scope = p_scope AND k.key = p_key;
-    IF v_row.expires_at > v_now THEN
+    v_live := v_row.expires_at > v_now OR v_row.note IS NOT NULL;
+    IF v_live THEN
         v_same := v_row.request_path = guard.request_path(p_target) AND v_row.request_hash IN (p_request_hash, p_previous_hash);
     END IF;
     v_result.outcome := CASE WHEN v_same THEN 'conflict' ELSE 'mismatch' END;
     v_result.recovered := false;
-    IF v_same AND v_row.expires_at > v_now AND v_row.completed_at IS NOT NULL THEN
-        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim
+    IF v_same AND v_live AND v_row.completed_at IS NOT NULL THEN
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
             PERFORM pg_logical_emit_message(true, 'payonce', '');
         END IF;
         v_result.outcome := 'replay';

@@ -95,7 +95,7 @@ BEGIN
     ticket := '';
     downstream_key := '';
     confirm := confirm AND outcome = 'replay';
-    IF confirm THEN -- see claim
+    IF confirm THEN -- see claim_key
         PERFORM pg_logical_emit_message(true, 'payonce', '');
     END IF;
 END;

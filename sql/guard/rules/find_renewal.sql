@@ -1,0 +1,41 @@
+-- Reads an attempt's renewal before its key is taken from it.
+-- Locks: none after it returns. Above READ COMMITTED, it waits for a renewal that is being committed.
+CREATE OR REPLACE FUNCTION guard.find_renewal(p_scope text, p_key text, p_fence bigint)
+RETURNS timestamptz
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_until timestamptz;
+BEGIN
+    IF p_fence IS NULL THEN
+        RETURN NULL;
+    END IF;
+    IF current_setting('transaction_isolation') NOT IN ('repeatable read', 'serializable') THEN
+        SELECT r.lease_until INTO v_until
+          FROM guard.renewals AS r
+         WHERE r.scope = p_scope AND r.key = p_key AND r.fence = p_fence;
+        RETURN v_until;
+    END IF;
+    -- A lookup would miss a renewal that is newer than the snapshot, whereas an upsert fails on it. The upsert is
+    -- rolled back, or its lock would block the next renewal.
+    BEGIN
+        INSERT INTO guard.renewals AS r (scope, key, fence, lease_until)
+        VALUES (p_scope, p_key, p_fence, '-infinity')
+        ON CONFLICT (scope, key, fence) DO UPDATE SET lease_until = r.lease_until
+        RETURNING nullif(r.lease_until, '-infinity') INTO v_until;
+        RAISE EXCEPTION 'undo the upsert' USING ERRCODE = 'IK019';
+    EXCEPTION
+        WHEN SQLSTATE 'IK019' THEN
+            RETURN v_until;
+        WHEN serialization_failure THEN
+            RETURN clock_timestamp() + interval '1 second';
+    END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.find_renewal(text, text, bigint) IS
+'Internal: returns until when the attempt renewed its lease, or null. A renewal that the snapshot hides counts as running.';
