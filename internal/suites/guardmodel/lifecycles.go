@@ -27,7 +27,7 @@ func checkLifecycles(ctx context.Context, target Target, count int) error {
 		return fmt.Errorf("%w: %w", errSetup, err)
 	}
 	for seed := range count {
-		w := &walk{
+		w := &keyWalk{
 			owner: conns[0], app: conns[1], key: fmt.Sprint("key-", seed), level: isolationLevels[seed%3],
 			random: rand.New(rand.NewPCG(uint64(seed), 0)), //nolint:gosec // a seeded test
 		}
@@ -43,8 +43,8 @@ func checkLifecycles(ctx context.Context, target Target, count int) error {
 	return nil
 }
 
-// walk makes the calls for one key, both in the database and in the model.
-type walk struct {
+// keyWalk makes the calls for one key, both in the database and in the model.
+type keyWalk struct {
 	owner, app *pgx.Conn
 	key        string
 	level      pgx.TxIsoLevel
@@ -61,21 +61,21 @@ type walkAttempt struct {
 	recovers, recovered bool
 }
 
-func choose[T any](w *walk, options ...T) T { return options[w.random.IntN(len(options))] }
+func choose[T any](w *keyWalk, options ...T) T { return options[w.random.IntN(len(options))] }
 
 // chooseRecent usually returns the last element, and sometimes an earlier one, which may be stale.
-func chooseRecent[T any](w *walk, options []T) T {
+func chooseRecent[T any](w *keyWalk, options []T) T {
 	return choose(w, options[len(options)-1], choose(w, options...))
 }
 
 // call runs one statement in its own transaction. $1 is the key.
-func (w *walk) call(ctx context.Context, statement string, arguments []any, results ...any) error {
+func (w *keyWalk) call(ctx context.Context, statement string, arguments []any, results ...any) error {
 	return pgx.BeginTxFunc(ctx, w.app, pgx.TxOptions{IsoLevel: w.level}, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, statement, append([]any{w.key}, arguments...)...).Scan(results...)
 	})
 }
 
-func (w *walk) record(step ...any) { w.log = append(w.log, strings.TrimSpace(fmt.Sprintln(step...))) }
+func (w *keyWalk) record(step ...any) { w.log = append(w.log, strings.TrimSpace(fmt.Sprintln(step...))) }
 
 func expect[T comparable](got, want T, err error) error {
 	if err == nil && got != want {
@@ -84,7 +84,7 @@ func expect[T comparable](got, want T, err error) error {
 	return err
 }
 
-func (w *walk) claim(ctx context.Context) error {
+func (w *keyWalk) claim(ctx context.Context) error {
 	noted, a := choose(w, true, false), walkAttempt{recovers: choose(w, true, true, false)}
 	w.record("claim with note", noted, "recovers", a.recovers)
 	var outcome string
@@ -99,14 +99,14 @@ func (w *walk) claim(ctx context.Context) error {
 	return expect(outcome, want, err)
 }
 
-func (w *walk) renew(ctx context.Context) error {
+func (w *keyWalk) renew(ctx context.Context) error {
 	a := chooseRecent(w, w.attempts)
 	w.record("renew", a.epoch)
 	w.model.renew(a.epoch)
 	return w.call(ctx, "SELECT guard.renew_request('lifecycle', $1, $2, $3)", []any{a.fence, 60 * leaseMinutes}, nil)
 }
 
-func (w *walk) end(ctx context.Context) error {
+func (w *keyWalk) end(ctx context.Context) error {
 	a, e := chooseRecent(w, w.attempts), choose(w,
 		ending{"by_status", 201, "open"}, ending{"by_status", 409, "ended"}, ending{"by_status", 429, "ended"},
 		ending{"by_status", 500, "ended"}, ending{"no_effect", 503, "ended"}, ending{"unknown", 500, "ended"})
@@ -119,7 +119,7 @@ func (w *walk) end(ctx context.Context) error {
 	return expect(outcome == "completed", a.epoch == w.model.epochs && w.model.key.status != 0, err)
 }
 
-func (w *walk) wait(ctx context.Context) error {
+func (w *keyWalk) wait(ctx context.Context) error {
 	minutes := choose(w, 1, 3, 3, leaseMinutes, leaseMinutes, hourMinutes, hourMinutes, 22*hourMinutes+20, dayMinutes, 29*dayMinutes)
 	w.record("wait", minutes)
 	w.model.now += minutes
@@ -143,7 +143,7 @@ func shiftTimes(ctx context.Context, owner *pgx.Conn, keyScope, key string, minu
 	return nil
 }
 
-func (w *walk) handOut(ctx context.Context) error {
+func (w *keyWalk) handOut(ctx context.Context) error {
 	w.record("hand out")
 	h := handedOut{epoch: w.model.epochs, at: w.model.now}
 	err := w.call(ctx, "SELECT min(ticket) FROM guard.next_doubt(json_build_object('key', $1::text)::text)", nil, &h.ticket)
@@ -153,7 +153,7 @@ func (w *walk) handOut(ctx context.Context) error {
 	return expect(h.ticket != nil, w.model.handOut(), err)
 }
 
-func (w *walk) settle(ctx context.Context) error {
+func (w *keyWalk) settle(ctx context.Context) error {
 	h, result := chooseRecent(w, append([]handedOut{{}}, w.tickets...)), choose(w, "paid", "unpaid", "unpaid", "closed")
 	if h.ticket == nil && result != "paid" {
 		return nil
@@ -165,7 +165,7 @@ func (w *walk) settle(ctx context.Context) error {
 	return expect(outcome, w.model.settle(h, result, status), err)
 }
 
-func (w *walk) compare(ctx context.Context) error {
+func (w *keyWalk) compare(ctx context.Context) error {
 	var state string
 	var status int
 	var noted bool

@@ -1,0 +1,94 @@
+package guard_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+)
+
+// fillDoubts inserts due keys with a note, numbered from first to last. A third belong to another tenant, and a third
+// to none.
+func fillDoubts(t *testing.T, conn *pgx.Conn, first, last int) {
+	t.Helper()
+	run(t, conn, fmt.Sprintf(`
+		INSERT INTO guard.idempotency_keys (scope, key, request_path, request_hash, fence, locked_at, lease_until,
+		                                    created_at, expires_at, note, deadline, due_at, app_schema)
+		SELECT 's', 'k' || n, '/', sha256(''), 1, at, at, at, at, '{"kind": "checkout"}', at, at,
+		       (ARRAY[coalesce(current_schema()::text, ''), 'acme', NULL])[1 + n %% 3]
+		  FROM generate_series(%d, %d) AS n, (VALUES (now() - interval '2 hours')) AS v (at)`, first, last))
+}
+
+func TestHandOutReadsFewPages(t *testing.T) {
+	t.Parallel()
+	conn := pgtest.New(t).Conn(t)
+	countPages := func() (pages float64) {
+		const calls = 20
+		for range calls {
+			var plans []struct{ Plan map[string]any }
+			require.NoError(t, conn.QueryRow(t.Context(),
+				`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT * FROM guard.next_doubt('{"kind": "checkout"}')`).Scan(&plans))
+			require.EqualValues(t, 1, plans[0].Plan["Actual Rows"])
+			for _, name := range []string{"Shared Hit Blocks", "Shared Read Blocks"} {
+				blocks, ok := plans[0].Plan[name].(float64)
+				require.True(t, ok, name)
+				pages += blocks / calls
+			}
+		}
+		return pages
+	}
+	fillDoubts(t, conn, 1, 100)
+	countPages() // The first calls also read the catalog.
+	few := countPages()
+	fillDoubts(t, conn, 101, 100_000)
+	for _, statement := range []string{"SELECT", "ANALYZE guard.idempotency_keys"} {
+		run(t, conn, statement)
+		countPages()
+		many := countPages()
+		t.Logf("pages: %.0f with 100 doubts, %.0f with 100,000", few, many)
+		require.Less(t, many, 2.5*few, "only the indexes are deeper")
+	}
+}
+
+func TestALockedOrFailingKeyBlocksNoOther(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t)
+	conn, stuck := db.Conn(t), db.Conn(t)
+	fillDoubts(t, conn, 1, 6)
+	run(t, stuck, "BEGIN; SELECT guard.lock_doubt('s', 'k2'), guard.lock_doubt('s', 'k3')")
+	drain := func() (keys []string) {
+		for range 6 {
+			keys = append(keys, rows(t, conn, "SELECT key FROM guard.next_doubt()")...)
+		}
+		return keys
+	}
+	require.ElementsMatch(t, []string{"k5", "k6"}, drain())
+	run(t, stuck, "ROLLBACK")
+	require.ElementsMatch(t, []string{"k2", "k3"}, drain(), "keys without a verdict pause")
+}
+
+// PostgreSQL plans a statement for its actual parameters at first, and drops whatever they make redundant.
+func TestThePackagesClaimsAlwaysCheckTheVersion(t *testing.T) {
+	t.Parallel()
+	file, err := os.ReadFile("../../clients/contract.json")
+	require.NoError(t, err)
+	var contract struct{ Statements map[string]string }
+	require.NoError(t, json.Unmarshal(file, &contract))
+	conn := pgtest.New(t).AppConn(t)
+	for name, rest := range map[string][]any{"claim": {nil, nil}, "claim_here": {nil}} {
+		newer := strings.Replace(contract.Statements[name], "require_version(", "require_version(1 + ", 1)
+		for _, recovers := range []bool{false, true} {
+			arguments := append([]any{"s", "k", "/", make([]byte, 32), nil, nil, recovers, false, 60, 60}, rest...)
+			_, err := conn.Exec(t.Context(), newer, arguments...)
+			require.ErrorContains(t, err, "the caller needs version")
+			_, err = conn.Exec(t.Context(), contract.Statements[name], arguments...)
+			require.NoError(t, err)
+		}
+	}
+}
