@@ -3084,9 +3084,9 @@ BEGIN
                 downstream_key := guard.downstream_key(scope, key, target, v_row.request_hash);
                 first_attempt_at := date_part('epoch', v_row.created_at);
                 -- What a look-up proves depends on when it began, not on when its verdict arrives.
-                ticket := v_row.fence::text || CASE WHEN v_now >= v_row.deadline + interval '24 hours' THEN ':final'
-                                                    WHEN v_now >= v_row.deadline + interval '1 hour' THEN ':quiet'
-                                                    ELSE ':early' END;
+                ticket := v_row.fence::text || ':' || CASE WHEN v_now >= v_row.deadline + interval '24 hours' THEN 'final'
+                                                           WHEN v_now >= v_row.deadline + interval '1 hour' THEN 'quiet'
+                                                           ELSE 'early' END;
                 RETURN NEXT;
                 RETURN;
             END IF;
