@@ -39,6 +39,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
 import java.sql.Connection;
+import java.sql.DriverManager;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.ResultSetMetaData;
@@ -61,6 +62,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Properties;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeMap;
@@ -78,9 +80,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -1165,13 +1167,7 @@ public class IdempotencyGuard implements Filter {
             + " SELECT pg_catalog.pg_cancel_backend(waiter) AS ok FROM waits WHERE pid = ? AND pid <> waiter";
         private static final List<String> LEVELS = List.of("read committed", "repeatable read", "serializable");
         private static final long CANCEL_TIMEOUT_MS = 60_000;
-        /**
-         * Limits lease extensions, so that a hung handler cannot keep its key forever. The guard extends three times per lease length, so it stops after
-         * ten lease lengths (10 minutes by default).
-         */
-        private static final int MAX_EXTENSIONS = 30;
         private static final SecureRandom RANDOM = new SecureRandom();
-        private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
         /**
          * Whether the previous request had to postpone the seal, a statement that makes any COMMIT by the handler fail (see {@link HandlerConnection}).
          * The guard assumes that the next request will be alike: while this field is false, it sends the seal together with the claim. A wrong guess
@@ -1179,16 +1175,7 @@ public class IdempotencyGuard implements Filter {
          */
         private static volatile boolean sealedLate;
 
-        static {
-            TIMERS.setRemoveOnCancelPolicy(true);
-            // This empty task saves a thread wake-up whenever a lease extension is scheduled. The executor wakes a thread only if a new task is due
-            // before all others. An extension is typically due in 20 seconds, and the empty task is always due within 5.
-            TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
-        }
-
-        private final Lock extending = new ReentrantLock();
-        private Future<?> extensions;
-        private int extensionsLeft = MAX_EXTENSIONS;
+        private Lease lease;
         private Row claimed;
         private Guard.Text schema;
         private boolean claimedHere;
@@ -1212,18 +1199,14 @@ public class IdempotencyGuard implements Filter {
                 return claimed;
             }
             claim = new Claim(this, claimed.text("downstream_key"), claimed.is("check_first") || claimed.is("recovered"));
+            lease = startLease();
             if (transaction != null) {
-                // A request with a transaction does not extend its lease. An extension updates the key's row, and above READ COMMITTED, that update would
-                // make the handler's commit fail.
                 try {
                     sealTransaction();
                 } catch (SQLException e) {
                     close(new Ending(503, "{}", new byte[0], Result.NO_EFFECT));
                     return guard.reportFailure(e);
                 }
-            } else if (id.key() != null) {
-                long period = route.lease().toNanos() / 3;
-                extensions = TIMERS.scheduleWithFixedDelay(this::extendLease, period, period, TimeUnit.NANOSECONDS);
             }
             return claimed;
         }
@@ -1246,7 +1229,7 @@ public class IdempotencyGuard implements Filter {
         @Override
         Runnable watchForSelfWait(Connection waiter, Connection holder) throws SQLException {
             Object[] backends = {PgDriver.readBackend(waiter), PgDriver.readBackend(holder)};
-            Future<?> watch = TIMERS.scheduleWithFixedDelay(() -> Pools.WORKERS.execute(() -> endSelfWait(backends)), 2, 2, TimeUnit.SECONDS);
+            Future<?> watch = Lease.TIMER.scheduleWithFixedDelay(() -> Pools.WORKERS.execute(() -> endSelfWait(backends)), 2, 2, TimeUnit.SECONDS);
             return () -> watch.cancel(false);
         }
 
@@ -1273,7 +1256,9 @@ public class IdempotencyGuard implements Filter {
 
         @Override
         Row store(Ending ending) throws SQLException {
-            stopExtending();
+            if (lease != null && transaction == null) {
+                lease.stopAndWait();
+            }
             try {
                 if (connection != null && ending.mayCommit()) {
                     if (commitTransaction(() -> storeSuccess(ending))) {
@@ -1283,6 +1268,9 @@ public class IdempotencyGuard implements Filter {
                 }
                 return id.key() == null ? Row.withOutcome(transaction != null && ending.mayCommit() ? "failed" : "released") : storeAlone(ending);
             } finally {
+                if (lease != null) {
+                    lease.stop();
+                }
                 endTransaction();
                 if (lock != null) {
                     lock.release();
@@ -1438,29 +1426,17 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        private void extendLease() {
-            extending.lock();
-            try {
-                if (extensionsLeft > 0) {
-                    extensionsLeft--;
-                    guard.tryCall(guard.claimTimeoutMs, Contract.EXTEND_REQUEST, id.scope(), id.key(), claimed.text("fence"), Guard.toSeconds(route.lease()));
-                }
-            } finally {
-                extending.unlock();
+        /** Returns null if the attempt has no lease to keep. */
+        private Lease startLease() {
+            if (id.key() == null || lock != null || transaction != null && !transaction.hasVisibleClaim()) {
+                return null;
             }
-        }
-
-        /**
-         * Stops extending the lease, and waits for a running extension to finish. A late extension could renew the lease of a key that this attempt has
-         * just left in doubt.
-         */
-        private void stopExtending() {
-            if (extensions != null) {
-                extensions.cancel(false);
-                extending.lock();
-                extensionsLeft = 0;
-                extending.unlock();
+            String fence = claimed.text("fence");
+            if (transaction == null) {
+                return Lease.startExtending(this, fence);
             }
+            SpareConnections connections = new SpareConnections(guard, claimedHere ? transaction.findPool() : null);
+            return Lease.startRenewing(this, fence, connections);
         }
     }
 
@@ -1734,7 +1710,7 @@ public class IdempotencyGuard implements Filter {
         private static final AtomicInteger RUNNING = new AtomicInteger();
 
         final long claimTimeoutMs;
-        private final DataSource pool;
+        final DataSource pool;
         private final String schema;
         /** The quoted schema name that replaces "guard." in every statement, or null if the schema is the default one. */
         private final String qualifier;
@@ -1822,7 +1798,7 @@ public class IdempotencyGuard implements Filter {
             try {
                 call(timeoutMs, sql, arguments);
             } catch (SQLException e) {
-                LOG.warning("could not extend or cancel a claim: " + e);
+                LOG.warning("could not cancel a claim: " + e);
             }
         }
 
@@ -2426,6 +2402,11 @@ public class IdempotencyGuard implements Filter {
         }
 
         @Override
+        public DataSource findPool() {
+            return pool;
+        }
+
+        @Override
         public void attach(Claim claim) {
             owner = claim;
         }
@@ -2706,6 +2687,9 @@ public class IdempotencyGuard implements Filter {
      * runs above READ COMMITTED, already has its snapshot, and cannot be restarted. Such a transaction would never see a newly committed row.
      */
     private static record KeyLock(Attempt attempt, Connection holder, Row row) {
+        private static final String ENTER =
+            "SELECT guard.require_version(" + Contract.GUARD_VERSION + "); " + Contract.ENTER_IN_SCHEMA;
+
         /** Claims the key. If the outcome is "claimed", the connection stays open to hold the lock. Otherwise it is closed. */
         static KeyLock take(Attempt attempt, Guard.Text schema) throws SQLException {
             Attempt.Identity id = attempt.id;
@@ -2713,7 +2697,7 @@ public class IdempotencyGuard implements Filter {
             Connection holder = guard.borrow(guard.claimTimeoutMs);
             KeyLock lock = new KeyLock(attempt, holder, null);
             try {
-                Row row = guard.beginReadCommitted(holder, guard.claimTimeoutMs, Contract.ENTER_IN_SCHEMA, id.scope(), id.key(), id.target(), id.hash(),
+                Row row = guard.beginReadCommitted(holder, guard.claimTimeoutMs, ENTER, id.scope(), id.key(), id.target(), id.hash(),
                     id.previousHash(), Guard.toSeconds(attempt.route.lease()), Guard.toSeconds(attempt.route.ttl()), schema);
                 if (!row.outcome().equals("claimed")) {
                     // If the outcome is a replay, COMMIT waits until the synchronous standby has the stored response. ROLLBACK would not wait.
@@ -2746,6 +2730,85 @@ public class IdempotencyGuard implements Filter {
             } catch (SQLException e) {
                 Guard.LOG.warning("the connection that locked a key was lost: " + e);
             }
+        }
+    }
+
+    /** Keeps the key of a running handler, by prolonging its lease three times per lease length. */
+    private static final class Lease {
+        static final ScheduledThreadPoolExecutor TIMER = new ScheduledThreadPoolExecutor(1, Pools::newDaemon);
+        /** A hung handler loses its key after this many lease lengths. */
+        private static final int MAX_LEASES = 10;
+        private static final int TICKS_PER_LEASE = 3;
+
+        static {
+            TIMER.setRemoveOnCancelPolicy(true);
+            // This empty task saves a thread wake-up for each request. The executor wakes its thread only if a new task is
+            // due before all others. A tick is typically due in 20 seconds, and the empty task is always due within 5.
+            TIMER.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
+        }
+
+        private final ReadWriteLock calls = new ReentrantReadWriteLock();
+        private final Guard.Call prolong;
+        private final long lastTick;
+        private final Future<?> ticks;
+        private volatile boolean stopped;
+
+        private Lease(Duration length, int prolongedLeases, Guard.Call prolong) {
+            this.prolong = prolong;
+            long period = length.toNanos() / TICKS_PER_LEASE;
+            lastTick = System.nanoTime() + length.toNanos() * prolongedLeases + period / 2;
+            ticks = TIMER.scheduleWithFixedDelay(this::tick, period, period, TimeUnit.NANOSECONDS);
+        }
+
+        /** For an attempt without a transaction: extends the lease in the key's row. */
+        static Lease startExtending(Attempt attempt, String fence) {
+            return new Lease(attempt.route.lease(), MAX_LEASES, () ->
+                attempt.guard.call(attempt.guard.claimTimeoutMs, Contract.EXTEND_REQUEST, listArguments(attempt, fence)));
+        }
+
+        /**
+         * For an attempt with a transaction: records renewals beside the key's row. Above READ COMMITTED, an update of the
+         * row itself would make the handler's commit fail.
+         */
+        static Lease startRenewing(Attempt attempt, String fence, SpareConnections connections) {
+            return new Lease(attempt.route.lease(), MAX_LEASES - 1,
+                () -> connections.call(Contract.RENEW, listArguments(attempt, fence)));
+        }
+
+        void stop() {
+            stopped = true;
+            ticks.cancel(false);
+        }
+
+        /** Also waits for running calls. A late extension could prolong a lease that the attempt has just ended. */
+        void stopAndWait() {
+            stop();
+            calls.writeLock().lock();
+            calls.writeLock().unlock();
+        }
+
+        /** Each call gets a thread, so that one which hangs delays neither the next tick nor another request's. */
+        private void tick() {
+            if (System.nanoTime() - lastTick < 0) {
+                Pools.WORKERS.execute(this::call);
+            }
+        }
+
+        private void call() {
+            calls.readLock().lock();
+            try {
+                if (!stopped) {
+                    prolong.run();
+                }
+            } catch (SQLException | RuntimeException e) {
+                Guard.LOG.warning("could not renew the lease of a running request or job: " + e);
+            } finally {
+                calls.readLock().unlock();
+            }
+        }
+
+        private static Object[] listArguments(Attempt attempt, String fence) {
+            return new Object[] {attempt.id.scope(), attempt.id.key(), fence, Guard.toSeconds(attempt.route.lease())};
         }
     }
 
@@ -2870,18 +2933,23 @@ public class IdempotencyGuard implements Filter {
             }
         };
 
+        interface Opener {
+            Connection open() throws SQLException;
+        }
+
         private Pools() {
         }
 
         static Connection borrow(DataSource pool, long timeoutMs) throws SQLException {
-            if (endsWithin(pool, timeoutMs)) {
-                return pool.getConnection();
-            }
+            return endsWithin(pool, timeoutMs) ? pool.getConnection() : open(pool::getConnection, timeoutMs);
+        }
+
+        static Connection open(Opener opener, long timeoutMs) throws SQLException {
             CompletableFuture<Connection> result = new CompletableFuture<>();
             Future<?> worker = WORKERS.submit(() -> {
                 try {
-                    Connection db = pool.getConnection();
-                    if (!result.complete(db)) {
+                    Connection db = opener.open();
+                    if (!result.complete(db) && db != null) {
                         db.close();
                     }
                 } catch (SQLException | RuntimeException e) {
@@ -3277,6 +3345,114 @@ public class IdempotencyGuard implements Filter {
      */
     public record RunResult<T>(T value, boolean replayed) { }
 
+    /**
+     * Finds a connection for a renewal, although running handlers may hold every connection of their pool. With HikariCP,
+     * it borrows an idle connection, or else opens one outside the pool and closes it after the call. A pool that grew
+     * instead would keep that connection, and a database at its connection limit would then refuse the application.
+     */
+    private static final class SpareConnections {
+        private static final Class<?> HIKARI = findHikariClass();
+
+        private final Guard guard;
+        /** The ways to connect, in the order in which they are tried. A way returns null if it does not apply. */
+        private final List<Pools.Opener> ways = new ArrayList<>();
+
+        /**
+         * Call this on the request's thread, where a routing DataSource knows its tenant. {@code application} is the pool
+         * on which the key was claimed, or null if that was the guard's own.
+         */
+        SpareConnections(Guard guard, DataSource application) {
+            this.guard = guard;
+            addWays(application);
+            if (guard.pool != application) {
+                addWays(guard.pool);
+            }
+            if (guard.pool != null && (HIKARI == null || guard.pool.getClass() != HIKARI)) {
+                ways.add(guard.pool::getConnection);
+            }
+        }
+
+        /** Commits a statement on the first connection where it succeeds. The statement must be harmless if repeated. */
+        Row call(String sql, Object... arguments) throws SQLException {
+            SQLException failure = new SQLException("the guard has no pool of its own");
+            for (Pools.Opener way : ways) {
+                try (Connection db = Pools.open(way, guard.claimTimeoutMs)) {
+                    if (db != null) {
+                        return guard.commit(db, guard.claimTimeoutMs, sql, arguments);
+                    }
+                } catch (SQLException e) {
+                    failure = e;
+                }
+            }
+            throw failure;
+        }
+
+        private void addWays(DataSource source) {
+            try {
+                if (HIKARI != null && source != null && source.isWrapperFor(HIKARI)) {
+                    DataSource pool = (DataSource) source.unwrap(HIKARI);
+                    ways.add(() -> borrowIdle(pool));
+                    ways.add(() -> openOutside(pool));
+                }
+            } catch (SQLException | RuntimeException e) {
+                Guard.LOG.fine("cannot find the pool behind a DataSource: " + e);
+            }
+        }
+
+        private static Connection borrowIdle(DataSource pool) throws SQLException {
+            Object running = read(pool, "HikariPoolMXBean");
+            return running != null && (Integer) read(running, "IdleConnections") > 0 ? pool.getConnection() : null;
+        }
+
+        private static Connection openOutside(DataSource pool) throws SQLException {
+            Connection db = connect(pool);
+            try (Statement statement = db.createStatement()) {
+                if (read(pool, "ConnectionInitSql") instanceof String setup) {
+                    statement.execute(setup);
+                }
+                return db;
+            } catch (SQLException e) {
+                db.close();
+                throw e;
+            }
+        }
+
+        private static Connection connect(DataSource pool) throws SQLException {
+            String user = (String) read(pool, "Username");
+            String password = (String) read(pool, "Password");
+            Object running = read(pool, "HikariPoolMXBean");
+            Object inner = running == null ? read(pool, "DataSource") : read(running, "UnwrappedDataSource");
+            if (inner instanceof DataSource source) {
+                return user == null ? source.getConnection() : source.getConnection(user, password);
+            }
+            if (!(read(pool, "JdbcUrl") instanceof String url)) {
+                return pool.getConnection();
+            }
+            Properties settings = new Properties();
+            ((Properties) read(pool, "DataSourceProperties")).forEach((name, value) -> settings.put(name, "" + value));
+            settings.computeIfAbsent("user", name -> user);
+            settings.computeIfAbsent("password", name -> password);
+            return DriverManager.getConnection(url, settings);
+        }
+
+        /** Calls a public getter through reflection, so that HikariCP is not a dependency. */
+        private static Object read(Object bean, String property) throws SQLException {
+            try {
+                return bean.getClass().getMethod("get" + property).invoke(bean);
+            } catch (ReflectiveOperationException e) {
+                throw new SQLException("cannot read HikariCP's " + property, "0A000", e);
+            }
+        }
+
+        private static Class<?> findHikariClass() {
+            try {
+                return Class.forName("com.zaxxer.hikari.HikariDataSource");
+            } catch (ClassNotFoundException e) {
+                return null;
+            }
+        }
+    }
+
     /** An attempt in a test. It has no key in any database, and only commits or rolls back the application's transaction. */
     private static final class StandInAttempt extends Attempt {
         StandInAttempt(Guard guard, Transaction transaction, String key) {
@@ -3374,6 +3550,16 @@ public class IdempotencyGuard implements Filter {
          */
         default boolean allowsCommitStatement() {
             return false;
+        }
+
+        /** Returns the pool that {@link #begin} uses, so that the lease is renewed in the same database, or null. */
+        default DataSource findPool() {
+            return null;
+        }
+
+        /** Returns false if the claim is part of a test's transaction. No retry can see it, so its lease is not renewed. */
+        default boolean hasVisibleClaim() {
+            return true;
         }
 
         /** Commits a connection, and throws if the synchronous standby did not confirm the commit. */

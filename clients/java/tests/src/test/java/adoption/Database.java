@@ -110,6 +110,10 @@ record Database(String name) {
         return jdbc().queryForObject("SELECT count(*) FROM " + rows, Integer.class);
     }
 
+    void awaitRows(String rows, int least) {
+        Awaitility.await(rows).atMost(Duration.ofMinutes(1)).until(() -> count(rows) >= least);
+    }
+
     void awaitConnections(int wanted) {
         Awaitility.await().atMost(Duration.ofMinutes(1))
             .until(() -> admin().count("pg_stat_activity WHERE backend_type = 'client backend' AND datname = '" + name + "'") == wanted);

@@ -7,11 +7,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.Lock;
-import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
@@ -40,13 +37,7 @@ final class DatabaseAttempt extends Attempt {
         + " SELECT pg_catalog.pg_cancel_backend(waiter) AS ok FROM waits WHERE pid = ? AND pid <> waiter";
     private static final List<String> LEVELS = List.of("read committed", "repeatable read", "serializable");
     private static final long CANCEL_TIMEOUT_MS = 60_000;
-    /**
-     * Limits lease extensions, so that a hung handler cannot keep its key forever. The guard extends three times per lease length, so it stops after
-     * ten lease lengths (10 minutes by default).
-     */
-    private static final int MAX_EXTENSIONS = 30;
     private static final SecureRandom RANDOM = new SecureRandom();
-    private static final ScheduledThreadPoolExecutor TIMERS = new ScheduledThreadPoolExecutor(4, Pools::newDaemon);
     /**
      * Whether the previous request had to postpone the seal, a statement that makes any COMMIT by the handler fail (see {@link HandlerConnection}).
      * The guard assumes that the next request will be alike: while this field is false, it sends the seal together with the claim. A wrong guess
@@ -54,16 +45,7 @@ final class DatabaseAttempt extends Attempt {
      */
     private static volatile boolean sealedLate;
 
-    static {
-        TIMERS.setRemoveOnCancelPolicy(true);
-        // This empty task saves a thread wake-up whenever a lease extension is scheduled. The executor wakes a thread only if a new task is due
-        // before all others. An extension is typically due in 20 seconds, and the empty task is always due within 5.
-        TIMERS.scheduleWithFixedDelay(() -> { }, 5, 5, TimeUnit.SECONDS);
-    }
-
-    private final Lock extending = new ReentrantLock();
-    private Future<?> extensions;
-    private int extensionsLeft = MAX_EXTENSIONS;
+    private Lease lease;
     private Row claimed;
     private Guard.Text schema;
     private boolean claimedHere;
@@ -87,18 +69,14 @@ final class DatabaseAttempt extends Attempt {
             return claimed;
         }
         claim = new Claim(this, claimed.text("downstream_key"), claimed.is("check_first") || claimed.is("recovered"));
+        lease = startLease();
         if (transaction != null) {
-            // A request with a transaction does not extend its lease. An extension updates the key's row, and above READ COMMITTED, that update would
-            // make the handler's commit fail.
             try {
                 sealTransaction();
             } catch (SQLException e) {
                 close(new Ending(503, "{}", new byte[0], Result.NO_EFFECT));
                 return guard.reportFailure(e);
             }
-        } else if (id.key() != null) {
-            long period = route.lease().toNanos() / 3;
-            extensions = TIMERS.scheduleWithFixedDelay(this::extendLease, period, period, TimeUnit.NANOSECONDS);
         }
         return claimed;
     }
@@ -121,7 +99,7 @@ final class DatabaseAttempt extends Attempt {
     @Override
     Runnable watchForSelfWait(Connection waiter, Connection holder) throws SQLException {
         Object[] backends = {PgDriver.readBackend(waiter), PgDriver.readBackend(holder)};
-        Future<?> watch = TIMERS.scheduleWithFixedDelay(() -> Pools.WORKERS.execute(() -> endSelfWait(backends)), 2, 2, TimeUnit.SECONDS);
+        Future<?> watch = Lease.TIMER.scheduleWithFixedDelay(() -> Pools.WORKERS.execute(() -> endSelfWait(backends)), 2, 2, TimeUnit.SECONDS);
         return () -> watch.cancel(false);
     }
 
@@ -148,7 +126,9 @@ final class DatabaseAttempt extends Attempt {
 
     @Override
     Row store(Ending ending) throws SQLException {
-        stopExtending();
+        if (lease != null && transaction == null) {
+            lease.stopAndWait();
+        }
         try {
             if (connection != null && ending.mayCommit()) {
                 if (commitTransaction(() -> storeSuccess(ending))) {
@@ -158,6 +138,9 @@ final class DatabaseAttempt extends Attempt {
             }
             return id.key() == null ? Row.withOutcome(transaction != null && ending.mayCommit() ? "failed" : "released") : storeAlone(ending);
         } finally {
+            if (lease != null) {
+                lease.stop();
+            }
             endTransaction();
             if (lock != null) {
                 lock.release();
@@ -313,28 +296,16 @@ final class DatabaseAttempt extends Attempt {
         }
     }
 
-    private void extendLease() {
-        extending.lock();
-        try {
-            if (extensionsLeft > 0) {
-                extensionsLeft--;
-                guard.tryCall(guard.claimTimeoutMs, Contract.EXTEND_REQUEST, id.scope(), id.key(), claimed.text("fence"), Guard.toSeconds(route.lease()));
-            }
-        } finally {
-            extending.unlock();
+    /** Returns null if the attempt has no lease to keep. */
+    private Lease startLease() {
+        if (id.key() == null || lock != null || transaction != null && !transaction.hasVisibleClaim()) {
+            return null;
         }
-    }
-
-    /**
-     * Stops extending the lease, and waits for a running extension to finish. A late extension could renew the lease of a key that this attempt has
-     * just left in doubt.
-     */
-    private void stopExtending() {
-        if (extensions != null) {
-            extensions.cancel(false);
-            extending.lock();
-            extensionsLeft = 0;
-            extending.unlock();
+        String fence = claimed.text("fence");
+        if (transaction == null) {
+            return Lease.startExtending(this, fence);
         }
+        SpareConnections connections = new SpareConnections(guard, claimedHere ? transaction.findPool() : null);
+        return Lease.startRenewing(this, fence, connections);
     }
 }

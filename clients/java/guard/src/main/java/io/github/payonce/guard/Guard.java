@@ -32,7 +32,7 @@ public final class Guard {
     private static final AtomicInteger RUNNING = new AtomicInteger();
 
     final long claimTimeoutMs;
-    private final DataSource pool;
+    final DataSource pool;
     private final String schema;
     /** The quoted schema name that replaces "guard." in every statement, or null if the schema is the default one. */
     private final String qualifier;
@@ -120,7 +120,7 @@ public final class Guard {
         try {
             call(timeoutMs, sql, arguments);
         } catch (SQLException e) {
-            LOG.warning("could not extend or cancel a claim: " + e);
+            LOG.warning("could not cancel a claim: " + e);
         }
     }
 

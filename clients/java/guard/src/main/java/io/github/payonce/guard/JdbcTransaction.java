@@ -45,6 +45,11 @@ final class JdbcTransaction implements Transaction {
     }
 
     @Override
+    public DataSource findPool() {
+        return pool;
+    }
+
+    @Override
     public void attach(Claim claim) {
         owner = claim;
     }

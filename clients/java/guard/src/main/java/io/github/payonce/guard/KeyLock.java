@@ -8,6 +8,9 @@ import java.sql.SQLException;
  * runs above READ COMMITTED, already has its snapshot, and cannot be restarted. Such a transaction would never see a newly committed row.
  */
 record KeyLock(Attempt attempt, Connection holder, Row row) {
+    private static final String ENTER =
+        "SELECT guard.require_version(" + Contract.GUARD_VERSION + "); " + Contract.ENTER_IN_SCHEMA;
+
     /** Claims the key. If the outcome is "claimed", the connection stays open to hold the lock. Otherwise it is closed. */
     static KeyLock take(Attempt attempt, Guard.Text schema) throws SQLException {
         Attempt.Identity id = attempt.id;
@@ -15,7 +18,7 @@ record KeyLock(Attempt attempt, Connection holder, Row row) {
         Connection holder = guard.borrow(guard.claimTimeoutMs);
         KeyLock lock = new KeyLock(attempt, holder, null);
         try {
-            Row row = guard.beginReadCommitted(holder, guard.claimTimeoutMs, Contract.ENTER_IN_SCHEMA, id.scope(), id.key(), id.target(), id.hash(),
+            Row row = guard.beginReadCommitted(holder, guard.claimTimeoutMs, ENTER, id.scope(), id.key(), id.target(), id.hash(),
                 id.previousHash(), Guard.toSeconds(attempt.route.lease()), Guard.toSeconds(attempt.route.ttl()), schema);
             if (!row.outcome().equals("claimed")) {
                 // If the outcome is a replay, COMMIT waits until the synchronous standby has the stored response. ROLLBACK would not wait.

@@ -27,18 +27,23 @@ final class Pools {
         }
     };
 
+    interface Opener {
+        Connection open() throws SQLException;
+    }
+
     private Pools() {
     }
 
     static Connection borrow(DataSource pool, long timeoutMs) throws SQLException {
-        if (endsWithin(pool, timeoutMs)) {
-            return pool.getConnection();
-        }
+        return endsWithin(pool, timeoutMs) ? pool.getConnection() : open(pool::getConnection, timeoutMs);
+    }
+
+    static Connection open(Opener opener, long timeoutMs) throws SQLException {
         CompletableFuture<Connection> result = new CompletableFuture<>();
         Future<?> worker = WORKERS.submit(() -> {
             try {
-                Connection db = pool.getConnection();
-                if (!result.complete(db)) {
+                Connection db = opener.open();
+                if (!result.complete(db) && db != null) {
                     db.close();
                 }
             } catch (SQLException | RuntimeException e) {

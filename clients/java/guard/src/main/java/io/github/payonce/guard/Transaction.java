@@ -2,6 +2,7 @@ package io.github.payonce.guard;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import javax.sql.DataSource;
 
 /** The application's transaction, in which the guard stores the response. Adapters implement it for one request. */
 public interface Transaction {
@@ -60,6 +61,16 @@ public interface Transaction {
      */
     default boolean allowsCommitStatement() {
         return false;
+    }
+
+    /** Returns the pool that {@link #begin} uses, so that the lease is renewed in the same database, or null. */
+    default DataSource findPool() {
+        return null;
+    }
+
+    /** Returns false if the claim is part of a test's transaction. No retry can see it, so its lease is not renewed. */
+    default boolean hasVisibleClaim() {
+        return true;
     }
 
     /** Commits a connection, and throws if the synchronous standby did not confirm the commit. */

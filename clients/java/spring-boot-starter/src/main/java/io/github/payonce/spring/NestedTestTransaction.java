@@ -64,6 +64,11 @@ final class NestedTestTransaction extends SpringTransaction {
     }
 
     @Override
+    public boolean hasVisibleClaim() {
+        return false;
+    }
+
+    @Override
     boolean isRollbackOnly() {
         return !wasRollbackOnly && super.isRollbackOnly();
     }

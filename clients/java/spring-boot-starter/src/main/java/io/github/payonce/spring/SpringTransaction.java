@@ -131,6 +131,11 @@ class SpringTransaction implements Transaction {
     }
 
     @Override
+    public DataSource findPool() {
+        return dataSource;
+    }
+
+    @Override
     public void attach(Claim owner) {
         claim = owner;
     }

@@ -1,0 +1,118 @@
+package io.github.payonce.guard;
+
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Properties;
+import javax.sql.DataSource;
+
+/**
+ * Finds a connection for a renewal, although running handlers may hold every connection of their pool. With HikariCP,
+ * it borrows an idle connection, or else opens one outside the pool and closes it after the call. A pool that grew
+ * instead would keep that connection, and a database at its connection limit would then refuse the application.
+ */
+final class SpareConnections {
+    private static final Class<?> HIKARI = findHikariClass();
+
+    private final Guard guard;
+    /** The ways to connect, in the order in which they are tried. A way returns null if it does not apply. */
+    private final List<Pools.Opener> ways = new ArrayList<>();
+
+    /**
+     * Call this on the request's thread, where a routing DataSource knows its tenant. {@code application} is the pool
+     * on which the key was claimed, or null if that was the guard's own.
+     */
+    SpareConnections(Guard guard, DataSource application) {
+        this.guard = guard;
+        addWays(application);
+        if (guard.pool != application) {
+            addWays(guard.pool);
+        }
+        if (guard.pool != null && (HIKARI == null || guard.pool.getClass() != HIKARI)) {
+            ways.add(guard.pool::getConnection);
+        }
+    }
+
+    /** Commits a statement on the first connection where it succeeds. The statement must be harmless if repeated. */
+    Row call(String sql, Object... arguments) throws SQLException {
+        SQLException failure = new SQLException("the guard has no pool of its own");
+        for (Pools.Opener way : ways) {
+            try (Connection db = Pools.open(way, guard.claimTimeoutMs)) {
+                if (db != null) {
+                    return guard.commit(db, guard.claimTimeoutMs, sql, arguments);
+                }
+            } catch (SQLException e) {
+                failure = e;
+            }
+        }
+        throw failure;
+    }
+
+    private void addWays(DataSource source) {
+        try {
+            if (HIKARI != null && source != null && source.isWrapperFor(HIKARI)) {
+                DataSource pool = (DataSource) source.unwrap(HIKARI);
+                ways.add(() -> borrowIdle(pool));
+                ways.add(() -> openOutside(pool));
+            }
+        } catch (SQLException | RuntimeException e) {
+            Guard.LOG.fine("cannot find the pool behind a DataSource: " + e);
+        }
+    }
+
+    private static Connection borrowIdle(DataSource pool) throws SQLException {
+        Object running = read(pool, "HikariPoolMXBean");
+        return running != null && (Integer) read(running, "IdleConnections") > 0 ? pool.getConnection() : null;
+    }
+
+    private static Connection openOutside(DataSource pool) throws SQLException {
+        Connection db = connect(pool);
+        try (Statement statement = db.createStatement()) {
+            if (read(pool, "ConnectionInitSql") instanceof String setup) {
+                statement.execute(setup);
+            }
+            return db;
+        } catch (SQLException e) {
+            db.close();
+            throw e;
+        }
+    }
+
+    private static Connection connect(DataSource pool) throws SQLException {
+        String user = (String) read(pool, "Username");
+        String password = (String) read(pool, "Password");
+        Object running = read(pool, "HikariPoolMXBean");
+        Object inner = running == null ? read(pool, "DataSource") : read(running, "UnwrappedDataSource");
+        if (inner instanceof DataSource source) {
+            return user == null ? source.getConnection() : source.getConnection(user, password);
+        }
+        if (!(read(pool, "JdbcUrl") instanceof String url)) {
+            return pool.getConnection();
+        }
+        Properties settings = new Properties();
+        ((Properties) read(pool, "DataSourceProperties")).forEach((name, value) -> settings.put(name, "" + value));
+        settings.computeIfAbsent("user", name -> user);
+        settings.computeIfAbsent("password", name -> password);
+        return DriverManager.getConnection(url, settings);
+    }
+
+    /** Calls a public getter through reflection, so that HikariCP is not a dependency. */
+    private static Object read(Object bean, String property) throws SQLException {
+        try {
+            return bean.getClass().getMethod("get" + property).invoke(bean);
+        } catch (ReflectiveOperationException e) {
+            throw new SQLException("cannot read HikariCP's " + property, "0A000", e);
+        }
+    }
+
+    private static Class<?> findHikariClass() {
+        try {
+            return Class.forName("com.zaxxer.hikari.HikariDataSource");
+        } catch (ClassNotFoundException e) {
+            return null;
+        }
+    }
+}
