@@ -46,6 +46,7 @@ func TestReleasedMigrationsAreFrozen(t *testing.T) {
 		"024_signed_figures_and_late_data.sql": "738953d42a16dd03",
 		"025_saved_cards.sql":                  "0b16d9230505cd9d",
 		"026_reversals.sql":                    "c0e61519887327d6",
+		"027_rejections.sql":                   "59f646aa8847da00",
 	}
 	require.Len(t, frozen, upgrade.Releases[len(upgrade.Releases)-1].Schema)
 	for name, sum := range frozen {

@@ -77,10 +77,18 @@ var columnsSince26 = map[string]string{
 	"payments.deferred_erasures":                                                       "order_id, merchant, stored_at",
 }
 
-// listKeptColumns returns the entries of columnsSince18 and columnsSince26 that apply to a release.
+// columnsSince27 is like columnsSince18, for dumps of schema 27 or later.
+var columnsSince27 = map[string]string{
+	"guard.idempotency_keys WHERE key = 'job-done' AND completed_at IS NOT NULL": "request_path, expires_at",
+	"guard.idempotency_keys WHERE key = 'job-running' AND completed_at IS NULL":  "claim_token, lease_until",
+	"payments.movements WHERE rejection_holds_at IS NOT NULL":                    "movement_id, rejection_holds_at",
+	"payments.cases WHERE kind = 'bank_inquiry' AND order_id = 'inquired'":       "case_id, detail",
+}
+
+// listKeptColumns returns the entries of the columnsSince maps that apply to a release.
 func listKeptColumns(release Release) map[string]string {
 	kept := map[string]string{}
-	for schema, columns := range map[int]map[string]string{18: columnsSince18, 26: columnsSince26} {
+	for schema, columns := range map[int]map[string]string{18: columnsSince18, 26: columnsSince26, 27: columnsSince27} {
 		if release.Schema >= schema {
 			maps.Copy(kept, columns)
 		}
@@ -109,7 +117,7 @@ func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 			UNION SELECT provider || ' statement' FROM payments.statement_lines
 			UNION SELECT 'case ' || kind FROM payments.cases`
 		want = append(want, "charge failed closed", "stripe dispute pending", "stripe dispute succeeded", "stripe dispute failed")
-		// Do not expect a case of the kind bank_inquiry, because releases up to schema 26 do not have that kind.
+		// Releases up to schema 26 lack the kind bank_inquiry, so columnsSince27 expects it instead.
 		want = append(want, queryStrings(t, conn, "SELECT 'case ' || k FROM unnest(payments.case_kinds()) AS k WHERE k NOT IN ('refund_failed', 'bank_inquiry')")...)
 		for provider := range currencies {
 			for _, state := range []string{

@@ -256,6 +256,7 @@ func (f facts) objects(t *testing.T, program, url string) {
 		"orders show dispute_open", "statement show 2026-12-25", "statement log --from 2026-12-01 --to 2026-12-31",
 		"statement show 2026-12-28", "statement show 2025-10", "statement imports 2026-12", "events list parted",
 		"statement show 2026-12-29", "orders show saved", "orders show by-hand", "orders show voucher", "keys show app stored",
+		"statement show 2026-12-30", "orders show inquired", "orders show till-rejected", "keys show app job-done",
 	} {
 		args := append(strings.Fields(command), "--json")
 		if args[0] == "statement" {

@@ -69,9 +69,10 @@ func TestRecordData(t *testing.T) {
 		runCommand(t, r.db, r.program, "keys", "release", "shop", key, "--actor", "ann", "--reason", "the buyer gave up", "--yes")
 	}
 	runCommand(t, r.db, r.program, "recover", "--since", "1h")
-	runCommand(t, r.db, r.program, "recover", "--end", "--yes")
+	runCommand(t, r.db, r.program, "recover", "--end", "--force", "--yes")
 	r.leaveBackgroundWork()
 	r.makeTenantKeys()
+	r.makeJobKeys()
 
 	dump, err := exec.CommandContext(t.Context(), "pg_dump", "--inserts", "--no-owner", "--dbname="+r.db.URL).Output()
 	require.NoError(t, err)
@@ -214,6 +215,8 @@ func (r *recorder) makeFinishedWork() {
 	r.awaitMovements("kind = 'dispute' AND status IN ('succeeded', 'failed')", 2)
 	r.pay("warned", "stripe")
 	r.actAsBuyer("stripe", "warned", "fraud_warning")
+	r.pay("inquired", "stripe")
+	r.actAsBuyer("stripe", "inquired", "inquiry")
 	for _, order := range []string{"new", "closed", "paid-wechat", "parted", "repaid", "dispute_open", "dispute_won", "dispute_lost"} {
 		r.send(orderCall(order), http.StatusOK)
 	}
@@ -289,6 +292,15 @@ func (r *recorder) makeTenantKeys() {
 		fmt.Sprintf(entered, "('stored'), ('forgotten')"))
 	r.exec(`SELECT guard.record_claim('app', key, ticket, 'POST /', sha256(''), p_ttl_seconds => 3e8)` + fmt.Sprintf(entered, "('recorded')"))
 	runCommand(r.t, r.db, r.program, "keys", "forget", "app", "forgotten", "--actor", "ann", "--reason", "the buyer asked", "--yes")
+}
+
+// makeJobKeys creates the keys of two jobs that use a transaction: one has finished, and one was interrupted.
+func (r *recorder) makeJobKeys() {
+	const opened = ` FROM guard.open_request('app', '%s', 'RUN', sha256(''),
+		p_token => uuid_send(gen_random_uuid()), p_ttl_seconds => 3e8)`
+	r.exec(`SELECT guard.close_request('app', 'job-done', fence, false, 'RUN', sha256(''), 200, '{}', '{"paid":1}',
+		p_transaction => 'committing', p_ttl_seconds => 3e8)` + fmt.Sprintf(opened, "job-done"))
+	r.exec(`SELECT fence` + fmt.Sprintf(opened, "job-running"))
 }
 
 // makeListedPayment records a payment of a merchant with its own provider account.
@@ -412,6 +424,9 @@ func (r *recorder) crashWithWorkInFlight(server *testenv.Server) {
 	r.send(chargeCall("given-up", "wechat"), http.StatusGatewayTimeout)
 	r.armFault("wechat", "refund", "drop_after", 1)
 	r.send(refundCall("given-back", "given-up-1", 300), http.StatusGatewayTimeout)
+	r.control("/faults", `{"provider":"wechat","op":"charge","fault":"decline","code":"NEW_CODE"}`)
+	const paymentCode = `"method":"codepay","auth_code":"100000000000000002","store_id":"s1"`
+	r.send(chargeWith("till-rejected", "wechat", paymentCode), http.StatusGatewayTimeout)
 	server.Kill()
 }
 

@@ -29,6 +29,7 @@ var Releases = []Release{
 	{Commit: "4e63e1b532e249a0b38486a5bb679c3c1f859e85", Schema: 12},
 	{Commit: "f9bf0018b0aebea6b6e04cc3c412a30322efa765", Schema: 18},
 	{Commit: "3eff043c61cd5942548f9318bb8c63dfb3850b84", Schema: 26},
+	{Commit: "226500bcf6b7d74a7f352b51ac6703b5e4ae3668", Schema: 27},
 }
 
 //go:embed testdata/*.gz

@@ -23,6 +23,7 @@ routes:
     guard: required
     fingerprint: json
     scope: fixed:everybody
+    wait: 5s
     upstream_idempotent: true
     store_headers: [X-Refund-Id]
   - path: /{rest:.*}
