@@ -63,8 +63,10 @@ func TestPurgeExpiredWorksInBatches(t *testing.T) {
 func TestGrantAccessRefusesBadArguments(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)
-	for arguments, code := range map[string]string{"'public'": "42704", "NULL": "42704", "user, 'all'": "IK014"} {
+	for arguments, message := range map[string]string{
+		"'public'": "role public does not exist", "NULL": "does not exist", "user, 'all'": "p_access must be",
+	} {
 		_, err := conn.Exec(t.Context(), "SELECT guard.grant_access("+arguments+")")
-		require.ErrorContains(t, err, code)
+		require.ErrorContains(t, err, message)
 	}
 }

@@ -25,22 +25,22 @@ func TestTwoGuardsKeepSeparatePurgeJobs(t *testing.T) {
 		failing      = ".check_installation() WHERE code = 'purge_job_failing'"
 	)
 	run(t, owner, scheduleBoth)
-	require.ElementsMatch(t, []string{"payonce-purge CALL guard", "payonce-purge:other CALL other", trim},
+	require.ElementsMatch(t, []string{"payonce-purge CALL guard", "payonce-purge/other CALL other", trim},
 		rows(t, owner, jobs))
 
 	run(t, super, `INSERT INTO cron.job_run_details (jobid, username, status, return_message)
-		SELECT jobid, username, 'failed', 'connection failed' FROM cron.job WHERE jobname = 'payonce-purge:other'`)
+		SELECT jobid, username, 'failed', 'connection failed' FROM cron.job WHERE jobname = 'payonce-purge/other'`)
 	require.Empty(t, rows(t, owner, "SELECT problem FROM guard"+failing))
 	require.Equal(t, []string{"The last purge by pg_cron failed: connection failed."},
 		rows(t, owner, "SELECT problem FROM other"+failing))
 
 	require.True(t, unschedule(t, owner))
-	require.ElementsMatch(t, []string{"payonce-purge:other CALL other", trim}, rows(t, owner, jobs))
+	require.ElementsMatch(t, []string{"payonce-purge/other CALL other", trim}, rows(t, owner, jobs))
 	run(t, owner, "SELECT other.unschedule_purge()")
 	require.Empty(t, rows(t, owner, jobs))
 
 	// Before 0.7.0, any schema used the short name.
 	run(t, owner, "SELECT cron.schedule('payonce-purge', '0 3 1 1 *', 'CALL other.purge()');"+scheduleBoth)
-	require.ElementsMatch(t, []string{"payonce-purge:guard CALL guard", "payonce-purge CALL other", trim},
+	require.ElementsMatch(t, []string{"payonce-purge/guard CALL guard", "payonce-purge CALL other", trim},
 		rows(t, owner, jobs))
 }

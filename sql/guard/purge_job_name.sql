@@ -9,7 +9,7 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     c_short CONSTANT text := 'payonce-purge';
-    c_long  CONSTANT text := c_short || ':' || 'guard';
+    c_long  CONSTANT text := c_short || '/' || 'guard';
     v_owner text := current_user::text;
     v_ours  boolean;
     v_long  boolean;
@@ -18,7 +18,7 @@ BEGIN
                    ' FROM cron.job AS j WHERE j.username = %L', ' guard.purge(', c_short, c_long, v_owner)
        INTO v_ours, v_long;
     -- If the short name is free, only the schema with the default name takes it.
-    RETURN CASE WHEN coalesce(v_ours, v_long IS NOT TRUE AND c_long = 'payonce-purge:guard') THEN c_short
+    RETURN CASE WHEN coalesce(v_ours, v_long IS NOT TRUE AND c_long = 'payonce-purge/guard') THEN c_short
                 ELSE c_long END;
 END;
 $function$;

@@ -49,7 +49,7 @@ BEGIN
                           format('GRANT EXECUTE ON FUNCTION cron.schedule_in_database TO %I;', current_user),
                           format('SET ROLE %I;', current_user),
                           format('SELECT cron.schedule_in_database(%L, %L, %L, %L);',
-                                 concat('payonce-purge-', current_database(), nullif(':' || 'guard', ':guard')),
+                                 concat('payonce-purge-', current_database(), nullif('/' || 'guard', '/guard')),
                                  p_schedule, 'CALL guard.purge()', current_database()),
                           format('SELECT cron.schedule(%L, %L, %L);', 'payonce-purge-log', c_trim_at, c_trim),
                           'RESET ROLE;');
@@ -91,7 +91,7 @@ $function$;
 COMMENT ON FUNCTION guard.schedule_purge(text) IS
 'Makes pg_cron call guard.purge() as the owner of this schema, and delete that job''s run log after 7 days. p_schedule is a
 cron expression, in GMT unless cron.timezone is set; the default is 03:00 every night. Call it again to change the schedule.
-Returns the ID of the job, which is named payonce-purge, or payonce-purge:SCHEMA if the schema has another name.
+Returns the ID of the job, which is named payonce-purge, or payonce-purge/SCHEMA if the schema has another name.
 The owner needs LOGIN, and USAGE on schema cron.
 Raises IK011 for an empty schedule, 22023 for an invalid one, and IK012 if pg_cron is not in this database. The hint of
 IK012 has the statements to run.';

@@ -10,7 +10,7 @@ DECLARE
 BEGIN
     -- This also refuses the name "public", which GRANT would read as every role.
     IF NOT EXISTS (SELECT FROM pg_roles AS r WHERE r.rolname = p_role) THEN
-        RAISE EXCEPTION 'role % does not exist', p_role USING ERRCODE = 'undefined_object';
+        RAISE EXCEPTION 'role % does not exist', p_role USING ERRCODE = 'IK014';
     END IF;
     FOR v_routine IN SELECT a.routine FROM guard.list_access() AS a WHERE a.access = p_access LOOP
         EXECUTE format('GRANT EXECUTE ON ROUTINE %s TO %I', v_routine, p_role);
@@ -26,4 +26,4 @@ $function$;
 COMMENT ON FUNCTION guard.grant_access(text, text) IS
 'Lets a role use this installation, now and after upgrades. Call it as the owner. With the p_access service, the role can
 guard requests and purge. To take all access away, revoke USAGE on the schema.
-Raises 42704 if the role does not exist, and IK014 for an unknown p_access.';
+Raises IK014 for an unknown role or p_access.';
