@@ -182,7 +182,7 @@ func TestGoRecipes(t *testing.T) {
 // the newer versions that the tutorial apps use.
 func TestGoWithNewestDependencies(t *testing.T) {
 	t.Parallel()
-	runGoTests(t, "frameworks/go", "-skip", "Standby", goIntegrationTests)
+	runGoTests(t, "frameworks/go", goIntegrationTests)
 }
 
 // This runs the Go package's integration tests with lib/pq. A build overlay adds the import of that driver, and the
@@ -192,7 +192,7 @@ func TestGoWithAnotherDriver(t *testing.T) {
 	p := &project{t: t, dir: t.TempDir()}
 	p.write("pq.go", `package integration; import _ "github.com/lib/pq"`)
 	p.write("overlay.json", fmt.Sprintf(`{"Replace": {%q: %q}}`, findRoot(t)+"/clients/go/internal/integration/pq_test.go", p.dir+"/pq.go"))
-	output := runGoTests(t, "frameworks/go", "-overlay", p.dir+"/overlay.json", "-v", "-skip", "Standby", goIntegrationTests)
+	output := runGoTests(t, "frameworks/go", "-overlay", p.dir+"/overlay.json", "-v", goIntegrationTests)
 	require.Contains(t, output, "PASS: TestEightBuyersPayOnce/pq")
 }
 
@@ -208,7 +208,8 @@ func runGoTests(t *testing.T, module string, arguments ...string) string {
 	db := pgtest.Server(t).Empty(t)
 	new(target).install(t, db)
 	output, err := clientapps.Run(t.Context(), findRoot(t)+"/clients/conformance/"+module, append([]string{
-		"env", "DATABASE_URL=" + db.AppURL, "ADMIN_URL=" + db.URL, "go", "test", "-count=1", "-vet=off", "-ldflags=-s -w",
+		"env", "DATABASE_URL=" + db.AppURL, "ADMIN_URL=" + db.URL, "PAYONCE_TEST_DATABASE_URL=" + db.URL,
+		"go", "test", "-count=1", "-vet=off", "-ldflags=-s -w",
 	}, arguments...)...)
 	require.NoError(t, err)
 	return output

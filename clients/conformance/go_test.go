@@ -10,13 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/clientapps"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 func listGoTargets() []*target {
 	own := []scenario{{"Go", true, checkGo}, {"header bytes", true, checkGoHeaderBytes}}
 	return []*target{
 		{name: "go", runtime: "go", short: true, environments: true, trips: promisedTrips, own: append([]scenario{
-			{"adapters", true, checkGoAdapters}, {"released program", true, checkReleasedGo},
+			{"released program", true, checkReleasedGo},
 		}, own...)},
 		{name: "go-pgbouncer", runtime: "go", pooled: true, trips: promisedTrips, env: []string{"PGBOUNCER=1"}, own: own},
 		{name: "go-legacy", runtime: "go", legacy: true, own: own},
@@ -70,18 +71,14 @@ func checkGoHeaderBytes(t *testing.T, s *target) {
 	}
 }
 
-// checkGoAdapters runs the Go package's own tests, which use the oldest supported version of each framework.
-func checkGoAdapters(t *testing.T, s *target) {
-	dir := t.TempDir()
-	run := func(script string) {
-		_, err := clientapps.Run(t.Context(), findRoot(t)+"/clients/go", "env", "DATABASE_URL="+s.db.AppURL, "ADMIN_URL="+s.db.URL, "sh", "-euc", script, dir)
-		require.NoError(t, err)
-	}
-	run(`go test -c -vet=off -ldflags='-s -w' -o "$0" ./guard ./internal/integration
-		cd guard; "$0/guard.test"; "$0/integration.test" -test.skip Standby`)
-	s.configure(t, "synchronous_commit", "local")
-	s.nameStandby(t, "absent")
-	run(`"$0/integration.test" -test.run Standby`)
+// The Go package's own tests use the oldest supported version of each framework. One of them changes the server's
+// settings, so they get a server of their own.
+func TestGoPackage(t *testing.T) {
+	t.Parallel()
+	server := "PAYONCE_TEST_DATABASE_URL=" + pgtest.Server(t).Empty(t).URL
+	_, err := clientapps.Run(t.Context(), findRoot(t)+"/clients/go",
+		"env", server, "go", "test", "-count=1", "-vet=off", "./...")
+	require.NoError(t, err)
 }
 
 func checkReleasedGo(t *testing.T, s *target) {
@@ -89,6 +86,7 @@ func checkReleasedGo(t *testing.T, s *target) {
 	checkGoProgram(t, s, "4e63e1b", "go", map[string]string{"/options": replay, "/legacy": replay, "/implicit-200": replay, "/once": "200"})
 	checkGoProgram(t, s, "f9bf0018", "go-format4", map[string]string{"/gorm": replay, "/sql": replay, "/pgx": replay})
 	checkGoProgram(t, s, "3eff043c", "go-format5", map[string]string{"/gorm": replay, "/durable": replay, "/tenant": replay})
+	checkGoProgram(t, s, "226500bc", "go-format6", map[string]string{"/wait": replay, "/job": replay})
 }
 
 // checkGoProgram builds one program with a released package and with the current one, and checks that each build

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
@@ -22,6 +23,10 @@ type attempt struct {
 	tx      *transaction
 	// server is the pgx connection that tx runs on. It is nil with another driver.
 	server *pgconn.PgConn
+	// readConfig returns the settings of that connection. It too is nil with another driver.
+	readConfig func() *pgx.ConnConfig
+	// backend is the ID of the PostgreSQL process that runs tx, or 0 if it is not known. Behind a pooler it can be wrong.
+	backend int
 	// label names the route or the job in the log.
 	label slog.Attr
 

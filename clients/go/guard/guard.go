@@ -33,8 +33,8 @@ type Guard struct {
 	schema       string
 	statements   map[string]string
 	// openHere is the SQL that claims a key on the connection that the handler will use. It returns the columns of
-	// statements["open_here"] plus one more, which says whether BEGIN must wait until the handler's first statement
-	// (see mustBeginLate).
+	// statements["open_here"] plus two more: whether BEGIN must wait until the handler's first statement
+	// (see mustBeginLate), and the process ID.
 	openHere string
 	// joined is the configuration of the pool that the application passed to the guard. That pool's BeforeConnect hook
 	// may supply a password, for example, so the guard calls the hook for its own new connections too. joined is nil
@@ -42,6 +42,8 @@ type Guard struct {
 	joined  atomic.Pointer[pgxpool.Config]
 	waiters waiters
 	jobs    memory
+	// extraConnections has an element for each connection of callOutsidePools.
+	extraConnections chan struct{}
 }
 
 const defaultPoolSize = 10
@@ -151,7 +153,7 @@ func (g *Guard) followPool(pool *pgxpool.Pool) {
 	}
 	config := pool.Config()
 	own, other := g.claims.Config().ConnConfig, config.ConnConfig
-	if config.BeforeConnect != nil && own.Host == other.Host && own.Port == other.Port && own.Database == other.Database && own.User == other.User {
+	if config.BeforeConnect != nil && isSameDatabase(own, other) && own.User == other.User {
 		g.joined.Store(config)
 	}
 }
@@ -170,7 +172,9 @@ func newGuard(schema string) (g *Guard, err error) {
 			return nil, err
 		}
 	}
-	g.openHere = "SELECT *, " + mustBeginLate + " FROM (" + g.statements["open_here"] + ") AS opened"
+	g.extraConnections = make(chan struct{}, maxExtraConnections)
+	g.openHere = "SELECT *, " + mustBeginLate + ", pg_catalog.pg_backend_pid()" +
+		" FROM (" + g.statements["open_here"] + ") AS opened"
 	return g, nil
 }
 

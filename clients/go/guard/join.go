@@ -15,7 +15,7 @@ import (
 // source is where a route gets its transactions.
 type source struct {
 	connect connectFunc   // nil without a transaction
-	pool    *pgxpool.Pool // only with JoinPool
+	pool    *pgxpool.Pool // only with JoinPool and Transaction
 	db      *sql.DB       // only with JoinDB
 	// inTest means that connect returns a connection inside a test's transaction. ownsPool means that the pool is the
 	// guard's own (see Transaction).
@@ -87,7 +87,8 @@ func joinNothing() Option {
 // Transaction is JoinPool with a pool that the guard opens itself.
 func Transaction() Option {
 	return func(r *Route) {
-		r.source = source{connect: connectPgx(r.guard.transactions), ownsPool: true, unusable: r.guard.unusable}
+		pool := r.guard.transactions
+		r.source = source{connect: connectPgx(pool), pool: pool, ownsPool: true, unusable: r.guard.unusable}
 	}
 }
 

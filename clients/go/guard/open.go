@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // mustBeginLate is an SQL expression that decides when the handler's transaction begins. Normally the guard sends
@@ -71,10 +73,14 @@ func (a *attempt) claimKey(ctx context.Context) *outcome {
 		got = *a.reportFailure(ctx, err)
 	}
 	switch {
-	case got.name == "claimed" && a.tx != nil: // Do not extend the lease: above READ COMMITTED, updating the key's row would make the handler's commit fail.
-		a.tx.conn.lend(a.tx, claim)
-		return nil
 	case got.name == "claimed":
+		if a.tx != nil {
+			a.tx.conn.lend(a.tx, claim)
+			_ = a.tx.conn.withPgx(func(conn *pgx.Conn) error {
+				a.readConfig, a.backend = conn.Config, cmp.Or(a.backend, int(conn.PgConn().PID()))
+				return nil
+			})
+		}
 		a.keepLease(ctx)
 		return nil
 	case got.name != "unavailable" && got.name != "busy":
@@ -94,7 +100,7 @@ func (a *attempt) openInPool(ctx context.Context, query statement, got *outcome)
 	s := a.route
 	var schema string
 	var hasStandby, isLate bool
-	here := statement{text: s.guard.openHere, args: query.args[:10], into: append(query.into, &schema, &hasStandby, &isLate)}
+	here := statement{text: s.guard.openHere, args: query.args[:10], into: append(query.into, &schema, &hasStandby, &isLate, &a.backend)}
 	a.tx, err = s.borrow(ctx, func(ctx context.Context, tx *transaction) (keep bool, err error) {
 		batch, beginsNow := tx.listCall(append(tx.selectTenant(a.tenant), here)...), !s.beginsLate.Load()
 		if beginsNow {
@@ -175,33 +181,4 @@ func (a *attempt) reportFailure(ctx context.Context, err error) *outcome {
 	}
 	slog.ErrorContext(ctx, "payonce: the guard's setup is wrong, so the handler did not run", "error", err)
 	return &outcome{name: "failed", cause: err}
-}
-
-// keepLease keeps extending the lease while the handler runs. It stops after ten lease lengths, so that a hung handler
-// cannot keep its key forever.
-func (a *attempt) keepLease(ctx context.Context) {
-	if a.request.key == "" {
-		return
-	}
-	a.extending.Lock()
-	defer a.extending.Unlock()
-	lease := a.route.lease
-	until := time.Now().Add(10 * lease)
-	a.timer = time.AfterFunc(lease/3, func() {
-		a.extending.Lock()
-		defer a.extending.Unlock()
-		if a.timer != nil && time.Now().Before(until) {
-			a.tryCall(ctx, a.route.guard.limitClaim(), "extend_request", a.fence, lease.Seconds())
-			a.timer.Reset(lease / 3)
-		}
-	})
-}
-
-func (a *attempt) stopExtending() {
-	a.extending.Lock()
-	defer a.extending.Unlock()
-	if a.timer != nil {
-		a.timer.Stop()
-		a.timer = nil
-	}
 }

@@ -17,8 +17,7 @@ func Recovers() Option { return func(r *Route) { r.recovers = true } }
 
 // Lease sets how long a claim lasts, so that a dead process cannot block a key forever. The default is a minute.
 //
-// On a route without a transaction, the guard renews the lease while the handler runs, for up to ten times its length.
-// On a route with a transaction it does not, so a retry can take the key from a handler that outlasts the lease.
+// The guard renews the lease while the handler runs, for up to ten times its length.
 func Lease(length time.Duration) Option { return func(r *Route) { r.lease = length } }
 
 // TTL sets how long a response is replayed. The default is a day, and 30 days for Run.

@@ -9,12 +9,8 @@ import (
 	"log/slog"
 	"net/http"
 	"runtime/debug"
-	"sync/atomic"
 	"time"
 )
-
-var errOrphaned = errors.New("a handler was cancelled because its client has left and its lease is over; " +
-	"it may be waiting on another connection for its own transaction, or for a second connection of its pool")
 
 // Attempt takes one request from its claim to its stored response. It is the handler's
 // http.ResponseWriter, and holds the response back until End. Only framework adapters use it directly.
@@ -28,8 +24,7 @@ type Attempt struct {
 	// failed means that the handler returned an error or panicked. responded means that the handler had written a response
 	// when it returned.
 	failed, responded bool
-	// wasCancelled means that the guard cancelled the handler's context, because the client had disconnected and the
-	// lease had expired (see limitOrphan).
+	// wasCancelled means that the guard cancelled the handler's context (see limitOrphan).
 	wasCancelled bool
 }
 
@@ -71,29 +66,6 @@ func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 		a.WriteHeader(http.StatusGatewayTimeout)
 	}
 	return err
-}
-
-// limitOrphan cancels a handler whose client has disconnected and whose lease has ended. Such a handler may be stuck,
-// waiting for one of its own locks or for a second connection. It would then keep its transaction's connection forever.
-func (a *Attempt) limitOrphan(work context.Context) (_ context.Context, stop func()) {
-	work, cancel := context.WithCancelCause(work)
-	returned := make(chan struct{})
-	var decided atomic.Bool
-	timer := time.AfterFunc(a.route.lease, func() {
-		select {
-		case <-returned:
-		case <-a.incoming.Context().Done():
-			if decided.CompareAndSwap(false, true) {
-				slog.ErrorContext(work, "payonce: "+errOrphaned.Error())
-				cancel(errOrphaned)
-			}
-		}
-	})
-	return work, func() {
-		a.wasCancelled = decided.Swap(true)
-		close(returned)
-		timer.Stop()
-	}
 }
 
 // End records the handler's response and sends it. If the response cannot be accepted, for example after a takeover,

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -41,7 +40,7 @@ func TestDuplicateWithAnotherLeaseIsRefused(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		db := open(2)
 		f.expect(f.serve(func(ctx context.Context) error {
-			if got := f.sendWhile(f.serve(f.refuse, db.join, guard.Lease(2*time.Minute)), f.key, unavailable); got != inProgress {
+			if got := f.send(f.serve(f.refuse, db.join, guard.Lease(2*time.Minute)), f.key); got != inProgress {
 				f.t.Errorf("the duplicate got %q", got)
 			}
 			return db.run(ctx)(f.writeOrder())
@@ -54,6 +53,7 @@ func TestSlowProviderAndSmallPoolChargeOnlyWhatIsStored(t *testing.T) {
 		f.t.Parallel()
 		db, other := open(1), newName()
 		f.expect(f.serve(func(ctx context.Context) error {
+			f.guard.SetClaimTimeout(time.Millisecond)
 			if got := f.send(f.serve(f.refuse, db.join, guard.Lease(time.Second)), other); got != "503 server_busy" || f.read(countKeys, other) != 0 {
 				f.t.Errorf("a request without a connection got %q, or left its key", got)
 			}
@@ -66,14 +66,14 @@ func TestSlowProviderAndSmallPoolChargeOnlyWhatIsStored(t *testing.T) {
 func TestRoleThatTheHandlerSets(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		login := newName()
-		f.administer("CREATE ROLE " + login + " LOGIN NOINHERIT PASSWORD '" + login + "' IN ROLE payonce_test_app")
+		f.administer("CREATE ROLE " + login + " LOGIN NOINHERIT PASSWORD '" + login + "' IN ROLE " + appRole)
 		db := open(1, "user", login)
 		for result, summaries := range map[error][]string{nil: {"201", "201 replay"}, errDeclined: {"402", "402 replay"}} {
 			var calls atomic.Int64
 			f.key = newName()
 			f.expect(f.serve(func(ctx context.Context) error {
 				calls.Add(1)
-				return errors.Join(db.run(ctx)("SET LOCAL ROLE payonce_test_app"), db.run(ctx)(f.writeOrder()), result)
+				return errors.Join(db.run(ctx)("SET LOCAL ROLE "+appRole), db.run(ctx)(f.writeOrder()), result)
 			}, db.join), map[error]int{nil: 1}[result], summaries...)
 			locks := f.read("SELECT count(*) FROM pg_locks JOIN pg_stat_activity USING (pid) WHERE locktype = 'advisory' AND usename = $1", login)
 			if calls.Load() != 1 || locks != 0 {
@@ -82,7 +82,7 @@ func TestRoleThatTheHandlerSets(t *testing.T) {
 		}
 		// If the login role cannot switch to a role that may call the guard, no response could be stored, so the handler must
 		// not run.
-		f.administer("REVOKE payonce_test_app FROM " + login)
+		f.administer("REVOKE " + appRole + " FROM " + login)
 		f.key = newName()
 		f.expect(f.serve(f.refuse, db.join), 0, "500 internal_error")
 	})
@@ -98,7 +98,7 @@ func TestRetryAfterACrashIsRecovered(t *testing.T) {
 		attempt, _ := f.guard.Route(crashing.join).Begin(httptest.NewRecorder(), request, func() string { return "alice" })
 		defer attempt.End() // Until this runs, the attempt makes no more calls to the database.
 		f.administer("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE application_name = $1", name)
-		if got := f.sendOnce(f.serve(f.refuse, db.join), f.key); got != inProgress {
+		if got := f.send(f.serve(f.refuse, db.join), f.key); got != inProgress {
 			f.t.Errorf("got %q during the lease", got)
 		}
 		f.administer("UPDATE guard.idempotency_keys SET lease_until = locked_at WHERE key = $1", f.key)
@@ -117,7 +117,7 @@ func TestRetryAfterACrashIsRecovered(t *testing.T) {
 func TestReadOnlyDatabaseRunsNoHandler(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		f.guard.SetClaimTimeout(200 * time.Millisecond)
-		if got := f.sendOnce(f.serve(f.refuse, open(1, "default_transaction_read_only", "on").join), f.key); got != unavailable {
+		if got := f.send(f.serve(f.refuse, open(1, "default_transaction_read_only", "on").join), f.key); got != unavailable {
 			f.t.Errorf("got %q", got)
 		}
 	})
@@ -126,6 +126,7 @@ func TestReadOnlyDatabaseRunsNoHandler(t *testing.T) {
 // The synchronous standby does not exist, so commits hang until the test cancels their wait. They are then committed
 // on the primary only, and a failover could lose them. Both a new request and a replay must therefore get 503.
 func TestStandbyMustConfirmClaimsAndReplays(t *testing.T) {
+	newFixture(t).nameAbsentStandby()
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		stored := newName()
 		if got := f.send(f.serve(func(context.Context) error { return nil }, open(1).join), stored); got != "201" {
@@ -135,7 +136,7 @@ func TestStandbyMustConfirmClaimsAndReplays(t *testing.T) {
 		defer f.guard.Close()
 		handler, results := f.serve(f.refuse, open(1, "synchronous_commit", "on").join), make(chan string, 1)
 		for _, key := range []string{stored, f.key} {
-			go func() { results <- f.sendOnce(handler, key) }()
+			go func() { results <- f.send(handler, key) }()
 			for ; len(results) == 0; time.Sleep(10 * time.Millisecond) {
 				f.administer("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND datname = current_database()")
 			}
@@ -148,7 +149,7 @@ func TestStandbyMustConfirmClaimsAndReplays(t *testing.T) {
 
 func TestDiscardedStatementsArePreparedAgain(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
-	config := must(pgxpool.ParseConfig(os.Getenv("DATABASE_URL")))
+	config := must(pgxpool.ParseConfig(appURL))
 	config.MaxConns = 1
 	pool := must(pgxpool.NewWithConfig(ctx, config))
 	defer pool.Close()

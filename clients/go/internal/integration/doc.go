@@ -1,4 +1,4 @@
-// Package integration tests the guard and its adapters against PostgreSQL. The conformance suite runs these tests.
-// They need a database with the guard's SQL and a table named orders. DATABASE_URL and ADMIN_URL must both point to
-// that database, and ADMIN_URL must connect as a superuser.
+// Package integration tests the guard and its adapters against PostgreSQL. PAYONCE_TEST_DATABASE_URL must be a
+// superuser's URL on a disposable server: the tests create a database and roles, and one of them briefly changes the
+// server's replication settings. If others use that server, pass -skip Standby.
 package integration

@@ -11,7 +11,6 @@ import (
 	"log"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -41,14 +40,18 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T) *fixture {
-	if os.Getenv("DATABASE_URL") == "" || os.Getenv("ADMIN_URL") == "" { // pgx would connect to the machine's default server.
-		t.Fatal("these tests need the DATABASE_URL and the ADMIN_URL of a disposable database")
-	}
-	g := must(guard.New(t.Context(), os.Getenv("DATABASE_URL")))
-	t.Cleanup(g.Close)
-	db, admin := must(sql.Open("pgx", os.Getenv("DATABASE_URL"))), must(sql.Open("pgx", os.Getenv("ADMIN_URL")))
+	db, admin := must(sql.Open("pgx", appURL)), must(sql.Open("pgx", adminURL))
 	t.Cleanup(func() { _, _ = db.Close(), admin.Close() })
-	return &fixture{t: t, guard: g, db: db, admin: admin, key: rand.Text()}
+	f := &fixture{t: t, db: db, admin: admin, key: rand.Text()}
+	f.useGuard(must(guard.New(t.Context(), appURL)))
+	return f
+}
+
+// useGuard gives the fixture a guard whose claims do not time out on a busy machine.
+func (f *fixture) useGuard(g *guard.Guard) {
+	g.SetClaimTimeout(time.Minute)
+	f.t.Cleanup(g.Close)
+	f.guard = g
 }
 
 func must[T any](value T, err error) T {
@@ -83,9 +86,9 @@ func (f *fixture) insert(ctx context.Context) {
 	f.check(err)
 }
 
-// sendOnce sends one request and returns a summary of the response, such as "201", "201 replay" or "409
+// send sends one request and returns a summary of the response, such as "201", "201 replay" or "409
 // key_in_progress".
-func (f *fixture) sendOnce(handler http.Handler, key string) string {
+func (f *fixture) send(handler http.Handler, key string) string {
 	server := httptest.NewServer(handler)
 	defer server.Close()
 	request, err := http.NewRequestWithContext(f.t.Context(), http.MethodPost, server.URL, strings.NewReader(cmp.Or(f.body, "request_no="+f.key)))
@@ -112,15 +115,10 @@ func (f *fixture) sendOnce(handler http.Handler, key string) string {
 	return summary
 }
 
-// send is like sendOnce, but retries after 503 and 409 as a real client would. On a busy machine, any claim may time
-// out.
-func (f *fixture) send(handler http.Handler, key string) string {
-	return f.sendWhile(handler, key, unavailable, inProgress)
-}
-
+// sendWhile repeats a request for as long as it gets one of the given responses.
 func (f *fixture) sendWhile(handler http.Handler, key string, retried ...string) string {
 	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		got := f.sendOnce(handler, key)
+		got := f.send(handler, key)
 		if !slices.Contains(retried, got) || time.Now().After(deadline) {
 			return got
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"runtime"
 	"sync"
 	"testing"
@@ -28,7 +27,7 @@ func (f *fixture) countOrders(db *gorm.DB, id string) (count int64) {
 func TestStatementWithoutContextIsNamed(t *testing.T) {
 	f := newFixture(t)
 	db := must(gorm.Open(postgres.New(postgres.Config{Conn: f.db})))
-	otherPool := must(sql.Open("pgx", os.Getenv("DATABASE_URL")))
+	otherPool := must(sql.Open("pgx", appURL))
 	defer func() { _ = otherPool.Close() }()
 	other := must(gorm.Open(postgres.New(postgres.Config{Conn: otherPool})))
 	guardgorm.Join(other)

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"net/http"
-	"os"
 	"testing"
 	"time"
 
@@ -17,7 +16,7 @@ import (
 // forEachJoin runs a test with each kind of pool. Each pool has only one connection.
 func forEachJoin(t *testing.T, test func(*fixture, guard.Option)) {
 	for _, kind := range listPools() {
-		run(t, kind, func(f *fixture) { test(f, f.openLayer(kind, os.Getenv("DATABASE_URL"), 1).join) })
+		run(t, kind, func(f *fixture) { test(f, f.openLayer(kind, appURL, 1).join) })
 	}
 }
 
@@ -45,8 +44,10 @@ func TestFullPoolIsBusy(t *testing.T) {
 		inner := f.wrap(func(w http.ResponseWriter, r *http.Request) {
 			f.insert(r.Context())
 			w.WriteHeader(http.StatusCreated)
-		}, join, guard.Lease(4*time.Second))
+		}, join, guard.Lease(time.Second))
 		outer := f.wrap(func(w http.ResponseWriter, _ *http.Request) {
+			f.guard.SetClaimTimeout(time.Millisecond)
+			defer f.guard.SetClaimTimeout(time.Minute)
 			if got := f.send(inner, f.key); got != "503 server_busy" {
 				f.t.Errorf("got %q while the only connection is in use", got)
 			}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"testing"
 	"time"
 
@@ -90,7 +89,7 @@ func TestReset(t *testing.T) {
 	outer.useSchema(schema)
 	for _, name := range []string{"first test", "second test"} {
 		run(t, name, func(f *fixture) {
-			guardtest.ResetSchema(f.t, os.Getenv("ADMIN_URL"), schema)
+			guardtest.ResetSchema(f.t, adminURL, schema)
 			f.guard, f.key = outer.guard, "constant"
 			f.expect(f.wrap(func(http.ResponseWriter, *http.Request) {}), 0, "200", "200 replay")
 		})

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -70,7 +69,7 @@ func forEachLayer(t *testing.T, test func(f *fixture, open func(size int, settin
 }
 
 func addSettings(settings ...string) string {
-	address := must(url.Parse(os.Getenv("DATABASE_URL")))
+	address := must(url.Parse(appURL))
 	query := address.Query()
 	for pair := range slices.Chunk(settings, 2) {
 		if pair[0] == "user" {
@@ -197,7 +196,7 @@ func (f *fixture) administer(text string, args ...any) {
 
 func (f *fixture) read(query string, args ...any) (number int) {
 	f.t.Helper()
-	f.check(f.admin.QueryRowContext(f.t.Context(), query, args...).Scan(&number))
+	f.check(f.admin.QueryRowContext(context.WithoutCancel(f.t.Context()), query, args...).Scan(&number))
 	return number
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -49,7 +48,7 @@ func TestWrappedPoolJoinsTheTransaction(t *testing.T) {
 		f.expect(f.serve(decline, other), 6, "402")
 	}
 
-	conn := must(pgx.Connect(t.Context(), os.Getenv("DATABASE_URL")))
+	conn := must(pgx.Connect(t.Context(), appURL))
 	defer func() { _ = conn.Close(t.Context()) }()
 	f.key = newName()
 	f.expect(f.serve(write, guard.Join(must(conn.Begin(t.Context())))), 0, "201", "201 replay")
@@ -95,29 +94,9 @@ func TestWriteThatAnotherRollbackDiscardsIsLogged(t *testing.T) {
 	})
 }
 
-func TestHandlerThatWaitsForItselfEnds(t *testing.T) {
-	for name, size := range map[string]string{"for a connection": "1", "for its lock": "2"} {
-		run(t, name, func(f *fixture) {
-			pool, ledger, log := f.openPool(size), f.addLedger("public", "1"), f.captureLog()
-			client, leave := context.WithCancel(f.t.Context())
-			request := httptest.NewRequestWithContext(client, http.MethodPost, "/", strings.NewReader("request_no="+f.key))
-			request.Header.Set("Idempotency-Key", f.key)
-			f.guard.SetClaimTimeout(time.Minute)
-			f.serve(func(ctx context.Context) error {
-				must(guard.FromContext(ctx).Tx.Exec(ctx, "LOCK "+ledger))
-				leave()
-				_, err := pool.Exec(ctx, "SELECT FROM "+ledger)
-				return err
-			}, guard.JoinPool(pool), guard.Lease(100*time.Millisecond)).ServeHTTP(httptest.NewRecorder(), request)
-			f.expectLog(log, 1, "its client has left and its lease is over")
-			f.expect(f.serve(f.refuse, guard.JoinPool(pool)), 0, "409 outcome_unknown")
-		})
-	}
-}
-
 func TestTransactionMayWaitForAGoroutine(t *testing.T) {
 	f := newFixture(t)
-	db, log := f.openLayer("GORM", os.Getenv("DATABASE_URL"), 1), f.captureLog()
+	db, log := f.openLayer("GORM", appURL, 1), f.captureLog()
 	f.expect(f.serve(func(ctx context.Context) error {
 		return db.transact(ctx, func(runner) error {
 			result := make(chan error)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -216,6 +215,6 @@ func TestResetFreesAJob(t *testing.T) {
 	f.useSchema(schema)
 	for range 2 {
 		expectJob(f, "1 false", give(1))
-		guardtest.ResetSchema(t, os.Getenv("ADMIN_URL"), schema)
+		guardtest.ResetSchema(t, adminURL, schema)
 	}
 }

@@ -2,7 +2,6 @@ package integration
 
 import (
 	"context"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +21,7 @@ const selfWaitMessage = "waits for a lock of its own request"
 func listOutsideCalls(f *fixture) (calls map[string]func(context.Context, string) error, layers map[string]layer) {
 	pool := f.openPool("2")
 	store, joined := guard.WrapPool(pool), newPgxLayer(pool)
-	orm := f.openLayer("GORM", os.Getenv("DATABASE_URL"), 2)
+	orm := f.openLayer("GORM", appURL, 2)
 	exec := func(ctx context.Context, text string) func(pgx.Tx) error {
 		return func(tx pgx.Tx) error { _, err := tx.Exec(ctx, text); return err }
 	}

@@ -3,7 +3,6 @@ package integration
 import (
 	"context"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -17,10 +16,9 @@ import (
 // useSchema gives the fixture a guard for another schema, and uses the schema's name as the connections' application
 // name.
 func (f *fixture) useSchema(schema string) {
-	config := must(pgxpool.ParseConfig(os.Getenv("DATABASE_URL")))
+	config := must(pgxpool.ParseConfig(appURL))
 	config.ConnConfig.RuntimeParams["application_name"] = schema
-	f.guard = must(guard.NewWithConfig(f.t.Context(), config, schema))
-	f.t.Cleanup(f.guard.Close)
+	f.useGuard(must(guard.NewWithConfig(f.t.Context(), config, schema)))
 }
 
 func (f *fixture) awaitNoConnections(name string) {
@@ -93,7 +91,7 @@ func TestOtherDatabaseIsNamed(t *testing.T) {
 
 func TestClaimTimeout(t *testing.T) {
 	f := newFixture(t)
-	config := must(pgxpool.ParseConfig(os.Getenv("DATABASE_URL")))
+	config := must(pgxpool.ParseConfig(appURL))
 	awake := make(chan struct{})
 	config.BeforeConnect = func(context.Context, *pgx.ConnConfig) error {
 		<-awake
@@ -103,10 +101,10 @@ func TestClaimTimeout(t *testing.T) {
 	defer f.guard.Close()
 	handler := f.wrap(func(http.ResponseWriter, *http.Request) {})
 	f.guard.SetClaimTimeout(10 * time.Millisecond)
-	asleep := f.sendOnce(handler, f.key)
+	asleep := f.send(handler, f.key)
 	f.guard.SetClaimTimeout(time.Minute)
 	time.AfterFunc(2500*time.Millisecond, func() { close(awake) }) // longer than the default claim timeout
-	if woken := f.sendOnce(handler, f.key); asleep != unavailable || woken != "200" {
+	if woken := f.send(handler, f.key); asleep != unavailable || woken != "200" {
 		t.Errorf("got %q and then %q", asleep, woken)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"net/http"
-	"os"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -87,7 +86,7 @@ func TestTenantSchema(t *testing.T) {
 func TestPoolForEachTenant(t *testing.T) {
 	f := newFixture(t)
 	f.checkTenants(func(tenant string) []guard.Option {
-		config := must(pgx.ParseConfig(os.Getenv("DATABASE_URL")))
+		config := must(pgx.ParseConfig(appURL))
 		config.RuntimeParams["search_path"] = pgx.Identifier{tenant}.Sanitize()
 		db := sql.OpenDB(stdlib.GetConnector(*config))
 		f.t.Cleanup(func() { _ = db.Close() })
@@ -97,7 +96,7 @@ func TestPoolForEachTenant(t *testing.T) {
 
 func TestPoolThatSelectsTheTenant(t *testing.T) {
 	f := newFixture(t)
-	config := must(pgxpool.ParseConfig(os.Getenv("DATABASE_URL")))
+	config := must(pgxpool.ParseConfig(appURL))
 	config.MaxConns = 1
 	config.BeforeAcquire = func(ctx context.Context, conn *pgx.Conn) bool {
 		_, err := conn.Exec(ctx, "SET search_path = "+pgx.Identifier{ctx.Value(tenantKey{}).(string)}.Sanitize())
@@ -117,7 +116,7 @@ func TestTenantsWithAStandby(t *testing.T) {
 	if f.check(f.admin.QueryRowContext(ctx, "SHOW synchronous_standby_names").Scan(&names)); names == "" {
 		t.Fatal("the server needs synchronous_standby_names, with synchronous_commit = local")
 	}
-	db := sql.OpenDB(wrappedConnector{stdlib.GetConnector(*must(pgx.ParseConfig(os.Getenv("DATABASE_URL"))))})
+	db := sql.OpenDB(wrappedConnector{stdlib.GetConnector(*must(pgx.ParseConfig(appURL)))})
 	defer func() { _ = db.Close() }()
 	f.checkTenants(func(string) []guard.Option { return []guard.Option{guard.JoinDB(db), guard.TenantSchema(findTenant)} })
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"net/http"
-	"os"
 	"sync/atomic"
 	"testing"
 
@@ -34,7 +33,7 @@ func TestKeyStaysLockedAfterARollback(t *testing.T) {
 				f.expect(f.wrap(func(w http.ResponseWriter, r *http.Request) {
 					f.insert(r.Context())
 					_ = endings[name](r.Context(), guard.Of(r))
-					if got := f.sendWhile(duplicate, f.key, unavailable); got != inProgress {
+					if got := f.send(duplicate, f.key); got != inProgress {
 						f.t.Errorf("the duplicate got %q", got)
 					}
 					w.WriteHeader(http.StatusPaymentRequired)
@@ -150,7 +149,7 @@ func TestRollbackPerTest(t *testing.T) {
 	}
 	run(t, "pgx", func(f *fixture) {
 		ctx := f.t.Context()
-		conn := must(pgx.Connect(ctx, os.Getenv("DATABASE_URL")))
+		conn := must(pgx.Connect(ctx, appURL))
 		defer func() { _ = conn.Close(ctx) }()
 		tx := must(conn.Begin(ctx))
 		check(f, guard.Join(tx), func(n *int) error { return tx.QueryRow(ctx, countOrders, f.key).Scan(n) }, func() error { return tx.Rollback(ctx) })
@@ -169,10 +168,10 @@ func TestRollbackPerTest(t *testing.T) {
 
 func TestRotatedPassword(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
-	config, role := must(pgxpool.ParseConfig(os.Getenv("DATABASE_URL"))), rand.Text()
-	must(f.admin.ExecContext(ctx, `CREATE ROLE "`+role+`" LOGIN IN ROLE payonce_test_app`))
+	config, role := must(pgxpool.ParseConfig(appURL)), rand.Text()
+	must(f.admin.ExecContext(ctx, `CREATE ROLE "`+role+`" LOGIN IN ROLE `+appRole))
 	config.ConnConfig.User = role
-	f.guard = must(guard.NewWithConfig(ctx, config, "guard"))
+	f.useGuard(must(guard.NewWithConfig(ctx, config, "guard")))
 	defer f.guard.Close()
 
 	var password atomic.Value

@@ -74,7 +74,7 @@ func TestDoubleClickEndsOnThePaidPage(t *testing.T) {
 	var handler http.Handler
 	handler = f.wrap(func(w http.ResponseWriter, r *http.Request) {
 		again.body = "csrf=2&amount=5&key=" + f.key
-		go func() { second <- again.sendWhile(handler, "", unavailable) }()
+		go func() { second <- again.send(handler, "") }()
 		time.Sleep(200 * time.Millisecond)
 		w.Header().Set("Location", "/paid/"+r.PostFormValue("amount"))
 		w.WriteHeader(http.StatusSeeOther)

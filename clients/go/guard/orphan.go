@@ -1,0 +1,76 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+)
+
+// blocksAnother is a query that tells whether any session waits for a lock of backend $1.
+const blocksAnother = `SELECT EXISTS (SELECT FROM pg_catalog.pg_locks
+	WHERE NOT granted AND $1::bigint = ANY (pg_catalog.pg_blocking_pids(pid)))`
+
+// limitOrphan cancels a handler whose client has disconnected, so that a stuck one does not keep its connection and
+// its locks forever. A handler that is only slow may have charged already, so it gets maxLeases to finish. It is
+// cancelled sooner, but not within its first lease, if it holds up other work.
+func (a *Attempt) limitOrphan(work context.Context) (_ context.Context, stop func()) {
+	work, cancel := context.WithCancelCause(work)
+	returned, lease := make(chan struct{}), a.route.lease
+	var decided atomic.Bool
+	timer := time.AfterFunc(lease, func() {
+		last := time.After((maxLeases - 1) * lease)
+		select {
+		case <-returned:
+			return
+		case <-a.incoming.Context().Done():
+		}
+		ctx := context.WithoutCancel(work)
+		reason := a.findHarm(ctx)
+		for reason == "" {
+			select {
+			case <-returned:
+				return
+			case <-last:
+				reason = "it has run for ten leases"
+			case <-time.After(lease / 3):
+				reason = a.findHarm(ctx)
+			}
+		}
+		if decided.CompareAndSwap(false, true) {
+			cause := errors.New("a handler was cancelled because its client has left and " + reason)
+			slog.ErrorContext(ctx, "payonce: "+cause.Error(), a.label)
+			cancel(cause)
+		}
+	})
+	return work, func() {
+		a.wasCancelled = decided.Swap(true)
+		close(returned)
+		timer.Stop()
+	}
+}
+
+// findHarm says how the handler's transaction holds up other work, which may be the handler's own. It returns "" if
+// there is no evidence of that.
+func (a *attempt) findHarm(ctx context.Context) string {
+	s := a.route
+	if s.inTest {
+		return ""
+	}
+	if _, isFull := s.inspectPool(); isFull { // A pool that is merely busy soon has a connection.
+		ctx, cancel := context.WithTimeout(ctx, max(min(s.lease/2, finishTimeout), defaultClaimTimeout))
+		defer cancel()
+		if conn, err := s.connect(ctx); err == nil {
+			conn.release(true)
+		} else if errors.Is(err, errPoolFull) {
+			return "its pool is exhausted"
+		}
+	}
+	var blocks bool
+	query := statement{text: blocksAnother, args: []any{a.backend}, into: []any{&blocks}}
+	if a.backend != 0 && a.callBeside(ctx, query) == nil && blocks {
+		return "it blocks another session"
+	}
+	return ""
+}
