@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -54,7 +55,7 @@ func resolveFormat(cmd *cobra.Command) error {
 		for _, name := range formatFlags {
 			for _, key := range flags.Lookup(name).Annotations[aliasFlag] {
 				if value, ok := os.LookupEnv(key); ok && !flags.Changed(name) {
-					if err := flags.Set(name, value); err != nil {
+					if err := flags.Set(name, strings.TrimSpace(value)); err != nil {
 						return fmt.Errorf("%s: %w", key, err)
 					}
 				}

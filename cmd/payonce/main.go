@@ -85,6 +85,7 @@ PAYONCE_DATABASE_URL_FILE. Choose --json, --csv or --format on the command line.
 		return fmt.Errorf("%w (see %s --help)", err, cmd.CommandPath())
 	})
 	explainInput(root)
+	acceptTypedValues(root)
 	return root
 }
 

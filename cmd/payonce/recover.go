@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/config/units"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/orderlist"
 )
@@ -88,7 +89,7 @@ func (c *recoverCall) readInput() (err error) {
 	if c.sinceText != "" {
 		now := time.Now()
 		c.since, _ = time.Parse(time.RFC3339, c.sinceText) // the zero time is refused below
-		if ago, err := time.ParseDuration(c.sinceText); err == nil {
+		if ago, err := units.ParseDuration(c.sinceText); err == nil {
 			c.since = now.Add(-ago)
 		}
 		if !c.since.Before(now) || c.since.Before(now.AddDate(-1, 0, 0)) {

@@ -151,7 +151,7 @@ func fromEnvironment(cmd *cobra.Command) error {
 		if !ok || failed != nil {
 			return
 		}
-		if err := cmd.Flags().Set(flag.Name, value); err != nil {
+		if err := cmd.Flags().Set(flag.Name, strings.TrimSpace(value)); err != nil {
 			failed = fmt.Errorf("%s: %w", variable(flag), err)
 		}
 	})

@@ -52,9 +52,9 @@ func newSessions(password string, canWrite bool) *sessions {
 	}
 }
 
-// matches compares a password in constant time.
+// matches compares a password in constant time. Like the setting, it loses its surrounding white space.
 func (s *sessions) matches(password string) bool {
-	sum := sha256.Sum256([]byte(password))
+	sum := sha256.Sum256([]byte(strings.TrimSpace(password)))
 	return subtle.ConstantTimeCompare(sum[:], s.password[:]) == 1
 }
 

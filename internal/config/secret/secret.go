@@ -19,15 +19,15 @@ const FileSuffix = "_FILE"
 const maxFile = 64 << 10
 
 // Read returns the value of the variable NAME. If NAME_FILE is set instead, Read returns the content of the file at
-// that path, without surrounding white space. given reports whether either variable is non-empty. Errors never contain
-// the secret.
+// that path. Both lose their surrounding white space. given reports whether either variable is non-empty. Errors never
+// contain the secret.
 func Read(env func(name string) string, name string) (value string, given bool, err error) {
 	return ReadEither(env, name, name+FileSuffix)
 }
 
 // ReadEither is Read with an explicit name for the setting that holds the path.
 func ReadEither(env func(name string) string, name, pathName string) (value string, given bool, err error) {
-	value, path := env(name), env(pathName)
+	value, path := strings.TrimSpace(env(name)), strings.TrimSpace(env(pathName))
 	switch {
 	case value != "" && path != "":
 		return "", true, fmt.Errorf("%s and %s are both set: unset one of them", name, pathName)

@@ -27,7 +27,7 @@ func TestSecretFromVariableOrFile(t *testing.T) {
 	}{
 		"neither":          {},
 		"empty variable":   {variables: map[string]string{"S": ""}},
-		"variable":         {variables: map[string]string{"S": " hush "}, value: " hush ", given: true},
+		"variable":         {variables: map[string]string{"S": " hush\r\n"}, value: "hush", given: true},
 		"file":             {variables: map[string]string{"S_FILE": file("hush\n")}, value: "hush", given: true},
 		"empty and file":   {variables: map[string]string{"S": "", "S_FILE": file("hush")}, value: "hush", given: true},
 		"several lines":    {variables: map[string]string{"S_FILE": file("a\nb\n")}, value: "a\nb", given: true},

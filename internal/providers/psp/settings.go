@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/payonce/payonce/internal/config/secret"
+	"github.com/payonce/payonce/internal/config/units"
 )
 
 // Setting is one configuration value of a provider.
@@ -43,7 +45,7 @@ type Settings struct {
 func (s *Settings) Err() error { return s.err }
 
 // Text reads a plain setting.
-func (s *Settings) Text(key string) string { return s.Lookup(s.Name(key)) }
+func (s *Settings) Text(key string) string { return strings.TrimSpace(s.Lookup(s.Name(key))) }
 
 // Secret reads a required secret.
 func (s *Settings) Secret(key string) string {
@@ -71,7 +73,7 @@ func (s *Settings) Flag(key string) bool {
 
 // Duration reads a value such as 30m, which is zero by default.
 func (s *Settings) Duration(key string) time.Duration {
-	value, err := time.ParseDuration(cmp.Or(s.Text(key), "0"))
+	value, err := units.ParseDuration(cmp.Or(s.Text(key), "0"))
 	if err != nil {
 		s.err = errors.Join(s.err, fmt.Errorf("%s is %.20q, not a duration such as 30m", s.Name(key), s.Text(key)))
 	}
