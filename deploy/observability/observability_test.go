@@ -231,6 +231,7 @@ func expose(t *testing.T) *exposition {
 // count increments every metric that payonce records.
 func (e *exposition) count(ctx context.Context) {
 	m := e.metrics
+	m.UnguardedKey("default", "guard_off")
 	for _, route := range []string{"/v1/charges", "default", "unguarded"} {
 		for _, status := range []int{0, http.StatusCreated, http.StatusServiceUnavailable} {
 			m.Request(route, http.MethodPost, status, time.Millisecond)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/text/encoding/charmap"
 
@@ -120,7 +121,24 @@ func (r *Rule) tombstone(response *http.Response) (guard.Response, error) {
 }
 
 // replay sends a stored response in a coding that the client accepts.
-func replay(w http.ResponseWriter, r *http.Request, response guard.Response) {
+func (p *Proxy) replay(w http.ResponseWriter, r *http.Request, response guard.Response) {
+	var cost int64
+	if codings := response.Headers["Content-Encoding"]; codings != "" && !accepts(r.Header, codings) {
+		cost = estimateDecoders(codings)
+	}
+	if p.memory.replays.spend(r.Context(), cost, func() { writeReplay(w, r, response) }) != nil {
+		httpserver.WriteProblem(w, *refuseForMemory(w, r))
+	}
+}
+
+// refuseForMemory prepares the response to a request for which no memory is left.
+func refuseForMemory(w http.ResponseWriter, r *http.Request) *httpserver.Problem {
+	httpserver.InfoOf(r.Context()).Outcome = httpserver.ServerBusy.Code()
+	httpserver.RetryAfter(w, time.Second)
+	return new(httpserver.ServerBusy.Detail("Too many large or compressed bodies are in memory. Retry with the same key."))
+}
+
+func writeReplay(w http.ResponseWriter, r *http.Request, response guard.Response) {
 	for name, value := range response.Headers {
 		response.Headers[name] = fromText(value)
 	}
@@ -163,12 +181,16 @@ func fromText(text string) string {
 	return value
 }
 
-// readBody reads a request's body, so that it can be fingerprinted and sent.
-func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, *httpserver.Problem) {
+// readBody reads a request's body, so that it can be fingerprinted and sent. The caller must release the body.
+func (p *Proxy) readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, *httpserver.Problem) {
 	var body []byte
 	var err error
 	if r.ContentLength <= limit {
-		body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
+		source := http.MaxBytesReader(w, r.Body, limit)
+		if body, err = p.memory.bufferBody(source, limit); errors.Is(err, errNoMemory) {
+			_, _ = io.Copy(io.Discard, source) // many clients read no response before they have sent everything
+			return nil, refuseForMemory(w, r)
+		}
 	}
 	var tooLarge *http.MaxBytesError
 	switch {

@@ -74,6 +74,7 @@ func (x *exchange) release() {
 
 // abandon leaves the key in doubt.
 func (x *exchange) abandon() {
+	x.proxy.logKey(x.ctx, "key left in doubt", x.attempt.Request)
 	x.info.Outcome = string(guard.InDoubt)
 	err := x.lease.End(x.ctx, func(ctx context.Context) error { return x.attempt.Abandon(ctx, x.proxy.ends.For(x.attempt.Key)) })
 	if err != nil {

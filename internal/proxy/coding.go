@@ -27,13 +27,19 @@ const maxCodings = 3
 // unpack decodes content codings, which are listed in the order in which they were applied (RFC 9110, section
 // 8.4).
 func unpack(codings string, body []byte) (io.Reader, error) {
+	return unpackWithin(codings, body, 2*maxLimit)
+}
+
+// unpackWithin is like unpack, but fails once any decoder has read more than limit bytes. Otherwise an outer coding
+// could feed the next decoder terabytes that decode to nothing.
+func unpackWithin(codings string, body []byte, limit int64) (io.Reader, error) {
 	var content io.Reader = bytes.NewReader(body)
 	names := strings.SplitN(codings, ",", maxCodings+1)
 	if len(names) > maxCodings {
 		return nil, fmt.Errorf("more than %d content codings", maxCodings)
 	}
 	for _, name := range slices.Backward(names) {
-		packed := bufio.NewReader(content)
+		packed := bufio.NewReader(http.MaxBytesReader(nil, io.NopCloser(content), limit))
 		var err error
 		switch codingName(name) {
 		case "gzip":
@@ -133,7 +139,7 @@ func decodeRequestBody(header http.Header, body []byte, limit int64) []byte {
 	if codings == "" {
 		return body
 	}
-	content, err := unpack(codings, body)
+	content, err := unpackWithin(codings, body, 2*limit+smallBody)
 	if err != nil {
 		return body
 	}

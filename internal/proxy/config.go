@@ -119,6 +119,8 @@ type Config struct {
 	// TrustForwarded passes the request's X-Forwarded-* and Forwarded headers on to the upstream. It is meant for a
 	// proxy behind a gateway that sets them.
 	TrustForwarded bool `yaml:"trust_forwarded"`
+	// BufferLimit is the memory, in bytes, that large request bodies share. It is raised to hold four of the largest.
+	BufferLimit int64 `yaml:"buffer_limit"`
 	// Defaults apply to unmatched requests, and to settings that a route omits.
 	Defaults Rule `yaml:"defaults"`
 	// Routes are tried in order, and the first match applies.
@@ -128,7 +130,7 @@ type Config struct {
 // DefaultConfig guards every request with an unsafe method, and scopes keys by the caller's credential.
 func DefaultConfig() Config {
 	return Config{
-		Service: "upstream",
+		Service: "upstream", BufferLimit: 64 << 20,
 		Defaults: Rule{
 			Guard: Required, KeyTTL: 24 * time.Hour, Lease: time.Minute, Timeout: 30 * time.Second, Fingerprint: Raw,
 			Scope:       Scope{Sources: []Source{{From: FromHeader, Name: "Authorization"}}},
@@ -169,29 +171,35 @@ func replaceNonASCII(text []byte, letter byte) []byte {
 }
 
 func parse(text []byte) (Config, error) {
-	strict := yaml.NewDecoder(bytes.NewReader(text))
-	strict.KnownFields(true)
-	var known *Config
-	if err := strict.Decode(&known); err != nil && !errors.Is(err, io.EOF) {
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
+	var document yaml.Node
+	var content any
+	err := decoder.Decode(&document)
+	if err == nil {
+		err = document.Decode(&content) // refuses repeated names and cyclic aliases
+	}
+	if err == nil {
+		err = normalizeSetting("the file", document.Content[0], reflect.TypeFor[Config]())
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
 		return Config{}, fmt.Errorf("read the routes file: %w", textfile.ExplainYAML(text, err))
 	}
-	if known == nil {
+	if content == nil {
 		// Reject an empty file, which a failed deployment can leave behind. Falling back to the defaults could change
 		// the scopes, and a retry would then miss its key and pay again.
 		return Config{}, errors.New("read the routes file: it is empty; write {} to use the defaults")
 	}
-	if err := strict.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
+	if err := decoder.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
 		return Config{}, errors.New("read the routes file: it has more than one YAML document")
 	}
-	// The decoding above only checked for unknown settings. Decode again, this time on top of the defaults, so that
-	// omitted settings keep their default values.
+	// Decode on top of the defaults, so that omitted settings keep their default values.
 	var lines struct {
 		Defaults yaml.Node   `yaml:"defaults"`
 		Routes   []yaml.Node `yaml:"routes"`
 	}
 	config := DefaultConfig()
-	if err := errors.Join(yaml.Unmarshal(text, &lines), yaml.Unmarshal(text, &config)); err != nil {
-		return Config{}, fmt.Errorf("read the routes file: %w", err)
+	if err := errors.Join(document.Decode(&lines), document.Decode(&config)); err != nil {
+		return Config{}, fmt.Errorf("read the routes file: %w", textfile.ExplainYAML(text, err))
 	}
 	if err := config.check(); err != nil {
 		return Config{}, fmt.Errorf("read the routes file: %w", err)
@@ -211,6 +219,11 @@ func parse(text []byte) (Config, error) {
 		}
 		config.Routes[i] = route
 	}
+	for i, route := range config.Routes {
+		if err := config.checkSyntax(&route); err != nil {
+			return Config{}, fmt.Errorf("read the routes file: line %d: route %s: %w", lines.Routes[i].Line, route.Path, err)
+		}
+	}
 	return config, nil
 }
 
@@ -218,6 +231,9 @@ func parse(text []byte) (Config, error) {
 const maxService = 64
 
 func (c *Config) check() error {
+	if c.BufferLimit < 0 {
+		return errors.New("buffer_limit must be a size such as 64MB")
+	}
 	if c.Service == "" || len(c.Service) > maxService || !httpserver.Printable(c.Service) ||
 		strings.Contains(c.Service, "/") {
 		return fmt.Errorf("service must have 1 to %d printable ASCII characters and no /", maxService)

@@ -100,7 +100,12 @@ func TestConfigMistakes(t *testing.T) {
 		"defaults: {lease: 25h}":                     "line 1: defaults: lease must be from 1s",
 		"defaults: {key_ttl: 1s}":                    "key_ttl must be at least the lease",
 		"defaults: {timeout: 0s}":                    "timeout must be above 0",
-		"defaults: {timeout: soon}":                  "cannot unmarshal",
+		"defaults: {timeout: soon}":                  "line 1: timeout must be a duration",
+		"defaults: {wait: 10}":                       "wait must be a duration with a unit, such as 10s",
+		"defaults: {request_limit: big}":             "request_limit must be a size such as",
+		"defaults: {anonymous: maybe}":               "anonymous must be true or false",
+		"routes: [{path: /a, methods: POST}]":        "methods must be a list, such as [POST]",
+		"defaults: &a {<<: *a}":                      "contains itself",
 		"defaults: {answer_limit: -1}":               "answer_limit must be 0 to",
 		"defaults: {request_limit: 999999999999}":    "request_limit must be 0 to",
 		"defaults: {fingerprint: fields}":            "needs a list of fingerprint_fields",
@@ -125,4 +130,17 @@ func TestConfigMistakes(t *testing.T) {
 		require.ErrorContains(t, err, told, text)
 		require.ErrorContains(t, err, "read the routes file", text)
 	}
+}
+
+func TestConfigUnits(t *testing.T) {
+	t.Parallel()
+	config, err := proxy.ParseConfig([]byte(`
+routes:
+  - &first {path: /a, key_ttl: 7d, wait: 0, request_limit: &size "2MB", answer_limit: 1_000}
+  - {<<: *first, path: /b, answer_limit: *size}
+`))
+	require.NoError(t, err)
+	require.EqualValues(t, 1000, config.Routes[0].AnswerLimit)
+	require.EqualValues(t, 2<<20, config.Routes[1].AnswerLimit)
+	require.Equal(t, 168*time.Hour, config.Routes[1].KeyTTL)
 }

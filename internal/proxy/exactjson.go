@@ -53,7 +53,7 @@ func exactValue(decoder *json.Decoder, depth int) (any, error) {
 		}
 		return exactObject(decoder, depth)
 	case json.Number:
-		return token, checkExactNumber(token)
+		return parseExactNumber(token)
 	case string:
 		return token, checkExactText(token)
 	default:
@@ -74,21 +74,27 @@ func exactArray(decoder *json.Decoder, depth int) (any, error) {
 }
 
 func exactObject(decoder *json.Decoder, depth int) (any, error) {
-	values := map[string]any{}
+	var members []member
 	for decoder.More() {
 		token, err := decoder.Token()
 		name, ok := token.(string)
 		if err != nil || !ok {
 			return nil, errNotExact
 		}
-		if _, twice := values[name]; twice || checkExactText(name) != nil {
-			return nil, errNotExact
-		}
-		if values[name], err = exactValue(decoder, depth+1); err != nil {
+		if err := checkExactText(name); err != nil {
 			return nil, err
 		}
+		value, err := exactValue(decoder, depth+1)
+		if err != nil {
+			return nil, err
+		}
+		members = append(members, member{name, value})
 	}
-	return values, closed(decoder)
+	sorted := sortMembers(members)
+	if len(sorted) < len(members) {
+		return nil, errNotExact
+	}
+	return sorted, closed(decoder)
 }
 
 func closed(decoder *json.Decoder) error {
@@ -106,15 +112,15 @@ func checkExactText(text string) error {
 	return nil
 }
 
-func checkExactNumber(number json.Number) error {
+func parseExactNumber(number json.Number) (float64, error) {
 	mantissa, _, _ := strings.Cut(strings.ToLower(number.String()), "e")
-	digits := strings.TrimLeft(strings.NewReplacer("-", "", ".", "").Replace(mantissa), "0")
+	digits := strings.TrimLeft(strings.Replace(mantissa, ".", "", 1), "-0")
 	if len(digits) > maxDigits {
-		return errNotExact
+		return 0, errNotExact
 	}
 	double, err := number.Float64()
 	if err != nil || (digits != "" && math.Abs(double) < leastNormal) {
-		return errNotExact
+		return 0, errNotExact
 	}
-	return nil
+	return double, nil
 }

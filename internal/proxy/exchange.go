@@ -107,6 +107,7 @@ func downstreamKey(request guard.Request) string {
 // of the response reaches the client.
 func (x *exchange) handleResponse(response *http.Response) error {
 	keepOwnRequestID(x.w, response)
+	x.sent.retireAfter(response)
 	if response.StatusCode < http.StatusOK || response.StatusCode > 599 {
 		return fmt.Errorf("the upstream responded with status %d", response.StatusCode)
 	}
@@ -159,7 +160,10 @@ func (x *exchange) store(response *http.Response, body []byte, whole bool) error
 	}
 	x.info.Outcome = string(result.Outcome)
 	if result.Outcome != guard.Completed {
-		return replacementResponse{func(w http.ResponseWriter) { respondWithoutClaim(w, x.r, result) }}
+		return replacementResponse{func(w http.ResponseWriter) { x.proxy.respondWithoutClaim(w, x.r, result) }}
+	}
+	if response.StatusCode >= http.StatusInternalServerError {
+		x.proxy.logKey(x.ctx, "stored a server error, which every retry will get", x.attempt.Request)
 	}
 	return nil
 }
@@ -212,4 +216,9 @@ func (r *Rule) describeNextStep() string {
 
 func (x *exchange) log(level slog.Level, message string, err error) {
 	x.proxy.log.Log(x.ctx, level, message, "error", err)
+}
+
+// logKey warns about a request that may have charged. Its downstream key finds it at the provider and in the console.
+func (p *Proxy) logKey(ctx context.Context, message string, request guard.Request) {
+	p.log.WarnContext(ctx, message, "scope", request.Scope, "downstream_key", downstreamKey(request))
 }

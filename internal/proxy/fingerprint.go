@@ -3,7 +3,6 @@ package proxy
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"mime"
@@ -11,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/go-openapi/jsonpointer"
-	"github.com/gowebpki/jcs"
 )
 
 // maxPath is the longest request path, in characters, that guard.claim takes.
@@ -24,6 +22,30 @@ func requestPath(r *http.Request) string {
 		return "sha256:" + digest(path)
 	}
 	return path
+}
+
+// hashRequest returns the request's fingerprint, as soon as there is memory to compute it. If the body is compressed,
+// it also returns the fingerprint of the compressed bytes.
+func (p *Proxy) hashRequest(r *http.Request, rule *Rule, body []byte) (hash, compressedHash []byte, err error) {
+	codings := strings.Join(r.Header.Values("Content-Encoding"), ",")
+	decoders := estimateDecoders(codings)
+	queue, size := p.memory.large, int64(len(body))
+	if decoders > 0 {
+		size = rule.RequestLimit
+	} else if size <= smallBody {
+		queue = p.memory.small
+	}
+	copies := int64(3) // two while the body is decompressed, and one without its multipart boundary
+	if rule.Fingerprint != Raw {
+		copies += jsonGrowth
+	}
+	err = queue.spend(r.Context(), decoders+copies*size, func() {
+		plain := decodeRequestBody(r.Header, body, rule.RequestLimit)
+		if hash = rule.fingerprint(r, plain); !bytes.Equal(plain, body) {
+			compressedHash = rule.fingerprint(r, body)
+		}
+	})
+	return hash, compressedHash, err
 }
 
 // fingerprint hashes the parts of a request that a retry must repeat: the query string and the body, without any
@@ -64,15 +86,18 @@ func (r *Rule) canonical(body []byte) ([]byte, error) {
 		return nil, err
 	}
 	if r.Fingerprint == JSONFields {
-		if body, err = selectFields(value, r.FingerprintFields); err != nil {
+		if value, err = selectFields(value, r.FingerprintFields); err != nil {
 			return nil, err
 		}
 	}
-	canonical, err := jcs.Transform(body)
-	if err != nil {
-		return nil, fmt.Errorf("canonical JSON: %w", err)
+	switch value.(type) {
+	case float64, bool, nil:
+		// Stored fingerprints compare a lone number or literal byte for byte if there is white space around it.
+		if len(bytes.TrimSpace(body)) < len(body) {
+			return nil, errNotExact
+		}
 	}
-	return canonical, nil
+	return appendCanonical(make([]byte, 0, len(body)+1), value), nil
 }
 
 // errNoField means that a body has none of the selected fields. Rule.fingerprint then hashes the raw body, because
@@ -81,25 +106,21 @@ var errNoField = errors.New("the body has none of the fingerprint_fields")
 
 // selectFields returns a JSON object that maps each pointer to its value. A missing field is left out, so that it
 // differs from a null one.
-func selectFields(value any, pointers []string) ([]byte, error) {
-	fields := map[string]any{}
+func selectFields(value any, pointers []string) (object, error) {
+	var fields []member
 	for _, text := range pointers {
 		pointer, err := jsonpointer.New(text)
 		if err != nil {
 			return nil, fmt.Errorf("JSON pointer %s: %w", text, err)
 		}
 		if field, _, err := pointer.Get(value); err == nil {
-			fields[text] = field
+			fields = append(fields, member{text, field})
 		}
 	}
 	if len(fields) == 0 {
 		return nil, errNoField
 	}
-	encoded, err := json.Marshal(fields)
-	if err != nil {
-		return nil, fmt.Errorf("encode the chosen fields: %w", err)
-	}
-	return encoded, nil
+	return sortMembers(fields), nil
 }
 
 func checkPointer(text string) error {

@@ -20,8 +20,14 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 		httpserver.WriteProblem(w, *refused)
 		return
 	}
+	defer p.memory.releaseBody(body)
 	info := httpserver.InfoOf(r.Context())
 	info.Scope, info.KeyHash = request.Scope, httpserver.ShortHash(request.Key)
+	hash, compressedHash, err := p.hashRequest(r, rule, body)
+	if err != nil {
+		httpserver.WriteProblem(w, *refuseForMemory(w, r))
+		return
+	}
 
 	// A client's disconnect must not cancel the database call, because the key could end up claimed with no request
 	// working on it.
@@ -30,15 +36,15 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 	claim, err := p.claimOrWait(r, rule.Wait, func() (guard.Result, error) {
 		bounded, cancel := context.WithTimeout(ctx, claimWithin)
 		defer cancel()
-		attempt.Hash = request.Hash
+		attempt.Hash = hash
 		claim, err := p.claim(bounded, attempt)
-		if err != nil || claim.Outcome != guard.Mismatch || r.Header.Get("Content-Encoding") == "" {
+		if err != nil || claim.Outcome != guard.Mismatch || compressedHash == nil {
 			return claim, err
 		}
 		// The key is stored with a different request hash. We hashed the decompressed body, but earlier versions of
 		// the proxy hashed the compressed one. So claim again with the hash of the compressed body. Each hash gets its
 		// own call, because downstreamKey needs attempt.Hash to be the one that matched.
-		attempt.Hash = rule.fingerprint(r, body)
+		attempt.Hash = compressedHash
 		return p.claim(bounded, attempt)
 	})
 	if err != nil {
@@ -48,7 +54,7 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 	info.Outcome = string(claim.Outcome)
 	if claim.Outcome != guard.Claimed && claim.Outcome != guard.InDoubt {
 		p.metrics.Claim(metrics.Proxied, info.Outcome)
-		respondWithoutClaim(w, r, claim)
+		p.respondWithoutClaim(w, r, claim)
 		return
 	}
 	// The outcome is Claimed or InDoubt. The metrics count InDoubt as a claim that takes the key over and then ends
@@ -59,22 +65,23 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 	}
 	defer func() { p.metrics.Ended(metrics.Proxied, info.Outcome) }() // also if the client's download breaks
 	if claim.Outcome == guard.InDoubt {
+		p.logKey(ctx, "refused a retry, because its key is in doubt", attempt.Request)
 		httpserver.RetryAfter(w, resolveAfter)
 		httpserver.WriteProblem(w, outcomeUnknown.Detail(rule.describeNextStep()))
 		return
 	}
 	x := &exchange{
-		proxy: p, rule: rule, attempt: attempt, w: w, r: r, info: info,
+		proxy: p, rule: rule, attempt: attempt, w: w, r: r, info: info, sent: sentWatch{avoidsRetired: true},
 		lease: guard.KeepLease(ctx, p.ends.For(attempt.Key), attempt.Holder(), rule.Lease, p.log),
 	}
 	x.run(body)
 }
 
 // respondWithoutClaim responds to a request that does not hold its key.
-func respondWithoutClaim(w http.ResponseWriter, r *http.Request, claim guard.Result) {
+func (p *Proxy) respondWithoutClaim(w http.ResponseWriter, r *http.Request, claim guard.Result) {
 	switch claim.Outcome {
 	case guard.Replay:
-		replay(w, r, claim.Response)
+		p.replay(w, r, claim.Response)
 	case guard.Mismatch:
 		httpserver.WriteProblem(w, keyReused.Problem())
 	default:
@@ -99,13 +106,12 @@ func (p *Proxy) read(w http.ResponseWriter, r *http.Request, rule *Rule) (guard.
 	}
 	connection := http.NewResponseController(w)
 	_ = connection.SetReadDeadline(time.Now().Add(bodyWithin))
-	body, refused := readBody(w, r, rule.RequestLimit)
+	body, refused := p.readBody(w, r, rule.RequestLimit)
 	_ = connection.SetReadDeadline(time.Time{})
 	if refused != nil {
 		return guard.Request{}, nil, refused
 	}
-	hash := rule.fingerprint(r, decodeRequestBody(r.Header, body, rule.RequestLimit))
-	return guard.Request{Scope: scope, Key: key, Path: requestPath(r), Hash: hash}, body, nil
+	return guard.Request{Scope: scope, Key: key, Path: requestPath(r)}, body, nil
 }
 
 // refuseStream rejects streaming protocols, which cannot be replayed.

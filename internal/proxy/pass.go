@@ -26,6 +26,7 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request) {
 		BufferPool: &p.buffers,
 		ModifyResponse: func(response *http.Response) error {
 			keepOwnRequestID(w, response)
+			sent.retireAfter(response)
 			return nil
 		},
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {

@@ -78,6 +78,7 @@ type Proxy struct {
 	handler      http.Handler
 	reverseLog   *log.Logger
 	buffers      buffers
+	memory       memory
 	admission    httpserver.Admission
 	draining     atomic.Bool
 	// waiters has one element for each duplicate request that is waiting for the first request to finish.
@@ -100,7 +101,7 @@ func New(options Options) (*Proxy, error) {
 	halted, halt := context.WithCancel(context.Background())
 	batcher := postgres.NewBatcher(options.Pool, options.BatchSize)
 	p := &Proxy{
-		upstream: upstream, config: options.Config, log: options.Log,
+		upstream: upstream, config: options.Config, log: options.Log, memory: newMemory(options.Config),
 		transport: options.Tracing.Transport(newTransport(options.Connections)),
 		grpc:      options.Tracing.Transport(newGRPCTransport(options.Connections)),
 		metrics:   metrics.New(options.Pool, options.Log, guard.KeyMetrics),
@@ -118,6 +119,9 @@ func New(options Options) (*Proxy, error) {
 		matches, err := matcher(route)
 		if err != nil {
 			return nil, fmt.Errorf("route %s: %w", route.Path, err)
+		}
+		if spelling := respellPath(route.Path); spelling != route.Path {
+			p.log.Warn("a route is in another router's syntax, and misses requests", "path", route.Path, "write", spelling)
 		}
 		matched := p.routes.MatcherFunc(matches).Handler(p.newRuleHandler(route.Path, &route.Rule))
 		if len(route.Methods) > 0 {

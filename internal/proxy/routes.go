@@ -77,11 +77,26 @@ func (p *Proxy) newRuleHandler(path string, rule *Rule) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		httpserver.InfoOf(r.Context()).Route = path
 		if rule.Guard == Off || (rule.Guard == Optional && !rule.hasKeyAndScope(r.Header)) {
+			p.reportUnguardedKey(r, path, rule)
 			p.forward(w, r)
 			return
 		}
 		p.admission.Admit(func(w http.ResponseWriter, r *http.Request) { p.guarded(w, r, rule) })(w, r)
 	})
+}
+
+// reportUnguardedKey counts and logs an unguarded request if it has a key, since its client expects retries to be safe.
+func (p *Proxy) reportUnguardedKey(r *http.Request, route string, rule *Rule) {
+	if len(r.Header[keyHeader]) == 0 {
+		return
+	}
+	reason := "no_scope"
+	if rule.Guard == Off {
+		reason = "guard_off"
+	}
+	p.metrics.UnguardedKey(route, reason)
+	p.log.WarnContext(r.Context(), "a request with a key passed unguarded",
+		"path", httpserver.Truncate(r.URL.Path), "route", route, "reason", reason)
 }
 
 // hasKeyAndScope reports whether a request has both a key and a scope. A route whose guard is optional guards only

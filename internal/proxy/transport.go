@@ -85,9 +85,15 @@ func (b *buffers) Put(buffer []byte) { b.pool.Put((*[32 << 10]byte)(buffer)) }
 type countedConn struct {
 	net.Conn
 	written atomic.Int64
+	// retired means that the upstream may be about to close the connection. If a guarded request gets it anyway, it
+	// becomes blocked. Nothing can then be written, so the transport moves the request to another connection.
+	retired, blocked atomic.Bool
 }
 
 func (c *countedConn) Write(p []byte) (int, error) {
+	if c.blocked.Load() {
+		return 0, net.ErrClosed
+	}
 	// Count first, because a partial write also reaches the upstream.
 	c.written.Add(int64(len(p)))
 	return c.Conn.Write(p)
@@ -105,6 +111,8 @@ func (c *countedConn) CloseWrite() error {
 type sentWatch struct {
 	mu   sync.Mutex
 	uses []use
+	// avoidsRetired keeps the request off retired connections. Its body must be buffered.
+	avoidsRetired bool
 }
 
 // use records a connection that the request got, and the connection's count of written bytes at that moment.
@@ -122,11 +130,24 @@ func (s *sentWatch) watch(ctx context.Context) context.Context {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if counted, ok := conn.(*countedConn); ok {
+			counted.blocked.Store(s.avoidsRetired && counted.retired.Load())
 			s.uses = append(s.uses, use{counted, counted.written.Load()})
 			return
 		}
 		s.uses = append(s.uses, use{})
 	}})
+}
+
+// retireAfter retires the request's connection after a 500. Servers such as uvicorn close the connection after an
+// unhandled exception without announcing it, which would leave the next request on it in doubt.
+func (s *sentWatch) retireAfter(response *http.Response) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, use := range s.uses {
+		if use.conn != nil && response.StatusCode == http.StatusInternalServerError {
+			use.conn.retired.Store(true)
+		}
+	}
 }
 
 // isUnsent reports whether it is certain that no byte of the request was written.

@@ -54,6 +54,7 @@ type Metrics struct {
 	providerSeconds *prometheus.HistogramVec
 	notifications   *prometheus.CounterVec
 	findings        *prometheus.CounterVec
+	unguardedKeys   *prometheus.CounterVec
 	prevented       prometheus.Counter
 }
 
@@ -88,6 +89,8 @@ func New(pool *pgxpool.Pool, log *slog.Logger, readings ...Reading) *Metrics {
 			"Webhooks of payment providers, by provider and result.", "provider", "result"),
 		findings: counter("reconciler_findings_total",
 			"Status queries of the reconciler, by work and outcome.", "work", "finding"),
+		unguardedKeys: counter("unguarded_keys_total",
+			"Requests with an idempotency key that the proxy forwarded unguarded.", "route", "reason"),
 		prevented: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "payonce_double_charges_prevented_total",
 			Help: "Requests that would have charged again had they been sent on to the provider.",
@@ -95,7 +98,7 @@ func New(pool *pgxpool.Pool, log *slog.Logger, readings ...Reading) *Metrics {
 	}
 	m.registry.MustRegister(
 		m.requests, m.requestSeconds, m.claims, m.takeovers, m.attempts, m.providerCalls, m.providerSeconds,
-		m.notifications, m.findings, m.prevented,
+		m.notifications, m.findings, m.unguardedKeys, m.prevented,
 		newPoolCollector(pool), newReader(pool, log, readings),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		collectors.NewBuildInfoCollector(), buildInfo(),
@@ -162,6 +165,11 @@ func (m *Metrics) Ended(work Work, end string) { m.attempts.WithLabelValues(stri
 // Found counts a status query of the reconciler, by what the query found.
 func (m *Metrics) Found(work Work, finding string) {
 	m.findings.WithLabelValues(string(work), finding).Inc()
+}
+
+// UnguardedKey counts a request with an idempotency key that the proxy forwarded unguarded.
+func (m *Metrics) UnguardedKey(route, reason string) {
+	m.unguardedKeys.WithLabelValues(route, reason).Inc()
 }
 
 // Prevented counts a request that would have charged again without the guard.
