@@ -4,6 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- dev
+export PAYONCE_FRESH=${PAYONCE_FRESH:-true} # the simulator starts empty, so the database does too
 
 scripts/build.sh ./examples/checkout
 
@@ -37,4 +38,7 @@ address=$(docker port "$container" 5432/tcp | head -n 1)
 until docker exec "$container" pg_isready --quiet --host 127.0.0.1; do sleep 0.2; done
 export PAYONCE_DATABASE_URL="postgres://postgres:payonce@$address/postgres?sslmode=disable"
 echo "Other commands find it with PAYONCE_DATABASE_URL='$PAYONCE_DATABASE_URL'."
+docker exec --env PGPASSWORD=payonce "$container" createdb --host 127.0.0.1 --username postgres app
+echo "A database for trying the guard in your own code:"
+echo "export DATABASE_URL='postgresql://postgres:payonce@$address/app?sslmode=disable'"
 PAYONCE_AUTO_MIGRATE=true bin/payonce "$@"

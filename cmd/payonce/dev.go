@@ -47,6 +47,8 @@ that it is empty, or that payonce dev used it first and payonce serve has not us
 	cmd.Flags().StringVar(&s.simListen, "sim-listen", "127.0.0.1:9090", "address of the PSP simulator")
 	cmd.Flags().StringVar(&apiKey, "api-key", "sk_dev_payonce", "API key of merchant dev")
 	cmd.Flags().StringVar(&buyer, "buyer", string(pspsim.BuyerSoon), "how the simulated buyers behave: "+pspsim.BuyersHelp)
+	cmd.Flags().BoolVar(&s.fresh, "fresh", false,
+		"start without orders, as the simulator does; the last run's private database is kept under another name")
 	markSecret(cmd.Flags(), "api-key")
 	return cmd
 }
@@ -106,7 +108,12 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(out, welcome, address, simulator, address, apiKey, simulator, simulator, s.consoleLine(address))
+		databases, err := s.describeDevDatabases(ctx, databaseURL)
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Fprintf(out, welcome, address, simulator, address, apiKey, simulator, simulator,
+			s.consoleLine(address)+databases)
 		return err
 	})
 }

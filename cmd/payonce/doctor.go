@@ -98,7 +98,7 @@ func (s *settings) examine(ctx context.Context, askProviders bool) (report docto
 
 func printReport(out io.Writer, report doctor.Report, isComplete bool) error {
 	colours := map[doctor.Severity]colour{doctor.Problem: red, doctor.Warning: yellow, doctor.Note: plain}
-	p := painterFor(out)
+	p, columns := painterFor(out), measureTerminal(out)
 	var text strings.Builder
 	if report.Server == "" {
 		fmt.Fprintf(&text, "no database was checked: %d checks\n", report.Checks)
@@ -107,7 +107,8 @@ func printReport(out io.Writer, report doctor.Report, isComplete bool) error {
 	}
 	for _, finding := range report.Findings {
 		fmt.Fprintf(&text, "\n%s  %s: %s\n  why  %s\n  do   %s\n",
-			p.paint(colours[finding.Severity], strings.ToUpper(string(finding.Severity))), finding.Code, finding.What, finding.Why, finding.Do)
+			p.paint(colours[finding.Severity], strings.ToUpper(string(finding.Severity))), finding.Code, finding.What,
+			wrapText(finding.Why, len("  why  "), columns), wrapText(finding.Do, len("  do   "), columns))
 	}
 	if isComplete && report.Healthy() {
 		fmt.Fprintf(&text, "\n%s\n", p.paint(green, "nothing has to be done"))

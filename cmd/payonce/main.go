@@ -43,6 +43,10 @@ func execute(ctx context.Context, root *cobra.Command) error {
 			mistyped = requireSubcommand(cmd, rest)
 			return
 		}
+		if columns := measureTerminal(cmd.OutOrStdout()); columns > 0 {
+			_, _ = fmt.Fprint(cmd.OutOrStdout(), fitHelp(cmd, columns))
+			return
+		}
 		printHelp(cmd, args)
 	})
 	if err := root.ExecuteContext(ctx); err != nil {

@@ -69,7 +69,7 @@ func (s *settings) serve(
 	}
 	defer stopDatabase()
 	if s.config.Simulated {
-		if err := s.refuseRealData(ctx, url); err != nil {
+		if err := s.prepareDevDatabase(ctx, url, log); err != nil {
 			return err
 		}
 	}

@@ -24,6 +24,7 @@ type settings struct {
 	databaseURL   string
 	dataDir       string
 	autoMigrate   bool
+	fresh         bool
 	listen        string
 	tlsCert       string
 	tlsKey        string

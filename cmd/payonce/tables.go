@@ -45,8 +45,12 @@ func sanitize(text string) string {
 
 // table prints aligned columns under a header, and colours the STATE column.
 func table(out io.Writer, p painter, head string, rows [][]string) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	names := strings.Split(head, "\t")
+	if columns := measureTerminal(out); columns > 0 {
+		_, err := io.WriteString(out, fitTable(p, names, rows, columns))
+		return err
+	}
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	line := func(paint func(column int, cell string) string, cells []string) {
 		painted := make([]string, len(cells))
 		for i, cell := range cells {
