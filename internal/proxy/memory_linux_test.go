@@ -58,6 +58,8 @@ func listCostlyBodies() map[string][]costlyBody {
 
 // The kernel's record of the peak resident memory shows whether a cap of 512 MiB would have killed the proxy.
 func TestMemoryStaysUnder512MiB(t *testing.T) {
+	t.Setenv("GOGC", "") // the bound is for the default garbage collector
+	t.Setenv("GOMEMLIMIT", "")
 	service := httptest.NewServer(http.HandlerFunc(acceptPayment))
 	defer service.Close()
 	s := newService(t)
@@ -81,7 +83,7 @@ func TestMemoryStaysUnder512MiB(t *testing.T) {
 		}
 		<-ended
 		payment := s.postAsAnn("/pay", name, `{"amount":1}`)
-		for payment.status == http.StatusServiceUnavailable && len(ended) < cap(ended)-1 {
+		for began := time.Now(); payment.status == http.StatusServiceUnavailable && time.Since(began) < patience; {
 			require.NotContains(t, payment.body, "memory", "only a slow database may delay an ordinary payment")
 			time.Sleep(100 * time.Millisecond)
 			payment = s.postAsAnn("/pay", name, `{"amount":1}`)
