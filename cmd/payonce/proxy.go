@@ -143,7 +143,7 @@ func (s *proxySettings) proxy(
 		Handler: s.config.Tracing.Handler(handler), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 		Protocols: protocols,
 		// By default, each HTTP/2 connection may buffer 2 MiB before any handler has counted them.
-		HTTP2: &http.HTTP2Config{MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 128 << 10},
+		HTTP2: &http.HTTP2Config{MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 64 << 10},
 	}
 	return s.runServer(ctx, listener, server, shutdownHooks{drain: handler.Drain, halt: handler.Halt})
 }

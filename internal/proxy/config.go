@@ -130,7 +130,7 @@ type Config struct {
 // DefaultConfig guards every request with an unsafe method, and scopes keys by the caller's credential.
 func DefaultConfig() Config {
 	return Config{
-		Service: "upstream", BufferLimit: 64 << 20,
+		Service: "upstream", BufferLimit: 32 << 20,
 		Defaults: Rule{
 			Guard: Required, KeyTTL: 24 * time.Hour, Lease: time.Minute, Timeout: 30 * time.Second, Fingerprint: Raw,
 			Scope:       Scope{Sources: []Source{{From: FromHeader, Name: "Authorization"}}},
