@@ -50,6 +50,7 @@ function testLayer ({ open, close, insert }, owner) {
       const options = `-c default_transaction_isolation=${level}`
       const db = open(1, { connectionString, options, application_name: key })
       t.after(() => close(db))
+      await db.ready
       await owner.run('jobs', key, null, async () => {
         await endFirstLease(key)
         await insert(db, key)
@@ -65,6 +66,7 @@ function testLayer ({ open, close, insert }, owner) {
     captureLog(t)
     const [db, key, charged, finish] = [open(2), createKey(), createGate(), createGate()]
     const work = () => charged.open() ?? finish.then(() => insert(db, key)).then(() => 1)
+    await db.ready
     const running = owner.run('jobs', key, null, work, { transaction: db })
     await charged
     const closed = close(db)
