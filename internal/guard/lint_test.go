@@ -142,7 +142,7 @@ func TestHotFunctionsKeepTheRules(t *testing.T) {
 		case "guard.preview_claim":
 			body = strings.Replace(body, "\nEXCEPTION\n", "\n", 1)
 		case "guard.find_renewal", "guard.read_note":
-			body = strings.Replace(body, "\n    EXCEPTION", "\n", 1)
+			body = strings.Replace(body, "  EXCEPTION", "", 1)
 		}
 		require.Empty(t, hotFaults(body, callable), function)
 	}

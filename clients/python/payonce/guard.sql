@@ -1999,7 +1999,7 @@ DECLARE
 BEGIN
     -- This also refuses the name "public", which GRANT would read as every role.
     IF NOT EXISTS (SELECT FROM pg_roles AS r WHERE r.rolname = p_role) THEN
-        RAISE EXCEPTION 'role % does not exist', p_role USING ERRCODE = 'undefined_object';
+        RAISE EXCEPTION 'role % does not exist', p_role USING ERRCODE = 'IK014';
     END IF;
     FOR v_routine IN SELECT a.routine FROM guard.list_access() AS a WHERE a.access = p_access LOOP
         EXECUTE format('GRANT EXECUTE ON ROUTINE %s TO %I', v_routine, p_role);
@@ -2015,7 +2015,7 @@ $function$;
 COMMENT ON FUNCTION guard.grant_access(text, text) IS
 'Lets a role use this installation, now and after upgrades. Call it as the owner. With the p_access service, the role can
 guard requests and purge. To take all access away, revoke USAGE on the schema.
-Raises 42704 if the role does not exist, and IK014 for an unknown p_access.';
+Raises IK014 for an unknown role or p_access.';
 
 -- Decides who may call what. Only the owner may call a routine that is not listed here.
 CREATE OR REPLACE FUNCTION guard.list_access()
@@ -2895,7 +2895,7 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     c_short CONSTANT text := 'payonce-purge';
-    c_long  CONSTANT text := c_short || ':' || 'guard';
+    c_long  CONSTANT text := c_short || '/' || 'guard';
     v_owner text := current_user::text;
     v_ours  boolean;
     v_long  boolean;
@@ -2904,7 +2904,7 @@ BEGIN
                    ' FROM cron.job AS j WHERE j.username = %L', ' guard.purge(', c_short, c_long, v_owner)
        INTO v_ours, v_long;
     -- If the short name is free, only the schema with the default name takes it.
-    RETURN CASE WHEN coalesce(v_ours, v_long IS NOT TRUE AND c_long = 'payonce-purge:guard') THEN c_short
+    RETURN CASE WHEN coalesce(v_ours, v_long IS NOT TRUE AND c_long = 'payonce-purge/guard') THEN c_short
                 ELSE c_long END;
 END;
 $function$;
@@ -3814,26 +3814,27 @@ BEGIN
     IF p_fence IS NULL THEN
         RETURN NULL;
     END IF;
-    IF current_setting('transaction_isolation') NOT IN ('repeatable read', 'serializable') THEN
-        SELECT r.lease_until INTO v_until
-          FROM guard.renewals AS r
-         WHERE r.scope = p_scope AND r.key = p_key AND r.fence = p_fence;
-        RETURN v_until;
+    -- A lookup would miss a renewal that is newer than the snapshot, whereas an insert fails on it. The insert is
+    -- rolled back, or it would block the next renewal.
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        BEGIN
+            INSERT INTO guard.renewals AS r (scope, key, fence, lease_until)
+            VALUES (p_scope, p_key, p_fence, '-infinity')
+            ON CONFLICT (scope, key, fence) DO NOTHING;
+            IF FOUND THEN
+                RAISE EXCEPTION 'undo the insert' USING ERRCODE = 'IK019';
+            END IF;
+        EXCEPTION
+            WHEN SQLSTATE 'IK019' THEN
+                RETURN NULL;
+            WHEN serialization_failure THEN
+                RETURN clock_timestamp() + interval '1 second';
+        END;
     END IF;
-    -- A lookup would miss a renewal that is newer than the snapshot, whereas an upsert fails on it. The upsert is
-    -- rolled back, or its lock would block the next renewal.
-    BEGIN
-        INSERT INTO guard.renewals AS r (scope, key, fence, lease_until)
-        VALUES (p_scope, p_key, p_fence, '-infinity')
-        ON CONFLICT (scope, key, fence) DO UPDATE SET lease_until = r.lease_until
-        RETURNING nullif(r.lease_until, '-infinity') INTO v_until;
-        RAISE EXCEPTION 'undo the upsert' USING ERRCODE = 'IK019';
-    EXCEPTION
-        WHEN SQLSTATE 'IK019' THEN
-            RETURN v_until;
-        WHEN serialization_failure THEN
-            RETURN clock_timestamp() + interval '1 second';
-    END;
+    SELECT r.lease_until INTO v_until
+      FROM guard.renewals AS r
+     WHERE r.scope = p_scope AND r.key = p_key AND r.fence = p_fence;
+    RETURN v_until;
 END;
 $function$;
 
@@ -4277,7 +4278,7 @@ BEGIN
                           format('GRANT EXECUTE ON FUNCTION cron.schedule_in_database TO %I;', current_user),
                           format('SET ROLE %I;', current_user),
                           format('SELECT cron.schedule_in_database(%L, %L, %L, %L);',
-                                 concat('payonce-purge-', current_database(), nullif(':' || 'guard', ':guard')),
+                                 concat('payonce-purge-', current_database(), nullif('/' || 'guard', '/guard')),
                                  p_schedule, 'CALL guard.purge()', current_database()),
                           format('SELECT cron.schedule(%L, %L, %L);', 'payonce-purge-log', c_trim_at, c_trim),
                           'RESET ROLE;');
@@ -4319,7 +4320,7 @@ $function$;
 COMMENT ON FUNCTION guard.schedule_purge(text) IS
 'Makes pg_cron call guard.purge() as the owner of this schema, and delete that job''s run log after 7 days. p_schedule is a
 cron expression, in GMT unless cron.timezone is set; the default is 03:00 every night. Call it again to change the schedule.
-Returns the ID of the job, which is named payonce-purge, or payonce-purge:SCHEMA if the schema has another name.
+Returns the ID of the job, which is named payonce-purge, or payonce-purge/SCHEMA if the schema has another name.
 The owner needs LOGIN, and USAGE on schema cron.
 Raises IK011 for an empty schedule, 22023 for an invalid one, and IK012 if pg_cron is not in this database. The hint of
 IK012 has the statements to run.';

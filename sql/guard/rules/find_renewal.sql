@@ -14,26 +14,27 @@ BEGIN
     IF p_fence IS NULL THEN
         RETURN NULL;
     END IF;
-    IF current_setting('transaction_isolation') NOT IN ('repeatable read', 'serializable') THEN
-        SELECT r.lease_until INTO v_until
-          FROM guard.renewals AS r
-         WHERE r.scope = p_scope AND r.key = p_key AND r.fence = p_fence;
-        RETURN v_until;
+    -- A lookup would miss a renewal that is newer than the snapshot, whereas an insert fails on it. The insert is
+    -- rolled back, or it would block the next renewal.
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        BEGIN
+            INSERT INTO guard.renewals AS r (scope, key, fence, lease_until)
+            VALUES (p_scope, p_key, p_fence, '-infinity')
+            ON CONFLICT (scope, key, fence) DO NOTHING;
+            IF FOUND THEN
+                RAISE EXCEPTION 'undo the insert' USING ERRCODE = 'IK019';
+            END IF;
+        EXCEPTION
+            WHEN SQLSTATE 'IK019' THEN
+                RETURN NULL;
+            WHEN serialization_failure THEN
+                RETURN clock_timestamp() + interval '1 second';
+        END;
     END IF;
-    -- A lookup would miss a renewal that is newer than the snapshot, whereas an upsert fails on it. The upsert is
-    -- rolled back, or its lock would block the next renewal.
-    BEGIN
-        INSERT INTO guard.renewals AS r (scope, key, fence, lease_until)
-        VALUES (p_scope, p_key, p_fence, '-infinity')
-        ON CONFLICT (scope, key, fence) DO UPDATE SET lease_until = r.lease_until
-        RETURNING nullif(r.lease_until, '-infinity') INTO v_until;
-        RAISE EXCEPTION 'undo the upsert' USING ERRCODE = 'IK019';
-    EXCEPTION
-        WHEN SQLSTATE 'IK019' THEN
-            RETURN v_until;
-        WHEN serialization_failure THEN
-            RETURN clock_timestamp() + interval '1 second';
-    END;
+    SELECT r.lease_until INTO v_until
+      FROM guard.renewals AS r
+     WHERE r.scope = p_scope AND r.key = p_key AND r.fence = p_fence;
+    RETURN v_until;
 END;
 $function$;
 
