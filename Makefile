@@ -4,9 +4,7 @@ SHELL := /bin/bash
 # The Node.js that `make tools` installs.
 export PATH := $(shell scripts/conda-packages.sh scripts/node path)/bin:$(PATH)
 
-GOLANGCI_LINT_VERSION := v2.12.0
 GOVULNCHECK_VERSION := v1.9.0
-ACTIONLINT_VERSION := v1.7.12
 
 TEST_TAGS := slow,nightly,manual,simulation,citus
 # vet needs only the types of dependencies, so they are compiled without optimization.
@@ -91,11 +89,11 @@ fmt: ## Format the Go code
 .PHONY: lint
 lint: tools ## Check the sources of every language and the GitHub workflow
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not gofmt-ed:"; echo "$$unformatted"; exit 1; fi
-	@scripts/golangci-lint.sh $(GOLANGCI_LINT_VERSION) run --build-tags $(TEST_TAGS) ./...
-	@cd clients/go && ../../scripts/golangci-lint.sh $(GOLANGCI_LINT_VERSION) run ./...
+	@scripts/golangci-lint.sh run --build-tags $(TEST_TAGS) ./...
+	@cd clients/go && ../../scripts/golangci-lint.sh run ./...
 	@scripts/lint.sh
 	@clients/lint.sh
-	go run github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION) .github/workflows/*.yml
+	@"$$(scripts/conda-packages.sh scripts/lint)/bin/actionlint" .github/workflows/*.yml
 
 .PHONY: vet-cross
 vet-cross: ## Run go vet for macOS and Linux on arm64

@@ -1,12 +1,8 @@
 #!/bin/sh
-# Runs golangci-lint at the given version, building it first when it is missing.
+# Runs the golangci-lint of scripts/lint/conda-packages.txt on the current folder.
 set -eu
-version=$1
-shift
-bin=$(go env GOPATH)/bin/golangci-lint
-if ! "$bin" version 2>/dev/null | grep -qF "${version#v}"; then
-    go install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$version"
-fi
+scripts=$(dirname "$0")
+bin=$("$scripts/conda-packages.sh" "$scripts/lint")/bin/golangci-lint
 # Analyzing the dependencies takes minutes, so all checkouts share one cache. Cached findings
 # keep their absolute paths, which is why the linter reads a copy that is always in the same place.
 cache=${PAYONCE_CACHE_DIR:-$HOME/.cache/payonce}/lint

@@ -19,6 +19,5 @@ for app in spring prisma; do
 done
 "$(scripts/conda-packages.sh scripts/node path)/bin/node" "$work/prisma/node_modules/.bin/tsc" --noEmit --project "$work/prisma/app"
 
-version=$(sed -n 's/^GOLANGCI_LINT_VERSION := //p' Makefile)
 cd bench/apps/gorm
-../../../scripts/golangci-lint.sh "$version" run --allow-parallel-runners ./...
+../../../scripts/golangci-lint.sh run --allow-parallel-runners ./...
