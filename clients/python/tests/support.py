@@ -5,9 +5,10 @@ import atexit
 import logging
 import os
 import re
+import time
 import unittest
 import uuid
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -17,6 +18,7 @@ import payonce
 import psycopg
 from fastapi import FastAPI
 
+LEASE = 0.9
 _SERVER = os.environ["PAYONCE_TEST_DATABASE_URL"]
 
 
@@ -78,6 +80,28 @@ def is_free(key: str) -> bool:
     return admin.execute("SELECT outcome FROM guard.enter_request('shop', %s, 'POST /', sha256('{}'))", [key]).fetchone()[0] == "claimed"
 
 
+def wait_until(condition: Callable[[], object]) -> None:
+    end = time.monotonic() + 30
+    while not condition():
+        assert time.monotonic() < end, "the condition never held"
+        time.sleep(0.02)
+
+
+def await_renewal(key: str, database: Any = admin) -> None:
+    """Returns once a duplicate is refused, although the key's first lease of LEASE seconds has passed."""
+
+    def is_held() -> bool:
+        with database.transaction(force_rollback=True):
+            return database.execute(
+                """SELECT (guard.claim(scope, key, request_path, request_hash)).outcome FROM guard.idempotency_keys
+                   WHERE key = %s AND locked_at + make_interval(secs => %s) < now()""",
+                [key, LEASE],
+            ).fetchone() == ("conflict",)
+
+    time.sleep(LEASE)
+    wait_until(is_held)
+
+
 def take_over(key: str) -> None:
     """Makes the key's row look as if a retry had taken it over after the lease."""
     admin.execute(
@@ -101,7 +125,7 @@ def create_role() -> Iterator[str]:
         yield role
     finally:
         admin.execute("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = %s", [role])
-        admin.execute(f"DROP ROLE {role}")
+        admin.execute(f"DROP OWNED BY {role}; DROP ROLE {role}")
 
 
 def count_connections(role: str) -> int:

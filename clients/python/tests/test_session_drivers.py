@@ -311,7 +311,8 @@ class Psycopg2Test(AppTest):
 
         self.connect(pool_timeout=0.01)
         self.serve(exhaust_pool)
-        await self.expect_alone("500", "500", writes=0)
+        with patch("payonce._transactions.binds.CHECKOUT_PATIENCE", 0.02):
+            await self.expect_alone("500", "500", writes=0)
 
     def wait(self, seconds: float) -> None:
         await_only(asyncio.sleep(seconds)) if self.is_async else time.sleep(seconds)

@@ -175,9 +175,13 @@ class Attempt:
             log.warning("a handler raised, but its response looks like a success; the guard treats it as a 500 and rolls back")
             response, result = _ERROR, "by_status"
         is_success = result == "success" or (result == "by_status" and response.status < 400 and response.status not in (307, 308))
-        if self.transaction and self.is_open and is_success and not self.claim._lost:
-            return await self.run(self._commit(self.transaction, response, result))
-        return await self.run(self._end_without_commit(response, result))
+        try:
+            if self.transaction and self.is_open and is_success and not self.claim._lost:
+                return await self.run(self._commit(self.transaction, response, result))
+            return await self.run(self._end_without_commit(response, result))
+        finally:
+            if self.key:
+                self.key.stop_renewing()
 
     async def _end_without_commit(self, response: Response, result: str) -> Response | None:
         await self._roll_back()

@@ -4,16 +4,19 @@ import os
 import threading
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 from .._core.errors import BusyError, get_sqlstate, is_key_locked, is_transient, log
 from .._core.http import Request
-from .._core.threads import sleep, spawn, spawn_later
+from .._core.threads import drive, run_in_thread, sleep, spawn
 from .._postgres.database import Database
 from .._postgres.deadline import FINISH_TIMEOUT, Deadline
 from .._postgres.drivers import Link, quote_name
 from .._postgres.pool import Pool
+from .._postgres.spares import Spare
 from .._postgres.statements import Call, Row
+from .lease import Lease
 
 if TYPE_CHECKING:
     from .attempt import Options
@@ -22,7 +25,10 @@ Commit = Callable[[Call, Deadline], Awaitable[Row]]
 """Runs and commits one call on one of the application's connections."""
 Fetch = Callable[[Call], Awaitable[Row]]
 _CANCEL_TIMEOUT = 60.0
-_MAX_EXTENSIONS = 30  # a limit, so that a hung handler cannot keep its key forever
+# The first pause lets a blocked claim hit its lock timeout. The second is for a claim that the network delivers late.
+_CANCEL_PAUSES = (0.5, 4.5)
+_MAX_EXTENSIONS = 30
+_MAX_RENEWALS = 27  # the last one comes after nine leases, and holds the key for the tenth
 _NO_PRIVILEGE = "42501"
 _cancellations = threading.Semaphore(100)  # limits threads in an outage; a claim that is not cancelled ends with its lease
 
@@ -54,8 +60,11 @@ class Key:
         self._role: str | None = None
         self._inside: Fetch | None = None
         self._holder: tuple[Pool, Link] | None = None
-        self._stop_timer: Callable[[], object] = int
-        self._is_closing = self._is_extending = False
+        self._lease: Lease | None = None
+        self.renew_beside: Spare | None = None
+        """Where a renewal is tried before the guard's pool. It must not wait for a connection that a handler holds."""
+        self.close_beside: Spare | None = None
+        """Where the response is recorded if the guard's pool fails."""
 
     async def claim(self, try_once: Callable[[], Awaitable[Row]]) -> Row:
         """Repeats try_once until the deadline.
@@ -72,8 +81,12 @@ class Key:
                 # The application's connection lacks permission to call the guard's SQL, perhaps because the handler gets its privileges
                 # later with SET ROLE. Claim on the guard's own connections instead.
                 self.database, self.deadline, self._role = self.given_database, Deadline(self.deadline.seconds), None
+                self.renew_beside = self.close_beside = None
                 row = await self.deadline.repeat(self.claim_apart)
             answered = 1 if row[0] == "conflict" else self.deadline.sent
+            if row[0] == "claimed" and not self._ticket:
+                times = _MAX_RENEWALS if self._is_transactional else _MAX_EXTENSIONS
+                self._lease = Lease(self._options.lease, times, self._renew)
             return row
         except Exception as error:
             answered = is_key_locked(error) or not (is_transient(error) or isinstance(error, BusyError))
@@ -84,8 +97,9 @@ class Key:
 
     async def _cancel(self) -> None:
         try:
-            await sleep(0.5)  # wait until a blocked claim has hit its lock timeout
-            await self._try_call("cancel", (*self._name, self._token), _CANCEL_TIMEOUT)
+            for pause in _CANCEL_PAUSES:
+                await sleep(pause)
+                await self._try_call("cancel", (*self._name, self._token), _CANCEL_TIMEOUT)
         finally:
             _cancellations.release()
 
@@ -96,10 +110,6 @@ class Key:
 
     def _accept_row(self, row: Row) -> Row:
         self._fence, self._took_over, self.downstream_key, self.recovered = row[4:8]
-        # A request with a transaction does not extend its lease. An extension updates the key's row, and above READ COMMITTED, that
-        # update would make the handler's commit fail.
-        if row[0] == "claimed" and not self._is_transactional:
-            self._extend_later(_MAX_EXTENSIONS)
         return row
 
     async def claim_here(self, commit: Commit, suffix: str = "") -> Row:
@@ -173,7 +183,8 @@ class Key:
         return row
 
     async def release(self) -> None:
-        """Releases the lock that lock_apart took, and puts its connection back in the pool."""
+        """Stops renewing the lease, or releases the lock that lock_apart took and puts its connection back."""
+        self.stop_renewing()
         if self._holder:
             (pool, link), self._holder = self._holder, None
             try:
@@ -183,25 +194,30 @@ class Key:
             finally:
                 pool.put(link)
 
-    def _extend_later(self, left: int) -> None:
-        async def extend() -> None:
-            self._extend_later(left - 1)
-            if self._is_extending:
-                return
-            self._is_extending = True
-            try:
-                if not self._is_closing:
-                    await self._try_call("extend_request", (*self._name, self._fence, self._options.lease), self.database.claim_timeout)
-            finally:
-                self._is_extending = False
+    async def _renew(self, is_home: bool) -> None:
+        """Renews the lease. With a transaction, that must not update the key's row, as extend_request does.
 
-        if left and not self._is_closing:
-            self._stop_timer = spawn_later(self._options.lease / 3, extend)
+        Above READ COMMITTED, such an update would make the handler's commit fail.
+        """
+        name = "renew" if self._is_transactional else "extend_request"
+        args, timeout = (*self._name, self._fence, self._options.lease), self.database.claim_timeout
+        if is_home and self.renew_beside:
+            with suppress(Exception):
+                await self.renew_beside((self._statements[name], args), Deadline(timeout), self._role)
+                return
+        if self.database.supplied and not is_home:  # that pool works only in its own loop, so wait for it
+            await run_in_thread(drive, self._try_call(name, args, timeout))
+        else:
+            await self._try_call(name, args, timeout)
+
+    def stop_renewing(self) -> None:
+        if self._lease:
+            self._lease.stop()
 
     async def _try_call(self, name: str, args: Row, timeout: float) -> None:
-        deadline = Deadline(timeout)
+        call, deadline = (self._statements[name], args), Deadline(timeout)
         try:
-            await deadline.repeat(lambda: self._commit((self._statements[name], args), deadline))
+            await deadline.repeat(lambda: self.database.commit(call, deadline, self._role, is_brief=True))
         except Exception as error:
             log.warning("the statement %r failed for an idempotency key: %s", name, error)
 
@@ -227,10 +243,8 @@ class Key:
 
     async def close(self, call: Call, commit_here: Commit | None) -> Row:
         """Commits a call from build_close outside the handler's transaction. If that fails, it is retried on the guard's pool."""
-        self._is_closing = True
-        self._stop_timer()
-        while self._is_extending:  # wait, or a running extension could renew the lease of an abandoned key
-            await sleep(0.005)
+        if self._lease and not self._is_transactional:
+            await self._lease.drain()  # a running extension could renew the lease of an abandoned key
         if self._inside:
             return await self._inside(call)
         if first := self._holder[1].commit if self._holder else commit_here:
@@ -238,6 +252,12 @@ class Key:
                 return await first(call, Deadline(FINISH_TIMEOUT))
             except Exception as error:
                 log.info("could not record a response on the request's connection, so the guard uses its pool: %s", type(error).__name__)
-                await self.release()
+                if self._holder:
+                    await self.release()
+        elif self.close_beside:
+            for commit, share in ((self.database.commit, 1 / 3), (self.close_beside, 1)):
+                deadline = Deadline(FINISH_TIMEOUT * share)
+                with suppress(Exception):  # the second try gets a new connection if the first met a stale one
+                    return await deadline.repeat(partial(commit, call, deadline, self._role), tries=2)
         deadline = Deadline(FINISH_TIMEOUT)
         return await deadline.repeat(lambda: self._commit(call, deadline))

@@ -1,5 +1,6 @@
 """Keeps all access to other libraries' private members in one place. Each function explains why the public API is not enough."""
 
+from collections.abc import Callable
 from functools import cache
 from importlib import import_module
 from types import SimpleNamespace
@@ -25,6 +26,30 @@ def get_session_connections(session: Any) -> dict[Any, Any]:
     """
     root = session.get_transaction()
     return root._connections if root else {}
+
+
+def wrap_checkout(transaction: Any, wrapper: Callable[[Callable[[], Any]], Any] | None) -> None:
+    """Passes a SQLAlchemy session transaction's private _connection_for_bind through wrapper. None removes the wrapper.
+
+    Queries and flushes both get their connection there, and no event can repeat a checkout that has failed.
+    """
+    vars(transaction).pop("_connection_for_bind", None)
+    if wrapper:
+        connect = transaction._connection_for_bind
+        transaction._connection_for_bind = lambda *args, **options: wrapper(lambda: connect(*args, **options))
+
+
+async def open_beside_pool(pool: Any) -> Any:
+    """Opens a connection that an asyncpg or async psycopg pool does not count, with its settings and hooks.
+
+    Both pools open connections only in a private method, and asyncpg's does not show its settings.
+    """
+    return await (pool._get_new_connection() if hasattr(pool, "acquire") else pool._connect())
+
+
+def find_asyncpg_pool(connection: Any) -> Any:
+    """Returns the pool of a pooled asyncpg connection, which only the private _holder._pool names."""
+    return connection._holder._pool
 
 
 def mark_asyncpg_transaction(connection: Any, is_open: bool) -> None:

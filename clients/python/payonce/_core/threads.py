@@ -183,13 +183,6 @@ def set_alarm(seconds: float, function: Callable[[], object]) -> Callable[[], bo
     return _get_alarms(os.getpid()).set(time.monotonic() + seconds, function)
 
 
-def spawn_later(seconds: float, function: Callable[[], Work[None]]) -> Callable[[], object]:
-    """Like spawn, but after a delay. Returns a function that cancels it."""
-    if is_in_loop():
-        return asyncio.get_running_loop().call_later(seconds, lambda: spawn(function())).cancel
-    return set_alarm(seconds, lambda: drive(function()))
-
-
 @asynccontextmanager
 async def enter(manager: Any) -> AsyncIterator[Any]:
     """Enters a synchronous or asynchronous context manager."""

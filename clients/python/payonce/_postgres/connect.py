@@ -35,6 +35,13 @@ def build_connector(url: str) -> Connector:
     return Connector(lambda: _connect(driver, url), driver == "psycopg")
 
 
+def read_parameters(raw: Any) -> dict[str, Any]:
+    """Returns the libpq parameters with which a psycopg or psycopg2 connection was opened."""
+    is_psycopg2 = not hasattr(raw, "pgconn")
+    parameters = import_module("psycopg2.extensions").parse_dsn(raw.dsn) if is_psycopg2 else raw.info.get_parameters()
+    return {**parameters, "password": raw.info.password}
+
+
 async def connect_with(parameters: dict[str, Any], prepares: bool = True) -> Link:
     """Connects with libpq's parameters. It prefers psycopg, which supports all of them."""
     url = "postgresql://?" + urlencode({name: value for name, value in parameters.items() if value not in (None, "")}, quote_via=quote)

@@ -95,13 +95,17 @@ class Database:
             self._server_loop = loop
             self.get_pool()
 
-    async def commit(self, call: Call, deadline: Deadline, role: str | None = None) -> Row:
-        """Runs and commits one call, without retries."""
+    async def commit(self, call: Call, deadline: Deadline, role: str | None = None, is_brief: bool = False) -> Row:
+        """Runs and commits one call, without retries.
+
+        With is_brief, a connection that is opened for the call is closed after it. Left idle, it could keep the
+        application from connecting when the database's connection limit is reached.
+        """
         if self.can_lend():
-            return await self.get_pool().commit(call, deadline, role)
+            return await self.get_pool().commit(call, deadline, role, is_brief)
         if self.supplied and is_in_loop():
             return await self.supplied.commit(call, deadline, role)
-        return self._run_in_loop(self.commit(call, deadline, role))
+        return self._run_in_loop(self.commit(call, deadline, role, is_brief))
 
     def _run_in_loop(self, work: Work[T]) -> T:
         """Runs work on an event loop in another thread, and blocks until it is done. Synchronous code needs this to use an async driver."""

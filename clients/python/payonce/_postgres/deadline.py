@@ -1,6 +1,7 @@
 """The time that one call to PostgreSQL may take, with all its tries."""
 
 import asyncio
+import math
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from time import monotonic
@@ -43,14 +44,15 @@ class Deadline:
     def build_error(self) -> TimeoutError:
         return TimeoutError(f"the database did not respond within {self.seconds:g} s")
 
-    async def repeat(self, work: Callable[[], Awaitable[T]]) -> T:
+    async def repeat(self, work: Callable[[], Awaitable[T]], tries: float = math.inf) -> T:
         """Retries work after transient errors, such as a pooled connection that a database restart has broken."""
         pause = 0.001
         while True:
             try:
                 return await work()
             except Exception as error:
-                if not is_transient(error) or is_key_locked(error) or pause >= self.get_remaining():
+                tries -= 1
+                if not tries or not is_transient(error) or is_key_locked(error) or pause >= self.get_remaining():
                     raise
             await sleep(pause)
             pause = min(pause * 1.5, 0.25)

@@ -183,6 +183,7 @@ def quote_name(name: str) -> str:
 
 
 _PID = "SELECT pg_catalog.pg_backend_pid()"
+_CALLS_OF_A_REQUEST = 3
 
 
 @cache
@@ -193,7 +194,8 @@ def _has_pipelines() -> bool:
 class Psycopg(Link):
     """A psycopg 3 connection. psycopg prepares no statements if the connection's prepare_threshold is None."""
 
-    def __init__(self, raw: Any, prepares: bool = True) -> None:
+    def __init__(self, raw: Any, prepares: bool | None = True) -> None:
+        """Pass prepares=None for a connection of the application, which may go through a pooler."""
         self._module = import_module("psycopg")
         super().__init__(raw, not isinstance(raw, self._module.AsyncConnection))
         self._prepares = prepares
@@ -209,7 +211,7 @@ class Psycopg(Link):
         if not (cursor := self._cursors.get(name := statement if args else "")):
             kind = self._module.Cursor if self.is_blocking else self._module.AsyncCursor
             cursor = self._cursors[name] = kind(self.raw, row_factory=self._module.rows.tuple_row)
-        query, prepares = to_placeholders(statement) if args else statement, prepares and self._prepares
+        query, prepares = to_placeholders(statement) if args else statement, prepares and bool(self._prepares)
         if not self.is_blocking:
             await cursor.execute(query, args, prepare=prepares)
         elif is_in_loop():
@@ -218,7 +220,20 @@ class Psycopg(Link):
             cursor.execute(query, args, prepare=prepares)
         return cursor
 
+    async def _decide_preparing(self) -> None:
+        """Starts preparing once the connection has outlived a request, unless it goes through a pooler.
+
+        Finding that out takes a round trip, which a connection for a single request would never earn back.
+        """
+        state = vars(self.raw)  # the connection may get a new Link for each request
+        state["_payonce_calls"] = state.get("_payonce_calls", 0) + 1
+        if state["_payonce_calls"] > _CALLS_OF_A_REQUEST and "_payonce_prepares" not in state:
+            state["_payonce_prepares"] = self.raw.prepare_threshold is not None and await self.is_direct()
+        self._prepares = state.get("_payonce_prepares")
+
     async def fetch(self, call: Call) -> Row:
+        if self._prepares is None and call[0] != _PID:
+            await self._decide_preparing()
         found = (await self._send(*call, prepares=call[0] != _PID)).fetchone()
         return tuple(found if self.is_blocking else await found)
 
@@ -396,7 +411,7 @@ def open_link(raw: Any) -> Link | None:
     The driver is recognized by attributes and not by class, because a tracing library may have wrapped the connection in a proxy.
     """
     if hasattr(raw, "pgconn"):
-        return Psycopg(raw)
+        return Psycopg(raw, prepares=None)
     if hasattr(raw, "fetchrow"):
         return Asyncpg(raw)
     return Psycopg2(raw) if hasattr(raw, "get_transaction_status") else None

@@ -2,14 +2,15 @@
 
 import functools
 from collections.abc import Callable
-from importlib import import_module
 from typing import Any
 
+from sqlalchemy.pool import QueuePool
 from sqlalchemy.util import await_only, greenlet_spawn
 
+from .._core.errors import BusyError
 from .._core.private import create_engine_connection
 from .._core.threads import T, Work, drive, run_in_loop, run_in_thread
-from .connect import Connector, build_connector, check_direct, connect_with
+from .connect import Connector, build_connector, check_direct, connect_with, read_parameters
 from .database import Database
 from .deadline import Deadline
 from .drivers import DRIVERS, Asyncpg, Link, open_link
@@ -35,16 +36,40 @@ def find_link(connection: Any) -> Link | None:
     return link
 
 
-async def commit_on(connection: Any, link: Link, call: Call, deadline: Deadline) -> Row:
+async def commit_on(connection: Any, link: Link, call: Call, deadline: Deadline, role: str | None = None) -> Row:
     """Commits a call directly on the driver, bypassing SQLAlchemy.
 
     SQLAlchemy does not see the call's errors, so this function invalidates the connection if it breaks.
     """
     try:
-        return await link.commit(call, deadline)
+        return await link.commit(call, deadline, role)
     finally:
         if link.is_broken:
             await run_sync(connection.dialect.is_async, connection.invalidate)
+
+
+async def commit_in_pool(engine: Any, call: Call, deadline: Deadline, role: str | None) -> Row:
+    """Commits a call on a connection from the engine's pool. The wait for it has the pool's own timeout."""
+    is_async = engine.dialect.is_async
+
+    def commit() -> Row:
+        remaining = deadline.get_remaining()
+        with deadline.forbid_repeat():
+            connection = engine.connect()
+        with connection:
+            deadline.set_remaining(remaining)
+            if not ((link := find_link(connection)) and link.is_idle()):
+                raise BusyError("the engine's connection is already in a transaction")
+            return wait(is_async, commit_on(connection, link, call, deadline, role))
+
+    return await run_sync(is_async, commit)
+
+
+async def commit_on_idle(engine: Any, call: Call, deadline: Deadline, role: str | None) -> Row:
+    """Like commit_in_pool, if the pool has an idle connection. Other kinds of pool might hand out the handler's."""
+    if not (isinstance(engine.pool, QueuePool) and engine.pool.checkedin()):
+        raise BusyError("the engine has no idle connection")
+    return await commit_in_pool(engine, call, deadline, role)
 
 
 def get_siblings(engine: Any) -> dict[Database, Database]:
@@ -89,8 +114,7 @@ async def _connect_like(engine: Any) -> Link:
     try:
         if raw is None:
             return await build_connector(engine.url.render_as_string(hide_password=False)).connect()
-        parameters = raw.info.get_parameters() if dialect.driver == "psycopg" else import_module("psycopg2.extensions").parse_dsn(raw.dsn)
-        parameters["password"] = raw.info.password
+        parameters = read_parameters(raw)
     finally:
         await run_sync(dialect.is_async, adapter.close)
     return await connect_with(parameters, getattr(raw, "prepare_threshold", 0) is not None)

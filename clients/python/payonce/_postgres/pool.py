@@ -18,13 +18,32 @@ from typing import Any
 
 from .._core.errors import BusyError
 from .._core.private import bind_asyncpg_pool
-from .._core.threads import drive, start_thread
+from .._core.threads import drive, is_in_loop, start_thread
 from .deadline import Deadline
 from .drivers import Asyncpg, Connect, Link, Psycopg
 from .statements import Call, Row
 
 POOL_TIMEOUT = 10.0
 MAX_IDLE = 300.0  # close connections that are idle this long, because firewalls drop them silently
+
+
+async def open_within(connect: Connect, deadline: Deadline) -> Link:
+    """Connects, and gives up at the deadline. A blocking connect cannot be interrupted, so it gets another thread."""
+    if is_in_loop():
+        return await deadline.limit(connect())
+    opened: futures.Future[Link] = futures.Future()
+
+    async def run() -> None:
+        try:
+            opened.set_result(await connect())
+        except Exception as error:
+            opened.set_exception(error)
+
+    start_thread(contextvars.copy_context().run, drive, run())
+    if futures.wait([opened], deadline.get_remaining()).done:
+        return opened.result()
+    opened.add_done_callback(lambda _: opened.exception() or opened.result().close())
+    raise deadline.build_error()
 
 
 class Pool(ABC):
@@ -41,9 +60,6 @@ class Pool(ABC):
     @abstractmethod
     async def _reserve(self, patience: float) -> None:
         """Waits for a free slot, and calls _check_wait every patience seconds."""
-
-    @abstractmethod
-    async def _open(self, deadline: Deadline) -> Link: ...
 
     def _check_wait(self, began: float, patience: float) -> None:
         if patience < POOL_TIMEOUT and monotonic() - self._returned_at >= patience:
@@ -66,7 +82,7 @@ class Pool(ABC):
                 while self._idle[0].idle_since < monotonic() - MAX_IDLE:
                     self._idle.popleft().close()
                 return self._idle.pop()
-            return await self._open(deadline)
+            return await open_within(self._connect, deadline)
         except BaseException:
             self._slots.release()
             raise
@@ -80,12 +96,17 @@ class Pool(ABC):
             self.close_idle()  # the idle connections are probably broken too
         self._slots.release()
 
-    async def commit(self, call: Call, deadline: Deadline, role: str | None) -> Row:
+    async def commit(self, call: Call, deadline: Deadline, role: str | None, is_brief: bool = False) -> Row:
         link = await self.take(deadline)
         try:
             return await link.commit(call, deadline, role)
         finally:
-            self.put(link)
+            if is_brief and not (link.idle_since or link.is_broken):
+                link.close()
+                self._returned_at = monotonic()
+                self._slots.release()
+            else:
+                self.put(link)
 
     def close(self) -> None:
         self._closed = True
@@ -134,9 +155,6 @@ class LoopPool(Pool):
                 self._slots.release()
             raise
 
-    async def _open(self, deadline: Deadline) -> Link:
-        return await deadline.limit(self._connect())
-
 
 class ThreadPool(Pool):
     """A pool of blocking connections, for all threads of one process."""
@@ -151,22 +169,6 @@ class ThreadPool(Pool):
         began = monotonic()
         while not self._slots.acquire(timeout=patience):
             self._check_wait(began, patience)
-
-    async def _open(self, deadline: Deadline) -> Link:
-        """Connects in another thread, so that the caller can give up at the deadline. A blocking connect cannot be interrupted."""
-        opened: futures.Future[Link] = futures.Future()
-
-        async def connect() -> None:
-            try:
-                opened.set_result(await self._connect())
-            except Exception as error:
-                opened.set_exception(error)
-
-        start_thread(contextvars.copy_context().run, drive, connect())
-        if futures.wait([opened], deadline.get_remaining()).done:
-            return opened.result()
-        opened.add_done_callback(lambda _: opened.exception() or opened.result().close())
-        raise deadline.build_error()
 
 
 class SuppliedPool:

@@ -13,6 +13,7 @@ from .._core.threads import enter, is_in_loop
 from .._postgres.deadline import Deadline
 from .._postgres.drivers import Asyncpg, Link, open_link
 from .._postgres.pool import SuppliedPool
+from .._postgres.spares import commit_on_twin
 from .._postgres.statements import SEAL, UNSEAL, Call, Row, fetch
 from .loan import Opening, lend, recall
 from .schema import read_surroundings
@@ -117,6 +118,7 @@ class ManagedTransaction(Transaction):
     async def claim(self, key: Key) -> Row:
         provided, row = await self._open(key.deadline), ("",)
         try:
+            key.renew_beside = self._renew_on_twin if provided.link else None
             provided.choose_database(key)
             suffix, link = self.note_translation(provided.suffix), provided.link
             if link and not provided.is_in_test and (self._can_commit_directly(provided, link) or link.is_blocking != is_in_loop()):
@@ -133,6 +135,12 @@ class ManagedTransaction(Transaction):
         finally:
             if row[0] != "claimed":
                 await self._leave(RollbackError())
+
+    async def _renew_on_twin(self, call: Call, deadline: Deadline, role: str | None) -> Row:
+        """Renews in the database of the handler's connection, which may not be the guard's, even if its pool is full."""
+        if not self._provided:
+            raise ConnectionError("the handler has no connection")
+        return await commit_on_twin(self._provided.tx, call, deadline, role)
 
     def _can_commit_directly(self, provided: Provided, link: Link) -> bool:
         return link.is_idle() or self._is_trusted or provided.is_own_transaction

@@ -38,6 +38,7 @@ class PooledTransaction(Transaction):
 
     async def claim(self, key: Key) -> Row:
         link, row = await self._take(key.deadline), ("",)
+        key.close_beside = self._pool.commit
         try:
             row = await key.claim_here(link.commit)
             return row

@@ -8,9 +8,9 @@ from .._claims.key import Key
 from .._core.errors import require_postgresql
 from .._postgres.deadline import Deadline
 from .._postgres.drivers import Link
-from .._postgres.engine import commit_on, find_link, find_sibling, run_sync, wait
+from .._postgres.engine import commit_on, find_link, run_sync, wait
 from .._postgres.statements import Call, Row, fetch_sync, takes_snapshot
-from .binds import has_plain_bind, is_nested, protect_outer_transaction
+from .binds import has_plain_bind, is_nested, protect_outer_transaction, use_engine
 from .events import Watcher, watch
 from .loan import Opening
 from .managed import Provided
@@ -32,7 +32,7 @@ class _ProvidedLayer(Provided, Watcher):
 
     def choose_database(self, key: Key) -> None:
         if self.link:
-            key.database = find_sibling(self._connection.engine, key.given_database)
+            use_engine(key, self._connection.engine)
 
     async def fetch(self, call: Call) -> Row:
         """Runs a call directly on the connection. In a test, the session may have closed while its connection is still open."""

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from contextlib import nullcontext
+from functools import partial
 from typing import Any
 
 from sqlalchemy import event, exc
@@ -13,13 +14,13 @@ from .._claims.key import Key
 from .._claims.transaction import Ending, Transaction
 from .._core import switch
 from .._core.errors import log, require_postgresql
-from .._core.private import get_session_connections
+from .._core.private import get_session_connections, wrap_checkout
 from .._core.threads import T, Work
 from .._core.wait import count_pool_share
 from .._postgres.drivers import Link, Psycopg
-from .._postgres.engine import commit_on, find_link, find_sibling, run_sync, wait
+from .._postgres.engine import commit_on, find_link, run_sync, wait
 from .._postgres.statements import SEAL, Call, Row, fetch_sync, refuse_transaction_end, unwrap_session
-from .binds import borrow_connection, find_connection, has_plain_bind, is_nested, protect_outer_transaction
+from .binds import borrow_connection, check_out_patiently, find_connection, has_plain_bind, is_nested, protect_outer_transaction, use_engine
 from .commits import CommitWatch
 from .events import Watcher, has_snapshot, watch
 from .schema import claim_beside, describe_translation, read_surroundings
@@ -43,6 +44,7 @@ class SessionTransaction(Transaction, Watcher):
         self._open: dict[Any, CommitWatch] = {}  # watches each connection's current transaction
         self._pending_before: set[int] = set()
         self._final: Any = None  # the transaction that was open when the handler returned
+        self._unconnected: list[Any] = []  # the transactions whose checkout would be the handler's first
         self._is_connected = self._may_commit = self._must_close = self._has_left = False
         self._is_used = self._is_nested = self._has_begun = self._has_late_statement = self._is_committed = False
 
@@ -87,7 +89,7 @@ class SessionTransaction(Transaction, Watcher):
         require_postgresql(bind.dialect.name)
         is_plain, is_in_test, held = has_plain_bind(session), is_nested(session), find_connection(session, bind)
         if is_plain:
-            key.database = find_sibling(bind.engine, key.given_database)
+            use_engine(key, bind.engine)
         remaining = key.deadline.get_remaining()
         connection, give_back = (held, int) if held else borrow_connection(session, bind, self._has_begin_listeners(bind))
         key.deadline.set_remaining(remaining)
@@ -128,6 +130,8 @@ class SessionTransaction(Transaction, Watcher):
             else:
                 self._note_connection(None, connection)
             self._open[connection].has_statement = has_snapshot(connection) is not None
+        if self._has_begun:
+            self._note_transaction(session.get_transaction())
         session._payonce = self
 
     async def resume(self, claim: Claim, is_open: bool) -> None:
@@ -144,6 +148,9 @@ class SessionTransaction(Transaction, Watcher):
 
     def _note_transaction(self, transaction: Any) -> None:
         self._has_begun = True
+        if self._claim._hold and not (transaction.parent or self._watched):
+            wrap_checkout(transaction, partial(check_out_patiently, self._session, self._is_async))
+            self._unconnected.append(transaction)
 
     def _note_connection(self, transaction: Any, connection: Any) -> None:
         pooled = connection.connection
@@ -301,6 +308,8 @@ class SessionTransaction(Transaction, Watcher):
 
     def _detach(self) -> None:
         vars(self._session).pop("_payonce", None)
+        while self._unconnected:
+            wrap_checkout(self._unconnected.pop(), None)
         while self._watched:
             watch(self._watched.pop(), None)
 

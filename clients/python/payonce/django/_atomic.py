@@ -86,16 +86,17 @@ class AtomicTransaction(Transaction):
         if link and link.is_idle():
             self.commit_here = self._commit_call
             return await key.claim_here(self._commit_call)
+        key.close_beside = self._commit_call
         key.may_lock &= not self._is_nested  # a lock would be released before the outer transaction commits
         has_snapshot = next((watch.has_snapshot for watch in connection.execute_wrappers if isinstance(watch, SnapshotWatch)), None)
         return await claim_beside(key, link.fetch if link and has_snapshot else self._fetch, "", has_snapshot)
 
-    async def _commit_call(self, call: Call, deadline: Deadline) -> Row:
+    async def _commit_call(self, call: Call, deadline: Deadline, role: str | None = None) -> Row:
         link = self._find_link()
         if not (link and link.is_idle()):
             raise ConnectionError("Django's connection is closed, or in a transaction")
         try:
-            return await link.commit(call, deadline)
+            return await link.commit(call, deadline, role)
         finally:
             if link.is_broken:
                 deadline.set_remaining(0)  # do not retry: a new connection would lack the request's settings

@@ -3,19 +3,30 @@
 import asyncio
 import math
 import re
+from contextlib import closing
 from typing import Any
 
 from django.db import connections
 
 from .._core.errors import require_postgresql
 from .._core.threads import is_in_loop
-from .._postgres.connect import Connector, check_direct, connect_with
+from .._postgres.connect import Connector, check_direct, connect_with, read_parameters
 from .._postgres.database import Database
+from .._postgres.deadline import FINISH_TIMEOUT
 from .._postgres.drivers import Link, quote_name
 from .._postgres.statements import Row, fetch_sync
 
 # What Django passes to its driver besides libpq's connection parameters.
 _DRIVER_OPTIONS = ("client_encoding", "context", "cursor_factory", "prepare_threshold")
+
+
+def _find_parameters(database: Any) -> dict[str, Any]:
+    """Returns libpq's parameters. A custom backend may fetch credentials only as it connects, so it gets to connect."""
+    given = database.get_connection_params()
+    if database.get_new_connection.__module__ == "django.db.backends.postgresql.base":
+        return {name: value for name, value in given.items() if name not in _DRIVER_OPTIONS}
+    with closing(database.get_new_connection(given)) as raw:
+        return read_parameters(raw)
 
 
 class DjangoDatabase(Database):
@@ -39,19 +50,22 @@ class DjangoDatabase(Database):
         chosen = connections.settings[self._using].get("TEST", {}).get("NAME")
         return bool(chosen and re.fullmatch(re.escape(chosen) + r"(_\d+|_gw\d+)?", name))
 
-    def _create_connection(self) -> Any:
-        """Creates a Django connection from the current settings.
+    def _create_connection(self, min_timeout: float = 0) -> Any:
+        """Creates a Django connection from the current settings, outside Django's pool.
 
         They are read each time, because the backend may fetch a new password, and the test runner changes the database's name.
         """
         database = connections.create_connection(self._using)
         require_postgresql(database.vendor)
+        options = {name: value for name, value in database.settings_dict["OPTIONS"].items() if name != "pool"}
+        options.setdefault("connect_timeout", math.ceil(max(self.claim_timeout, min_timeout)))
+        database.settings_dict = {**database.settings_dict, "OPTIONS": options, "AUTOCOMMIT": True}
         return database
 
     async def _connect_like_django(self) -> Link:
-        database = self._create_connection()
-        options, given = database.settings_dict["OPTIONS"], database.get_connection_params()
-        parameters = {name: value for name, value in given.items() if name not in _DRIVER_OPTIONS}
+        database = self._create_connection(FINISH_TIMEOUT)
+        options = database.settings_dict["OPTIONS"]
+        parameters = await asyncio.to_thread(_find_parameters, database) if is_in_loop() else _find_parameters(database)
         link = await connect_with(parameters, options.get("prepare_threshold", 0) is not None)
         if role := options.get("assume_role"):  # use SET ROLE and not a startup parameter, which poolers refuse
             if await check_direct(link):
@@ -68,9 +82,6 @@ class DjangoDatabase(Database):
 
         def fetch() -> Row:
             database = self._create_connection()
-            options = {name: value for name, value in database.settings_dict["OPTIONS"].items() if name != "pool"}
-            options.setdefault("connect_timeout", math.ceil(self.claim_timeout))
-            database.settings_dict = {**database.settings_dict, "OPTIONS": options, "AUTOCOMMIT": True}
             try:
                 return fetch_sync(database, statement, ())
             finally:

@@ -14,6 +14,7 @@ from django.http import HttpRequest
 
 from .._claims.attempt import Attempt, Options
 from .._claims.decorators import Handler, check_handler, name_handler
+from .._claims.nesting import Running
 from .._core import switch
 from .._core.errors import SetupError, log, require_postgresql
 from .._core.http import SAFE_METHODS, RefusedError, Response, Result, check_key
@@ -173,6 +174,9 @@ class Guard(Runner):
             if request is not None and request.method in SAFE_METHODS:
                 return view(*args, **kwargs)
             exchange = _find_exchange(request)
+            if exchange.running:
+                exchange.running.share_claim(name, options, is_transactional)
+                return view(*args, **kwargs)
             if exchange.started:
                 attempt = exchange.started
                 drive(attempt.resume(options))
@@ -187,8 +191,10 @@ class Guard(Runner):
                     return convert_response(answer, request)
                 exchange.claim, exchange.started, exchange.answer = attempt.claim, attempt, None
                 exchange.attempt = attempt if attempt.key or attempt.transaction else None
+            exchange.running = Running(options, is_transactional, attempt.claim)
             try:
-                response = view(*args, **kwargs)
+                with exchange.running:
+                    response = view(*args, **kwargs)
             except BaseException:
                 drive(attempt.abort())
                 raise
@@ -241,7 +247,7 @@ def _find_request(args: Iterable[Any]) -> Any:
 
 def _find_exchange(request: Any) -> Exchange:
     exchange: Exchange | None = getattr(request, "_payonce", None)
-    if exchange and not exchange.is_direct:
+    if exchange and (exchange.running or not exchange.is_direct):
         return exchange
     if switch.is_on:
         return open_exchange(request, is_direct=True)

@@ -15,6 +15,7 @@ from django.urls import get_resolver
 
 from .._claims.attempt import Attempt
 from .._claims.claim import Claim
+from .._claims.nesting import Running
 from .._core.errors import log
 from .._core.http import SAFE_METHODS, Response
 from .._core.private import unwrap_rest_request
@@ -37,6 +38,7 @@ class Exchange:
     outer_transactions: set[str]
     """The aliases of the databases that were already in a transaction when the middleware started."""
     claim: Claim | None = None
+    running: Running | None = None
     started: Attempt | None = None
     attempt: Attempt | None = None
     """The same attempt as `started`, but only while the middleware still has to finish it. Otherwise None."""

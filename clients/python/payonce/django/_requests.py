@@ -1,10 +1,12 @@
 """Reads a Django or REST framework request's idempotency key, and computes the fingerprint that tells a retry from a different request."""
 
+import hashlib
+import json
 from typing import Any
 from urllib.parse import quote
 
-from django.core.exceptions import RequestDataTooBig
-from django.http import HttpRequest, UnreadablePostError
+from django.core.exceptions import ImproperlyConfigured, RequestDataTooBig
+from django.http import HttpRequest, RawPostDataException, UnreadablePostError
 
 from .._claims.attempt import Options
 from .._core import switch
@@ -54,6 +56,8 @@ def _read_body(request: HttpRequest, limit: int) -> bytes:
     try:
         if read_length(request) > limit or len(request.body) > limit:
             raise RefusedError("body_too_large")
+    except RawPostDataException:
+        return _describe_parsed_form(request)
     except RequestDataTooBig as error:
         log.error("a body was refused because the guard reads it whole: raise DATA_UPLOAD_MAX_MEMORY_SIZE to the route's limit")
         raise RefusedError("body_too_large") from error
@@ -62,3 +66,22 @@ def _read_body(request: HttpRequest, limit: int) -> bytes:
     if len(request.body) < read_length(request):
         raise RefusedError("body_malformed")
     return request.body
+
+
+def _describe_parsed_form(request: HttpRequest) -> bytes:
+    """Stands in for a multipart body that earlier middleware has parsed, because Django keeps no copy of it."""
+    if not (request.POST or request.FILES):
+        raise ImproperlyConfigured(
+            "middleware before payonce.django.Middleware has consumed the body, so retries cannot be compared;"
+            " make it use request.body or request.POST instead of request.read()"
+        )
+    files = [(name, [_describe_upload(upload) for upload in uploads]) for name, uploads in request.FILES.lists()]
+    return json.dumps([list(request.POST.lists()), files]).encode()
+
+
+def _describe_upload(upload: Any) -> tuple[str, str, str]:
+    position, digest = upload.tell(), hashlib.sha256()
+    for chunk in upload.chunks():
+        digest.update(chunk)
+    upload.seek(position)
+    return upload.name, upload.content_type, digest.hexdigest()

@@ -1,0 +1,37 @@
+"""Lets a guarded handler call another one, as REST framework's partial_update calls update."""
+
+from dataclasses import dataclass
+
+from .attempt import Options
+from .claim import Claim
+
+
+@dataclass
+class Running:
+    """A context manager around the call of a guarded handler. It is true until that call ends."""
+
+    options: Options
+    is_transactional: bool
+    claim: Claim
+    is_active: bool = True
+
+    def __bool__(self) -> bool:
+        return self.is_active
+
+    def __enter__(self) -> None: ...
+
+    def __exit__(self, *_: object) -> None:
+        self.is_active = False
+
+    def share_claim(self, name: str, options: Options, is_transactional: bool) -> Claim:
+        """Returns the claim for an inner handler, or raises if it would protect that handler less than its own."""
+        faults = {
+            "has no transaction": is_transactional and not self.is_transactional,
+            "has no key": not (self.claim.key or options.optional),
+            "may run again after a failure": not (options.recovers or is_transactional)
+            and (self.options.recovers or self.is_transactional),
+        }
+        for fault, applies in faults.items():
+            if applies:
+                raise RuntimeError(f"{name} was called by a guarded handler that {fault}: give both the same options")
+        return self.claim

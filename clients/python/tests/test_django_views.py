@@ -1,0 +1,84 @@
+"""Django views that are slow, call each other, or run behind the application's own middleware and backend."""
+
+import io
+from collections.abc import Callable
+from typing import Any
+from unittest.mock import patch
+
+from django.db import connection
+from django.db.backends.postgresql.base import DatabaseWrapper
+from django.http import HttpRequest, HttpResponse
+from django.test import Client, RequestFactory, modify_settings
+from payonce.django import get_claim
+from payonce.testing import stand_in
+from support import LEASE, await_renewal, count_writes, create_role
+from test_django import ViewCase, guard, urlpatterns
+
+View = Callable[[HttpRequest], HttpResponse]
+
+
+def parse_form(get_response: View) -> View:
+    return lambda request: request.POST and get_response(request)
+
+
+def consume_body(get_response: View) -> View:
+    return lambda request: request.read() and get_response(request)
+
+
+class SurroundingsTest(ViewCase):
+    def test_slow_view_keeps_its_key(self) -> None:
+        self.serve(lambda request: await_renewal(self.key) or HttpResponse(), lease=LEASE)
+        self.expect("200", "200 replay", writes=1)
+
+    def test_inner_view_runs_under_the_outer_claim(self) -> None:
+        @guard.route(scope="shop", transaction=True)
+        def update(request: HttpRequest) -> HttpResponse:
+            self.write()
+            return HttpResponse(get_claim(request).key)
+
+        self.serve(lambda request: update(request) and 1 / 0)
+        self.expect("500", writes=0)
+        self.serve(update)
+        self.expect("200", "200 replay", writes=2)
+        self.assertEqual(self.body.decode(), self.key)
+        with stand_in():
+            urlpatterns[0].callback(RequestFactory().post("/"))
+        self.assertEqual(count_writes(self.key), 4)
+
+    def test_inner_view_keeps_its_protection(self) -> None:
+        for inner, outer, fault in (
+            (True, {"transaction": False}, "has no transaction"), (False, {}, "may run again"),
+            (True, {"optional": True}, "has no key"),
+        ):
+            self.serve(guard.route(scope="shop", transaction=inner)(lambda request: HttpResponse()), **outer)
+            headers = {} if "optional" in outer else {"Idempotency-Key": self.key + fault}
+            self.assertRaisesRegex(RuntimeError, fault, Client().post, "/", headers=headers)
+
+    def test_form_that_middleware_has_parsed(self) -> None:
+        self.serve(lambda request: HttpResponse(request.FILES["file"].read()), limit=1000)
+        with modify_settings(MIDDLEWARE={"prepend": __name__ + ".parse_form"}):
+            for amount, content, summary in (
+                (1, b"a", "200"), (2, b"a", "422 key_reused"), (1, b"b", "422 key_reused"),
+                (1, b"a" * 1000, "413 body_too_large"), (1, b"a", "200 replay"),
+            ):
+                self.assertEqual(self.post(amount=amount, file=io.BytesIO(content)), summary)
+        self.assertEqual(self.body, b"a")
+
+    def test_body_that_middleware_has_consumed(self) -> None:
+        self.serve(lambda request: HttpResponse())
+        with modify_settings(MIDDLEWARE={"prepend": __name__ + ".consume_body"}), self.assertLogs("django") as logs:
+            self.assertEqual(self.post(amount=1), "500")
+        self.assertIn("middleware before payonce.django.Middleware has consumed", logs.output[0])
+
+    def test_backend_that_fetches_credentials_as_it_connects(self) -> None:
+        def connect(database: DatabaseWrapper, parameters: dict[str, Any]) -> Any:
+            return plain(database, {**parameters, "user": role, "password": role})
+
+        plain, self.write = DatabaseWrapper.get_new_connection, lambda: None
+        self.serve(lambda request: HttpResponse(), transaction=False)
+        guard.close()
+        with (
+            create_role() as role, patch.object(DatabaseWrapper, "get_new_connection", connect),
+            patch.dict(connection.settings_dict["OPTIONS"], user="nobody", pool=True),
+        ):
+            self.assertEqual([self.post(), self.post()], ["200", "200 replay"])
