@@ -9,11 +9,13 @@ from ._core.errors import SetupError
 from ._core.http import Response, Result
 from ._jobs.outcomes import InDoubtError, InProgressError, MismatchError, ResultNotStoredError, RunError, RunResult, UnavailableError
 from ._postgres.statements import once, once_sync
+from ._reconciling.verdicts import Doubt, Paid, Reconciled, Unknown, Unpaid, Verdict
 
 __all__ = [
     "Claim", "Guard", "InDoubtError", "InProgressError", "LeaseLostError", "MismatchError", "Response", "Result", "ResultNotStoredError",
     "RunError", "RunResult", "SetupError", "UnavailableError", "once", "once_sync", "sql",
 ]
+__all__ += ["Doubt", "Paid", "Reconciled", "Unknown", "Unpaid", "Verdict"]
 
 if TYPE_CHECKING or find_spec("starlette"):
     from ._asgi.endpoint import join

@@ -102,6 +102,13 @@ def await_renewal(key: str, database: Any = admin) -> None:
     wait_until(is_held)
 
 
+def pass_time(interval: str) -> None:
+    """Makes every key older."""
+    columns = ("locked_at", "lease_until", "created_at", "completed_at", "expires_at", "deadline", "due_at")
+    changes = ", ".join(f"{column} = {column} - %(by)s::interval" for column in columns)
+    admin.execute("UPDATE guard.idempotency_keys SET " + changes, {"by": interval})
+
+
 def take_over(key: str) -> None:
     """Makes the key's row look as if a retry had taken it over after the lease."""
     admin.execute(

@@ -2,16 +2,19 @@
 
 import io
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from typing import Any
 from unittest.mock import patch
 
-from django.db import connection
+from django.db import connection, transaction
 from django.db.backends.postgresql.base import DatabaseWrapper
 from django.http import HttpRequest, HttpResponse
 from django.test import Client, RequestFactory, modify_settings
+from payonce import Paid, Reconciled
 from payonce.django import get_claim
 from payonce.testing import stand_in
-from support import LEASE, await_renewal, count_writes, create_role
+from support import LEASE, await_renewal, count_writes, create_role, pass_time, wait_until
 from test_django import ViewCase, guard, urlpatterns
 
 View = Callable[[HttpRequest], HttpResponse]
@@ -82,3 +85,39 @@ class SurroundingsTest(ViewCase):
             patch.dict(connection.settings_dict["OPTIONS"], user="nobody", pool=True),
         ):
             self.assertEqual([self.post(), self.post()], ["200", "200 replay"])
+
+
+class FormTest(ViewCase):
+    def click(self) -> Any:
+        with closing(connection):
+            headers = {"Idempotency-Key": self.key, "Sec-Fetch-Mode": "navigate"}
+            return Client(SERVER_NAME="shop.test").post("/", {"order": self.key}, headers=headers)
+
+    def test_last_of_four_clicks_gets_the_redirect(self) -> None:
+        def pay(request: HttpRequest) -> HttpResponse:
+            for _ in range(3):
+                wait_until(lambda: len(guard._waiters._waiting) == len(clicks))
+                clicks.append(executor.submit(self.click))
+            self.assertIn(b"<p>Your request is still being processed.", clicks[0].result(60).content)
+            return HttpResponse(status=303)
+
+        clicks: list[Any] = []
+        self.serve(pay, wait=120)
+        with ThreadPoolExecutor(3) as executor:
+            self.click()
+        self.assertEqual(([click.result().status_code for click in clicks], count_writes(self.key)), ([409, 303, 303], 1))
+
+    def test_failed_form_is_reconciled(self) -> None:
+        def reconcile() -> Reconciled:
+            verdict = Paid(b"", 303, {"Location": "/paid"})
+            return guard.reconcile_sync(connection, str, lambda *_: self.write() or verdict, match={"order": self.key})
+
+        self.serve(lambda request: HttpResponse(status=500), note=lambda request: {"order": request.POST["order"]})
+        self.assertEqual([self.click().status_code for _ in range(2)], [500, 409])
+        pass_time("2 minutes")
+        with transaction.atomic():
+            self.assertRaisesRegex(RuntimeError, "durable", reconcile)
+        self.assertEqual(reconcile(), Reconciled(paid=1))
+        self.assertEqual((self.click()["Location"], count_writes(self.key)), ("/paid", 1))
+        with transaction.atomic():  # as under ATOMIC_REQUESTS
+            self.assertTrue(guard.confirm_paid_sync(connection, "shop", self.key, lambda tx, doubt: Paid(None)))

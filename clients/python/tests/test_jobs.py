@@ -97,6 +97,12 @@ class JobTest(AppTest):
         self.assertRaisesRegex(TypeError, "coroutine", self.run_job, lambda claim: asyncio.sleep(0))
         self.assertRaises(payonce.InDoubtError, self.run_job, lambda claim: 1)
 
+    def test_only_the_first_caller_gets_a_result_that_cannot_be_stored(self) -> None:
+        for value in (object(), "too large"):
+            self.key += "x"
+            self.assertEqual(self.run_job(Mock(return_value=value), limit=5), (value, False))
+            self.assertRaises(payonce.ResultNotStoredError, self.run_job, Mock())
+
     def test_release_stores_nothing(self) -> None:
         self.assertEqual(self.run_job(lambda claim: claim.release() or "later"), ("later", False))
         self.assertEqual(self.run_job(lambda claim: "now"), ("now", False))
@@ -197,7 +203,8 @@ class JobTest(AppTest):
         with stand_in():
             self.assertEqual([self.run_job(lambda claim: (claim.key,), transaction=session) for _ in "12"], [([self.key], False)] * 2)
             session.commit.assert_called_once()
-            self.assertRaises(payonce.ResultNotStoredError, self.run_job, lambda claim: {1})
+            with self.assertLogs("payonce", "ERROR"):
+                self.assertEqual(self.run_job(lambda claim: {1}), ({1}, False))
             self.assertRaises(TypeError, self.run_job, Mock(), {1})
 
     def test_forking_worker_without_starlette(self) -> None:

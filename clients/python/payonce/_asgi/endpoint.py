@@ -4,6 +4,7 @@ import functools
 import inspect
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext
+from contextvars import ContextVar
 from dataclasses import dataclass
 from importlib.util import find_spec
 from typing import Any
@@ -16,6 +17,7 @@ from starlette.responses import Response
 from .._claims.attempt import Options, enclosing
 from .._claims.claim import Claim
 from .._claims.decorators import Handler, check_handler, name_handler, read_signature
+from .._claims.nesting import Running
 from .._claims.transaction import Transaction
 from .._core import switch
 from .._core.errors import log
@@ -29,6 +31,7 @@ from .stand_in import DirectCall
 from .tasks import PostponedTasks, list_uploads
 
 _mark_as_async = getattr(inspect, "markcoroutinefunction", None)  # Python 3.12
+_running: ContextVar[Running | None] = ContextVar("payonce_running", default=None)
 
 
 @dataclass(frozen=True)
@@ -59,7 +62,9 @@ def joins_session(transaction: object) -> bool:
 
 def _is_routed(args: Sequence[Any], context: object) -> bool:
     """Reports whether FastAPI or Starlette made the call, as opposed to code that calls the handler directly."""
-    return bool(context) or (bool(args) and isinstance(args[-1], Request) and not {"endpoint", "payonce"}.isdisjoint(args[-1].scope))
+    scope = args[-1].scope if args and isinstance(args[-1], Request) else {}
+    is_nested = (outer := _running.get()) and outer.claim is scope.get("idempotency_claim")
+    return bool(context) or not (is_nested or {"endpoint", "payonce"}.isdisjoint(scope))
 
 
 class Endpoint:
@@ -113,6 +118,7 @@ class Endpoint:
 
         given = {f"scope{number}": part for number, part in enumerate(self._scope)}
         given |= {"key": self._options.key, "fingerprint": self._options.fingerprint, "session": self._transaction}
+        given["note"] = self._options.note
         dependencies = {role: option for role, option in given.items() if is_depends(option)}
         signature, self._injected = build_signature(self._signature, self._claims, dependencies, self._options, bool(self._transaction))
         vars(self.function)["__signature__"] = signature
@@ -146,8 +152,10 @@ class Endpoint:
         attempt = exchange.attempt
         if transaction:
             enclosing.set(attempt)
+        _running.set(running := Running(self._options, bool(transaction), request.scope["idempotency_claim"]))
         try:
-            result = await self._call(args, kwargs, request.scope["idempotency_claim"])
+            with running:
+                result = await self._call(args, kwargs, running.claim)
         except BaseException as error:
             if attempt:
                 attempt.leave_handler(error)
@@ -183,11 +191,17 @@ class Endpoint:
         return join_session(session, is_dependency)
 
     def _call_directly(self, args: Sequence[Any], kwargs: dict[str, Any], context: dict[str, Any]) -> Any:
-        """Runs the handler for a test that calls it directly. For an async handler, it returns a coroutine."""
+        """Runs the handler for a test or a guarded handler that calls it. For an async handler, it returns a coroutine."""
         handler, transaction = self._handler, self._transaction
+        given = self._signature.bind_partial(*args, **kwargs).arguments
+
+        def call(claim: Claim) -> Any:
+            return handler(*args, **kwargs, **{name: claim for name in self._claims if name not in given})
+
+        if outer := _running.get():
+            return call(outer.share_claim(self._name, self._options, bool(transaction)))
         if not switch.is_on:
             raise RuntimeError(f"{handler.__name__} is guarded, but was called directly instead of through its app; {switch.HINT}")
-        given = self._signature.bind_partial(*args, **kwargs).arguments
         request = context.get("request") or next((value for value in given.values() if isinstance(value, Request)), None)
         session = context.get("session", given.get(self._injected.get("session", "")))
         if isinstance(transaction, _Join) and request and not inspect.iscoroutinefunction(transaction.get_session):
@@ -195,4 +209,4 @@ class Endpoint:
         chosen = open_transaction(transaction, self._options.database) if transaction and not self._is_joined else None
         direct = DirectCall(self._options, chosen if session is None else join_session(session, is_dependency=False), session, request)
         run: Any = direct.run if self._is_async else direct.run_sync
-        return run(lambda claim: handler(*args, **kwargs, **{name: claim for name in self._claims if name not in given}))
+        return run(call)

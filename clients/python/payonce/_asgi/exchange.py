@@ -20,7 +20,8 @@ from .._core import http, switch
 from .._core.errors import log
 from .._core.fingerprint import canonicalize_json, hash_body, serialize_fingerprint
 from .._core.http import RefusedError, check_key, join_headers, parse_key_header, refuse_body_errors
-from .._core.scope import check_scope, report_option_errors
+from .._core.notes import write_route_note
+from .._core.scope import check_scope, list_parts, report_option_errors
 from .._core.threads import Work, drive, is_in_loop, run_in_loop, shield
 from .._core.wait import count_pool_share, count_share
 from .routes import count_threads, has_yield
@@ -68,10 +69,10 @@ class Exchange:
             if switch.is_on:
                 with suppress(RefusedError):
                     key = await self._read_key(options, request, injected)
-                if callable(options.fingerprint):
-                    with report_option_errors("fingerprint"):
+                if callable(options.fingerprint) or options.note:
+                    with report_option_errors("fingerprint or note" if options.note else "fingerprint"):
                         await self._describe(options, request, injected)
-                start = partial(attempt.begin_stand_in, key)
+                start = partial(attempt.begin_stand_in, key, [str(part) for item in owner for part in list_parts(item)])
             else:
                 parts = None if options.optional else check_scope(owner)
                 key = await self._read_key(options, request, injected)
@@ -133,8 +134,11 @@ class Exchange:
 
         The application's decorators may alter the returned object. To undo that, `answer` is saved here and later sent in its place.
         """
-        self._answer = answer
-        return _to_starlette(answer)
+        self._answer = self._present(answer)
+        return _to_starlette(self._answer)
+
+    def _present(self, answer: http.Response) -> http.Response:
+        return http.present_response(answer, Request(self._scope).headers)
 
     async def _send_answer(self, answer: http.Response) -> None:
         held, self._held, response = self._held, [], _to_starlette(answer)
@@ -173,7 +177,12 @@ class Exchange:
                 value = injected["fingerprint"] if "fingerprint" in injected else await call_with_request(options.fingerprint, request)
             form = serialize_fingerprint(value)
         hashes = hash_body(body, headers.get("content-type", ""), form)
-        return http.Request(_read_target(request), hashes, headers.get("accept-encoding", ""))
+        note = None
+        if options.note:
+            with refuse_body_errors("note"):
+                value = injected["note"] if "note" in injected else await call_with_request(options.note, request)
+            note = write_route_note(value)
+        return http.Request(_read_target(request), hashes, headers.get("accept-encoding", ""), note)
 
     async def _read_body(self, request: Request, limit: int) -> bytes:
         length = int(dict(request.scope["headers"]).get(b"content-length", 0))
@@ -308,7 +317,7 @@ class Exchange:
         if other := await self._finish(http.Response(int(start["status"]), headers, body)):
             if self.tasks:
                 self.tasks.discard()
-            await _to_starlette(other)(self._scope, self._receive, send)
+            await _to_starlette(self._present(other))(self._scope, self._receive, send)
         else:
             self._has_sent_response = True
             await send({"type": "http.response.start", "status": start["status"], "headers": start["headers"]})

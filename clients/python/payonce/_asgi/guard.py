@@ -86,7 +86,7 @@ class Guard(jobs.Guard):
         self, *, scope: Any, transaction: Any = False, recovers: bool = False, durable_claim: bool = False,
         lease: float | timedelta = 60, ttl: float | timedelta = 86400, limit: int = 1 << 20, store: Sequence[str] = (),
         key: Any = None, optional: bool = False, classify: Callable[[http.Response], Result | None] | None = None,
-        fingerprint: Any = "raw", wait: float | timedelta = 0,
+        fingerprint: Any = "raw", wait: float | timedelta = 0, note: Any = None,
     ) -> Callable[[Handler], Handler]:
         """Guards a handler. A parameter annotated with Claim receives the claim.
 
@@ -101,6 +101,7 @@ class Guard(jobs.Guard):
         classify decides whether a response is a success or a failure, for APIs whose status does not show that.
         fingerprint sets how a retry's body is compared: "raw" (as bytes), "json" (as JSON), or by the result of a function or Depends.
         wait is how long a duplicate waits for the response of the first request before it gets 409.
+        note is Depends(...) or a function of the request that returns a dict: what the key is for. See reconcile.
         """
         require_scope(scope)
         scope = [unwrap_alias(part) for part in list_parts(scope)]
@@ -110,6 +111,7 @@ class Guard(jobs.Guard):
         options = Options(
             self._database, bool(recovers), to_seconds(lease), to_seconds(ttl), limit, store, key, optional, classify,
             durable_claim=bool(durable_claim), fingerprint=fingerprint, wait=to_seconds(wait), waiters=self._waiters,
+            note=unwrap_alias(note),
         )
         self._limit = max(self._limit, limit)
         if key or joins_session(transaction):

@@ -13,6 +13,7 @@ from .._core import switch
 from .._core.contract import CONTRACT
 from .._core.errors import is_sql_missing, log, report_failure
 from .._core.http import Request, Response, Result, build_problem, build_response
+from .._core.notes import read_time
 from .._core.scope import join_scope, warn_about_tenants
 from .._core.threads import T, Work, drive, is_in_loop, run_in_thread
 from .._core.wait import Waiters
@@ -41,6 +42,7 @@ class Options:
     store_408: bool = False
     durable_claim: bool = False
     fingerprint: Any = "raw"
+    note: Any = None
     wait: float = 0
     waiters: Waiters = field(default_factory=Waiters)
     reported: set[str] = field(default_factory=set)
@@ -55,6 +57,8 @@ class Options:
             raise TypeError("key must be a function of the request")
         if not (self.fingerprint in ("raw", "json") or callable(self.fingerprint) or hasattr(self.fingerprint, "dependency")):
             raise TypeError('fingerprint must be "raw", "json" or a function of the request')
+        if not (self.note is None or callable(self.note) or hasattr(self.note, "dependency")):
+            raise TypeError("note must be a function of the request")
         if not (self.classify is None or callable(self.classify)) or inspect.iscoroutinefunction(self.classify):
             raise TypeError("classify must be a synchronous function of the response")
         object.__setattr__(self, "store", (self.store,) if isinstance(self.store, str) else tuple(self.store))
@@ -103,10 +107,16 @@ class Attempt:
             return build_problem(report_failure(cause), cause)
         if len(parts) == 1 and transaction and transaction.tenant_evidence:
             warn_about_tenants(transaction.tenant_evidence)
+        claim.scope, claim.downstream_key = scope, key.downstream_key
+        if key.first_attempt_at:
+            claim.first_attempt_at = read_time(key.first_attempt_at)
+        if key.was_in_doubt or row[0] == "in_doubt":
+            key.report_doubt("an earlier attempt did not finish")
+            return build_problem("mismatch_in_doubt" if row[0] == "mismatch" else "in_doubt")
         if row[0] != "claimed":
             return build_response(row, self._accept_encoding)
         switch.note_claim(scope, name)
-        self.key, claim.key, claim.recovered, claim.downstream_key = key, name, key.recovered, key.downstream_key
+        self.key, claim.key, claim.recovered = key, name, key.recovered
         claim._hold, claim._record_commit = key.build_record(False), key.build_record(True)
         return await self._start_transaction()
 
@@ -114,12 +124,13 @@ class Attempt:
         self.claim.key, self.claim.downstream_key = "", str(uuid.uuid4())
         return await self._start_transaction()
 
-    async def begin_stand_in(self, key: object) -> Response | None:
+    async def begin_stand_in(self, key: object, parts: Sequence[str] = ()) -> Response | None:
         """Begins an attempt without claiming the key, for tests that have turned the guard off with payonce.testing.stand_in.
 
         claim.key is still set to the request's key. A request without a key gets a random UUID, or "" on an optional route.
         """
         refusal = await self.begin_unguarded()
+        self.claim.scope = join_scope(parts or ["stand-in"])
         self.claim.key = str(key or ("" if self._options.optional else uuid.uuid4()))
         return refusal
 
@@ -257,9 +268,12 @@ class Attempt:
         except Exception as error:
             # Log no traceback, because error trackers record its local variables, which include the response.
             log.error("could not record a response; its idempotency key may be in doubt: %r", getattr(error, "orig", None) or error)
+            key.report_doubt("its response was not confirmed")
             return build_problem("unconfirmed")
         finally:
             await key.release()
+        if row[0] == "abandoned" or (row[0] == "failed" and (key.note or self._options.recovers)):
+            key.report_doubt("its attempt ended without a final response")
         if row[0] in accepted:
             return None
         if row[0] in ("replay", "conflict", "other_schema"):

@@ -1,8 +1,10 @@
 """A handler's view of its idempotency key."""
 
+from datetime import datetime, timezone
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
+from .._core.notes import derive_reference
 from .._postgres.statements import Call, check, check_sync
 
 if TYPE_CHECKING or find_spec("starlette"):
@@ -16,6 +18,8 @@ class LeaseLostError(Exception):
 class Claim:
     """A handler's view of its idempotency key."""
 
+    scope: str = ""
+    """The scope as it is stored. A webhook passes it and the key to confirm_paid."""
     key: str
     """Empty if the route is optional and the request has no key."""
     downstream_key: str
@@ -24,6 +28,8 @@ class Claim:
     def __init__(self, recovered: bool) -> None:
         self.recovered = recovered
         """True if an earlier attempt may have done the work. Check whether it did before you repeat the work."""
+        self.first_attempt_at = datetime.now(timezone.utc)
+        """When the first attempt claimed the key. A provider remembers its idempotency keys only for a time."""
         self.released = False
         self.abandoned = False
         self._tx: Any = None
@@ -40,6 +46,13 @@ class Claim:
     @tx.setter
     def tx(self, tx: Any) -> None:
         self._tx = tx
+
+    def reference(self, step: str) -> str:
+        """Returns 20 capital letters and digits that identify one call to a provider, the same in every attempt.
+
+        Give each call its own step, such as "charge". Environments that share an account put their name in it.
+        """
+        return derive_reference(self.downstream_key, step)
 
     def release(self) -> None:
         """Declares that this attempt had no effect, so a retry runs the handler again.

@@ -51,8 +51,9 @@ class Key:
         If the route's transaction is in another database, this may be replaced with a pool for that database before the claim.
         """
         self.deadline = Deadline(options.database.claim_timeout)
-        self.may_lock = not (options.recovers or options.durable_claim)
+        self.may_lock = not (options.recovers or options.durable_claim or request.note)
         self.recovered, self.downstream_key = False, ""
+        self.first_attempt_at, self.was_in_doubt, self.note = 0.0, False, request.note
         self._options, self._statements, self._is_transactional = options, options.database.statements, is_transactional
         self._name, self._request, self._previous_hash = (scope, name), (request.target, request.hashes[0]), request.hashes[1]
         self._token, self._fence, self._took_over, self._ticket = os.urandom(16), "", False, ""
@@ -110,6 +111,7 @@ class Key:
 
     def _accept_row(self, row: Row) -> Row:
         self._fence, self._took_over, self.downstream_key, self.recovered = row[4:8]
+        self.first_attempt_at, self.was_in_doubt = row[8:10]
         return row
 
     async def claim_here(self, commit: Commit, suffix: str = "") -> Row:
@@ -118,14 +120,15 @@ class Key:
         suffix is appended to the stored schema name. It identifies any other setting that decides which tables the handler uses, such as
         SQLAlchemy's schema_translate_map.
         """
+        call = (self._statements["open_under"], (suffix, *self._list_open_args(), self.note))
         try:
-            row = await commit((self._statements["open_under"], (suffix, *self._list_open_args())), self.deadline)
+            row = await commit(call, self.deadline)
         except Exception as error:
             if get_sqlstate(error) == _NO_PRIVILEGE:  # claim() will retry on the guard's own connections
                 with suppress(Exception):
                     self._schema = (await commit((self._statements["current_schema"], ()), self.deadline))[0] + suffix
             raise
-        self.set_surroundings(row[8], row[9])
+        self.set_surroundings(*row[-2:])
         return self._accept_row(row)
 
     def set_surroundings(self, schema: str, role: str) -> None:
@@ -133,7 +136,7 @@ class Key:
 
     async def claim_apart(self) -> Row:
         """Claims the key on one of the guard's own connections."""
-        call = (self._statements["open_request"], (*self._list_open_args(), self._schema))
+        call = (self._statements["claim"], (*self._list_open_args(), self._schema, self.note))
         return self._accept_row(await self._commit(call, self.deadline))
 
     async def _commit(self, call: Call, deadline: Deadline) -> Row:
@@ -209,6 +212,11 @@ class Key:
             await run_in_thread(drive, self._try_call(name, args, timeout))
         else:
             await self._try_call(name, args, timeout)
+
+    def report_doubt(self, reason: str) -> None:
+        fields = {"scope": self._name[0], "key": self._name[1], "downstream_key": self.downstream_key}
+        message = "an idempotency key is in doubt, because %s: scope=%r key=%r downstream_key=%s"
+        log.warning(message, reason, *fields.values(), extra={"payonce_doubt": fields})
 
     def stop_renewing(self) -> None:
         if self._lease:

@@ -6,6 +6,10 @@ from .attempt import Options
 from .claim import Claim
 
 
+def _may_repeat(options: Options, is_transactional: bool) -> bool:
+    return options.recovers or (is_transactional and not options.note)
+
+
 @dataclass
 class Running:
     """A context manager around the call of a guarded handler. It is true until that call ends."""
@@ -27,9 +31,10 @@ class Running:
         """Returns the claim for an inner handler, or raises if it would protect that handler less than its own."""
         faults = {
             "has no transaction": is_transactional and not self.is_transactional,
+            "has no note": options.note and not self.options.note,
             "has no key": not (self.claim.key or options.optional),
-            "may run again after a failure": not (options.recovers or is_transactional)
-            and (self.options.recovers or self.is_transactional),
+            "may run again after a failure": _may_repeat(self.options, self.is_transactional)
+            and not _may_repeat(options, is_transactional),
         }
         for fault, applies in faults.items():
             if applies:

@@ -7,13 +7,23 @@ from importlib.resources import files
 from typing import Any
 
 CONTRACT: dict[str, Any] = json.loads(files("payonce").joinpath("contract.json").read_bytes())
+_VERSION_CHECK = f"guard.require_version({CONTRACT['guard_version']})"
+_SCHEMA = "coalesce(pg_catalog.current_schema()::text, '')"
 _OWN_STATEMENTS = {
-    # Claims a key and stores the connection's current schema name with it. It differs from open_here in contract.json in two ways:
+    # Claims a key and stores the connection's current schema name with it. It differs from claim_here in contract.json in two ways:
     # - It appends $1 to the schema name. $1 identifies other settings that select tables, such as SQLAlchemy's schema_translate_map.
     # - It returns the current role, so that the guard can use the same role for later calls on its own connections.
     "open_under": "SELECT opened.*, here.name, pg_catalog.current_setting('role')"
     " FROM (SELECT coalesce(pg_catalog.current_schema()::text, '') || $1::text AS name) AS here,"
-    " guard.open_request($2, $3, $4, $5, $6, $7, $8 AND guard.require_version(15), $9, $10, $11, here.name) AS opened",
+    f" guard.open_request_with_note($2, $3, $4, $5, $6, $7, $8 = {_VERSION_CHECK}, $9, $10, $11, here.name, $12)"
+    " AS opened",
+    "enter_in_schema": "SELECT * FROM guard.enter_request($1, $2, $3, $4, $5,"
+    f" CASE WHEN {_VERSION_CHECK} THEN $6::float8 END, $7, $8)",
+    # These three append to the schema name as open_under does.
+    "next_doubt": f"SELECT * FROM guard.next_doubt($1, {_SCHEMA} || $2::text)",
+    "lock_doubt": f"SELECT * FROM guard.lock_doubt($1, $2, $3, {_SCHEMA} || $4::text)",
+    "settle_doubt": f"SELECT * FROM guard.settle_doubt($1, $2, $3, $4, $5, $6, $7, {_SCHEMA} || $8::text)",
+    "grant_reconciling": "SELECT guard.grant_access('the_role', 'reconciler')",
     "surroundings": "SELECT coalesce(pg_catalog.current_schema()::text, ''), pg_catalog.current_setting('role'),"
     " pg_catalog.current_setting('transaction_isolation')",
     "first_schema": "SELECT coalesce((SELECT name FROM pg_catalog.unnest($1::text[]) WITH ORDINALITY AS path (name, place)"

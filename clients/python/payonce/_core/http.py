@@ -3,7 +3,7 @@
 import json
 import re
 import zlib
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, Literal
@@ -63,6 +63,8 @@ class Request:
     hashes: tuple[bytes, bytes | None]
     """The first hash is stored with a new key. A retry matches if either hash equals the stored one (see hash_body)."""
     accept_encoding: str
+    note: str | None = None
+    """What the key is for, as JSON. It is stored, but not compared."""
 
 
 class RefusedError(Exception):
@@ -79,6 +81,23 @@ def build_problem(name: str, cause: Exception | None = None) -> Problem:
         headers["Retry-After"] = str(seconds)
     body = json.dumps({"type": CONTRACT["problem_base"] + problem["code"], **problem}).encode()
     return Problem(problem["status"], headers, body, name, cause)
+
+
+def is_navigation(headers: Mapping[str, str]) -> bool:
+    """Reports whether a browser will show the response as a page. Over plain HTTP, it sends no Sec-Fetch-Mode."""
+    if mode := headers.get("sec-fetch-mode"):
+        return mode == "navigate"
+    accept = headers.get("accept", "")
+    return accept.startswith("text/html") and "application/xhtml+xml" in accept
+
+
+def present_response(response: Response, headers: Mapping[str, str]) -> Response:
+    """Turns one of the guard's own errors into a readable page, if the request's headers are a page navigation's."""
+    if not (isinstance(response, Problem) and is_navigation(headers)):
+        return response
+    text = CONTRACT["page_texts"].get(response.name, CONTRACT["page_texts"]["default"])
+    page = CONTRACT["problem_page"].replace("{text}", text).replace("{code}", _PROBLEMS[response.name]["code"])
+    return Response(response.status, {**response.headers, "Content-Type": "text/html; charset=utf-8"}, page.encode())
 
 
 def build_response(row: Sequence[Any], accept_encoding: str) -> Response:
@@ -135,7 +154,7 @@ def check_key(key: object) -> str:
 
 @contextmanager
 def refuse_body_errors(option: str) -> Iterator[None]:
-    """Wraps a call of the key or fingerprint function, and refuses the request if the body has the wrong shape.
+    """Wraps a call of the key, fingerprint or note function, and refuses the request if the body has the wrong shape.
 
     The error's message is not logged, because it may quote the body.
     """

@@ -36,6 +36,15 @@ def check_scope(values: Sequence[object]) -> list[str]:
     return [str(part) for part in parts]
 
 
+def check_name(role: str, value: object) -> str:
+    if not is_identifier(value):
+        raise TypeError(f"{role} must be a str, int or UUID, not {type(value).__name__}")
+    text = str(value)
+    if not 0 < len(text) <= 255 or any(letter == "\0" or "\ud800" <= letter <= "\udfff" for letter in text):
+        raise ValueError(f"{role} must have 1 to 255 characters, without U+0000 or surrogates")
+    return text
+
+
 @contextmanager
 def report_option_errors(option: str) -> Iterator[None]:
     """Logs and suppresses an error from a route's scope or fingerprint function.

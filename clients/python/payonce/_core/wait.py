@@ -41,11 +41,12 @@ class Waiters:
         if not (limit is None or (isinstance(limit, int) and limit >= 0)):
             raise ValueError("max_waiters must be 0 or more")
         self._limit, self._lock = limit, threading.Lock()
-        self._all = self._holding = 0
+        # For each waiter, oldest first: its page, and whether it ties up a thread or a connection.
+        self._waiting: dict[object, tuple[object, bool]] = {}
 
     async def repeat(
         self, begin: Callable[[], Awaitable[Response | None]], seconds: float, count_places: Callable[[], int | None],
-        pause: Callable[[float], Awaitable[bool]] = _sleep,
+        pause: Callable[[float], Awaitable[bool]] = _sleep, page: object = None,
     ) -> Response | None:
         """Calls begin() repeatedly, until no other request holds the key or the time is up.
 
@@ -53,19 +54,30 @@ class Waiters:
         A waiting request may tie up a thread or a connection. count_places returns how many such requests may wait at once.
         It returns None if this request ties up neither.
         pause sleeps, and returns whether the client is still connected.
+        If there is no room, a request takes the place of the oldest waiter with the same page, unless that is None.
         """
         answer = await begin()
         if not (seconds and _is_conflict(answer)):
             return answer
         end, length, places = monotonic() + seconds, _FIRST_PAUSE, count_places() if self._limit is None else None
-        with self._lock:
-            if self._all >= (_MAX_WAITERS if self._limit is None else self._limit) or (places and self._holding >= places):
-                return answer
-            self._all, self._holding = self._all + 1, self._holding + bool(places)
+        if not self._admit(waiter := object(), page, places):
+            return answer
         try:
             while _is_conflict(answer) and (left := end - monotonic()) > 0 and await pause(min(length, left)):
+                if waiter not in self._waiting:
+                    break
                 answer, length = await begin(), min(length * 1.5, _LONGEST_PAUSE)
             return answer
         finally:
             with self._lock:
-                self._all, self._holding = self._all - 1, self._holding - bool(places)
+                self._waiting.pop(waiter, None)
+
+    def _admit(self, waiter: object, page: object, places: int | None) -> bool:
+        with self._lock:
+            waiting, limit = self._waiting, _MAX_WAITERS if self._limit is None else self._limit
+            if len(waiting) >= limit or (places and sum(holds for _, holds in waiting.values()) >= places):
+                older = next((other for other in waiting if page and waiting[other][0] == page), None)
+                if not waiting.pop(older, None):
+                    return False
+            waiting[waiter] = (page, bool(places))
+            return True

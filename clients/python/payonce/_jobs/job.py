@@ -11,16 +11,17 @@ from .._claims.claim import LeaseLostError
 from .._claims.transaction import Transaction
 from .._core import switch
 from .._core.contract import CONTRACT
-from .._core.errors import SetupError
-from .._core.fingerprint import hash_arguments, write_as_text
-from .._core.http import Problem, Request, Response, is_identifier
-from .._core.scope import join_scope, list_parts
+from .._core.errors import SetupError, log
+from .._core.fingerprint import hash_arguments
+from .._core.http import Problem, Request, Response
+from .._core.notes import write_json, write_note
+from .._core.scope import check_name, join_scope, list_parts
 from .._core.threads import shield
 from .outcomes import InDoubtError, InProgressError, MismatchError, ResultNotStoredError, RunResult, UnavailableError
 
 _HEADERS = {"content-type": "application/json"}
+_UNFINISHED = "an earlier attempt at this job did not finish, and may have done the work"
 _NOT_STORED = "the work is done, but its result was too large or was not JSON"
-_write_result = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=write_as_text).encode
 
 
 def check_function(function: Callable[..., Any], is_async: bool) -> str:
@@ -44,15 +45,6 @@ def check_function(function: Callable[..., Any], is_async: bool) -> str:
     return f"the job {getattr(inner, '__qualname__', type(inner).__qualname__)}"
 
 
-def _check_name(role: str, value: object) -> str:
-    if not is_identifier(value):
-        raise TypeError(f"{role} must be a str, int or UUID, not {type(value).__name__}")
-    text = str(value)
-    if not 0 < len(text) <= 255 or any(letter == "\0" or "\ud800" <= letter <= "\udfff" for letter in text):
-        raise ValueError(f"{role} must have 1 to 255 characters, without U+0000 or surrogates")
-    return text
-
-
 class Job:
     """One call of run or run_sync.
 
@@ -60,10 +52,14 @@ class Job:
     returned, or fail if it raised.
     """
 
-    def __init__(self, options: Options, transaction: Transaction | None, name: str, scope: object, key: object, arguments: object) -> None:
-        self._parts = [_check_name("scope", part) for part in list_parts(scope) or [""]]
-        _check_name("scope", join_scope(self._parts))
-        self._key, self._request = _check_name("key", key), Request(CONTRACT["run_target"], (hash_arguments(arguments), None), "")
+    def __init__(
+        self, options: Options, transaction: Transaction | None, name: str, scope: object, key: object,
+        arguments: object, note: object,
+    ) -> None:
+        self._parts = [check_name("scope", part) for part in list_parts(scope) or [""]]
+        check_name("scope", join_scope(self._parts))
+        self._key, self._request = check_name("key", key), Request(CONTRACT["run_target"], (hash_arguments(arguments), None), "")
+        self._request.note = None if note is None else write_note(note)
         if not transaction and (outer := enclosing.get()) and outer.is_open:
             raise TypeError(
                 "a job cannot run in the transaction of a guarded route or job, which could roll back its rows after its result is stored;"
@@ -80,7 +76,9 @@ class Job:
     async def _begin_once(self) -> Response | None:
         attempt = self._attempt
         with shield():
-            answer = await (attempt.begin_stand_in(self._key) if switch.is_on else attempt.begin(self._parts, self._key, self._request))
+            if switch.is_on:
+                return await attempt.begin_stand_in(self._key, self._parts)
+            answer = await attempt.begin(self._parts, self._key, self._request)
         return answer
 
     @contextmanager
@@ -92,18 +90,24 @@ class Job:
         finally:
             enclosing.reset(token)
 
-    async def fail(self, error: BaseException) -> None:
-        """Records that the function raised. A cancellation is recorded as status 504, because the work may still be running."""
+    async def fail(self, error: BaseException) -> RunResult | None:
+        """Records that the function raised. A cancellation is recorded as status 504, because the work may still be running.
+
+        If the function only lost its claim, to a verdict or an attempt that has finished, this returns that result.
+        """
         with shield():
             await self._attempt.abort(error)
-            await self._attempt.finish(Response(500 if isinstance(error, Exception) else 504, {}, b""))
+            answer = await self._attempt.finish(Response(500 if isinstance(error, Exception) else 504, {}, b""))
         if isinstance(error, LeaseLostError) and self.claim._lost:
+            if answer and not isinstance(answer, Problem):
+                return self._read(answer)
             raise InProgressError("another attempt has taken this job over", self._options.lease) from error
+        return None
 
     async def finish(self, value: object) -> RunResult:
         attempt, body, cause = self._attempt, b"", None
         try:
-            body = _write_result(value).encode()
+            body = write_json(value).encode()
             decoded = json.loads(body)
         except Exception as error:
             attempt.omits_body, cause = True, error
@@ -113,12 +117,13 @@ class Job:
         if answer:
             return self._read(answer)
         if self.claim.abandoned:
-            raise InDoubtError("the function abandoned its claim, so whether the work was done is not known")
+            raise self._describe_doubt(InDoubtError, "the function abandoned its claim, and may have done the work")
         if self.claim.released:
             return RunResult(value, replayed=False)
         if cause or len(body) > self._options.limit:
-            raise ResultNotStoredError(_NOT_STORED) from cause
-        return RunResult(decoded, replayed=False)
+            message = "%s, so only this caller gets it: scope=%r key=%r (%s)"
+            log.error(message, _NOT_STORED, self.claim.scope, self._key, cause or f"{len(body)} bytes")
+        return RunResult(value if cause else decoded, replayed=False)
 
     def _read(self, answer: Response) -> RunResult:
         if isinstance(answer, Problem):
@@ -131,11 +136,21 @@ class Job:
         except (ValueError, RecursionError) as error:
             raise ResultNotStoredError(_NOT_STORED) from error
 
+    def _describe_doubt(self, kind: type[InDoubtError | MismatchError], message: str) -> Exception:
+        claim = self.claim
+        error = kind(f"{message} (downstream key {claim.downstream_key or 'unknown'})")
+        error.in_doubt = True
+        if claim.downstream_key:  # a claim that is a lock does not learn it
+            error.downstream_key, error.first_attempt_at = claim.downstream_key, claim.first_attempt_at
+        return error
+
     def _build_error(self, problem: Problem) -> Exception:
         if problem.name == "conflict":
             return InProgressError("another attempt is running this job", self._options.lease)
         if problem.name == "in_doubt":
-            return InDoubtError("an earlier attempt at this job did not finish, and may have done the work")
+            return self._describe_doubt(InDoubtError, _UNFINISHED)
+        if problem.name == "mismatch_in_doubt":
+            return self._describe_doubt(MismatchError, "this key was used with other arguments; " + _UNFINISHED)
         if problem.name in ("mismatch", "other_schema"):
             return MismatchError("this key was used " + ("with other arguments" if problem.name == "mismatch" else "under another schema"))
         if not problem.cause:

@@ -1,13 +1,17 @@
 """The result and the exceptions of Guard.run."""
 
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any
 
 
 @dataclass(frozen=True)
 class RunResult:
     value: Any
-    """The function's result, decoded from the stored JSON, so the first call and a replay get the same value."""
+    """The function's result, decoded from the stored JSON, so the first call and a replay get the same value.
+
+    A result that is not JSON is not stored. The call that ran the function gets it unchanged.
+    """
     replayed: bool
     """True if an earlier call ran the function, and this is its stored result."""
 
@@ -31,13 +35,20 @@ class UnavailableError(_RetryError):
     """The database did not respond, or did not confirm the stored result or the commit. Retry later."""
 
 
-class InDoubtError(RunError):
+class _FinalError(RunError):
+    in_doubt = False
+    """True if an attempt did not finish, and may have done the work. The other attributes then describe it."""
+    downstream_key: str | None = None
+    first_attempt_at: datetime | None = None
+
+
+class InDoubtError(_FinalError):
     """An attempt did not finish, and may have done the work. Stop retrying the job, and alert an operator."""
 
 
-class MismatchError(RunError):
+class MismatchError(_FinalError):
     """The key was used with other arguments, or under another database schema. No retry can succeed."""
 
 
 class ResultNotStoredError(RunError):
-    """The work is done, but its result was too large or was not JSON. Do not retry: acknowledge the job to its queue."""
+    """An earlier call ran the job, but its result, which may be a refusal, was not stored. Alert, and do not retry."""

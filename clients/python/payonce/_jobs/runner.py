@@ -2,7 +2,7 @@
 
 import inspect
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
 from typing import Any
 
@@ -13,13 +13,14 @@ from .._core.threads import drive
 from .._core.wait import Waiters
 from .._postgres.database import Database
 from .._postgres.statements import to_seconds
+from .._reconciling.reconciler import Reconciler
 from .job import Job, check_function
 from .outcomes import RunResult
 
 _TTL = timedelta(days=30)  # a queue may redeliver a message much later than an HTTP client retries
 
 
-class Runner(ABC):
+class Runner(Reconciler, ABC):
     def __init__(self, database: Database, max_waiters: int | None) -> None:
         self._database, self._waiters = database, Waiters(max_waiters)
         self._reported_jobs: set[str] = set()
@@ -34,7 +35,7 @@ class Runner(ABC):
             job.transaction.end_job()
 
     async def _build_job(
-        self, request: tuple[object, object, object], function: Callable[..., Any], is_async: bool, transaction: Any,
+        self, request: tuple[object, ...], function: Callable[..., Any], is_async: bool, transaction: Any,
         recovers: bool, durable_claim: bool, limit: int, *durations: float | timedelta,
     ) -> Job:
         name, (lease, ttl, wait) = check_function(function, is_async), map(to_seconds, durations)
@@ -55,19 +56,20 @@ class Runner(ABC):
     async def run(
         self, scope: Any, key: Any, arguments: Any, function: Callable[[Claim], Awaitable[Any]], *, transaction: Any = False,
         recovers: bool = False, durable_claim: bool = False, lease: float | timedelta = 60, ttl: float | timedelta = _TTL,
-        limit: int = 1 << 20, wait: float | timedelta = 0,
+        limit: int = 1 << 20, wait: float | timedelta = 0, note: Mapping[str, Any] | None = None,
     ) -> RunResult:
         """Awaits function(claim) once for this key, and stores its result as JSON. Later calls get that result.
 
         scope is a str, int or UUID, or a tuple of them. key names the job within the scope, such as a withdrawal's ID.
         arguments is a JSON value with the job's inputs, such as the amount. Reusing the key with other arguments raises a RunError.
         transaction is a SQLAlchemy session, a function whose context manager commits on exit, or True. In Django it can only be True.
-        A session is committed with all of its pending work. The other options are the same as for a route.
+        A session is committed with all of its pending work. note is a dict. The other options are the same as for a route.
 
         If there is no result to return, run raises a RunError. An exception from the function propagates unchanged. It leaves the key in
         doubt, unless the function called claim.release() or the transaction rolled back.
         """
-        job = await self._build_job((scope, key, arguments), function, True, transaction, recovers, durable_claim, limit, lease, ttl, wait)
+        request = (scope, key, arguments, note)
+        job = await self._build_job(request, function, True, transaction, recovers, durable_claim, limit, lease, ttl, wait)
         try:
             if replay := await job.begin():
                 return replay
@@ -75,7 +77,8 @@ class Runner(ABC):
                 with job.enclose():
                     value = await function(job.claim)
             except BaseException as error:
-                await job.fail(error)
+                if stored := await job.fail(error):
+                    return stored
                 raise
             return await job.finish(value)
         finally:
@@ -84,10 +87,10 @@ class Runner(ABC):
     def run_sync(
         self, scope: Any, key: Any, arguments: Any, function: Callable[[Claim], Any], *, transaction: Any = False,
         recovers: bool = False, durable_claim: bool = False, lease: float | timedelta = 60, ttl: float | timedelta = _TTL,
-        limit: int = 1 << 20, wait: float | timedelta = 0,
+        limit: int = 1 << 20, wait: float | timedelta = 0, note: Mapping[str, Any] | None = None,
     ) -> RunResult:
         """Like run, for a synchronous function. It runs in the caller's thread."""
-        request = (scope, key, arguments)
+        request = (scope, key, arguments, note)
         job = drive(self._build_job(request, function, False, transaction, recovers, durable_claim, limit, lease, ttl, wait))
         try:
             if replay := drive(job.begin()):
@@ -99,7 +102,8 @@ class Runner(ABC):
                     value.close()
                     raise TypeError("the function returned a coroutine, which run_sync cannot await: await run")
             except BaseException as error:
-                drive(job.fail(error))
+                if stored := drive(job.fail(error)):
+                    return stored
                 raise
             return drive(job.finish(value))
         finally:

@@ -146,7 +146,7 @@ def fetch_sync(tx: Any, statement: str, args: Sequence[object]) -> Row:
     if not hasattr(tx, "scalar"):
         raise TypeError(f"expected a connection or session in a transaction, not {type(tx).__name__}")
     result = tx.execute(_to_clause(statement), {f"p{n}": arg for n, arg in enumerate(args, 1)})
-    return _to_row(result.returns_rows and result.one())
+    return _to_row(result.returns_rows and result.first())
 
 
 def _is_async(tx: Any) -> bool:

@@ -17,7 +17,7 @@ from .._claims.decorators import Handler, check_handler, name_handler
 from .._claims.nesting import Running
 from .._core import switch
 from .._core.errors import SetupError, log, require_postgresql
-from .._core.http import SAFE_METHODS, RefusedError, Response, Result, check_key
+from .._core.http import SAFE_METHODS, RefusedError, Response, Result, check_key, is_navigation
 from .._core.private import list_django_blocks, unwrap_rest_request
 from .._core.scope import check_scope, list_parts, report_option_errors, require_scope, warn_about_tenants
 from .._core.threads import drive, run_apart
@@ -30,7 +30,7 @@ from .._postgres.statements import to_seconds
 from ._atomic import AtomicTransaction, has_tenants
 from ._database import DjangoDatabase
 from ._middleware import Exchange, body_limits, get_session_key, guards, is_in_transaction, is_under_test, open_exchange
-from ._requests import describe_request, read_key
+from ._requests import describe_request, read_key, read_note
 from ._responses import convert_response, describe_response
 
 View = TypeVar("View", bound=Handler)
@@ -127,6 +127,7 @@ class Guard(Runner):
         lease: float | timedelta = 60, ttl: float | timedelta = 86400, limit: int = 1 << 20, store: Sequence[str] = (),
         key: Callable[[Any], object] | None = None, optional: bool = False, classify: Callable[[Response], Result | None] | None = None,
         fingerprint: str | Callable[[Any], object] = "raw", wait: float | timedelta = 0,
+        note: Callable[[Any], object] | None = None,
     ) -> Callable[[View], View]:
         """Guards a view function, or a method such as post or create. It goes below every other decorator.
 
@@ -139,18 +140,21 @@ class Guard(Runner):
         `classify` decides whether a response is a success or a failure, for APIs whose status does not show that.
         `fingerprint` sets how a retry's body is compared: "raw" (as bytes), "json" (as JSON), or by the result of a function.
         `wait` is how long a duplicate waits for the response of the first request before it gets 409.
+        `note` is a function of the request that returns a dict: what the key is for. See reconcile.
         """
         require_scope(scope)
         if not isinstance(transaction, bool):
             raise TypeError("transaction must be True or False")
         scope = list_parts(scope)
-        if any(inspect.iscoroutinefunction(option) or hasattr(option, "dependency") for option in (*scope, key, fingerprint)):
-            raise TypeError("in Django, the functions for scope, key and fingerprint must be plain and synchronous")
+        functions = (*scope, key, fingerprint, note)
+        if any(inspect.iscoroutinefunction(option) or hasattr(option, "dependency") for option in functions):
+            raise TypeError("in Django, the functions for scope, key, fingerprint and note must be plain and synchronous")
         self._has_transactions |= transaction
         self._has_constant_scope |= len(scope) == 1 and not callable(scope[0])
         options = Options(
             self._database, bool(recovers), to_seconds(lease), to_seconds(ttl), limit, store, key, optional, classify,
             durable_claim=bool(durable_claim), fingerprint=fingerprint, wait=to_seconds(wait), waiters=self._waiters,
+            note=note,
         )
         for kind in body_limits if key else ["with header"]:
             body_limits[kind] = max(body_limits[kind], limit)
@@ -216,7 +220,9 @@ class Guard(Runner):
             if len(parts) == 1:
                 self._warn_about_tenants()
             begin = functools.partial(attempt.begin, parts, check_key(key), describe_request(options, request))
-            return drive(options.waiters.repeat(begin, options.wait, self._count_places))
+            # A browser drops its request when the user clicks again, which a view cannot see.
+            page = (*parts, key) if options.wait and is_navigation(request.headers) else None
+            return drive(options.waiters.repeat(begin, options.wait, self._count_places, page=page))
         except RefusedError as error:
             return error.to_response()
 
@@ -266,17 +272,19 @@ def _has_database(using: str) -> bool:
 
 
 def _begin_stand_in(attempt: Attempt, options: Options, request: Any, scope: list[Any], using: str) -> None:
-    key = None
+    key, parts = None, []
     with suppress(RefusedError):
         key = None if request is None else read_key(options, request)
     if request is not None:
         with report_option_errors("scope"):
             if key is not None or not options.optional:
-                check_scope([part(request) if callable(part) else part for part in scope])
+                parts = check_scope([part(request) if callable(part) else part for part in scope])
+        with report_option_errors("note"):
+            read_note(options, request)
         if callable(options.fingerprint):
             with report_option_errors("fingerprint"):
                 options.fingerprint(request)
     if attempt.transaction and not _has_database(using):
         attempt.transaction = None
-    if drive(attempt.begin_stand_in(key)):
+    if drive(attempt.begin_stand_in(key, parts)):
         raise RuntimeError("the view's transaction did not begin; the logger payonce has the reason")

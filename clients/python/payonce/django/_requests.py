@@ -13,6 +13,7 @@ from .._core import switch
 from .._core.errors import log
 from .._core.fingerprint import canonicalize_json, hash_body, serialize_fingerprint
 from .._core.http import RefusedError, Request, parse_key_header, refuse_body_errors
+from .._core.notes import write_route_note
 from .._core.private import unwrap_rest_request
 
 
@@ -36,7 +37,15 @@ def describe_request(options: Options, request: Any) -> Request:
     else:
         form = canonicalize_json(body) if options.fingerprint == "json" else None
     target = "?".join(filter(None, (f"{plain.method} {quote(plain.path)}", plain.META.get("QUERY_STRING"))))
-    return Request(target, hash_body(body, plain.META.get("CONTENT_TYPE", ""), form), plain.META.get("HTTP_ACCEPT_ENCODING", ""))
+    hashes = hash_body(body, plain.META.get("CONTENT_TYPE", ""), form)
+    return Request(target, hashes, plain.META.get("HTTP_ACCEPT_ENCODING", ""), read_note(options, request))
+
+
+def read_note(options: Options, request: Any) -> str | None:
+    if not options.note:
+        return None
+    with refuse_body_errors("note"):
+        return write_route_note(options.note(request))
 
 
 def _read_key_header(request: HttpRequest) -> str | None:
