@@ -68,7 +68,7 @@ func measureInstructions(ctx context.Context, s *suite.Suite) error {
 		}
 	}
 	guarded, guardErr := countWorkloads(ctx, counter, versions[0].db, workload.callGuard)
-	released, releaseErr := countWorkloads(ctx, counter, versions[1].db, workload.callGuard)
+	released, releaseErr := countWorkloads(ctx, counter, versions[1].db, workload.callRelease)
 	floor, floorErr := countWorkloads(ctx, counter, versions[0].db, workload.callFloor)
 	if err := errors.Join(guardErr, releaseErr, floorErr); err != nil {
 		return err
@@ -118,8 +118,17 @@ func countWorkloads(ctx context.Context, counter *benchdb.Counter, db *benchdb.D
 // callGuard makes the SQL calls that a package makes for one request. Each call commits separately, as in callFloor,
 // so that the two counts are comparable.
 func (w workload) callGuard(ctx context.Context, conn *pgx.Conn, key uuid.UUID) error {
+	const openSQL = "SELECT * FROM guard.open_request_with_note($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, NULL)"
+	return w.callPair(ctx, conn, key, openSQL, 10)
+}
+
+// callRelease does the same for the packages of the earlier release.
+func (w workload) callRelease(ctx context.Context, conn *pgx.Conn, key uuid.UUID) error {
+	return w.callPair(ctx, conn, key, "SELECT * FROM guard.open_request($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)", 8)
+}
+
+func (w workload) callPair(ctx context.Context, conn *pgx.Conn, key uuid.UUID, openSQL string, columns int) error {
 	const (
-		openSQL  = "SELECT * FROM guard.open_request($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)"
 		closeSQL = "SELECT * FROM guard.close_request($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)"
 		scope    = "bench"
 		target   = "POST /v1/charges"
@@ -132,8 +141,10 @@ func (w workload) callGuard(ctx context.Context, conn *pgx.Conn, key uuid.UUID) 
 	}
 	var outcome, fence string
 	var stored []byte
+	results := make([]any, columns)
+	results[0], results[3], results[4] = &outcome, &stored, &fence
 	err := conn.QueryRow(ctx, openSQL, scope, key.String(), target, hash[:], nil, key[:], false, w.inTransaction,
-		guardops.Lease.Seconds(), guardops.TTL.Seconds(), schema).Scan(&outcome, nil, nil, &stored, &fence, nil, nil, nil)
+		guardops.Lease.Seconds(), guardops.TTL.Seconds(), schema).Scan(results...)
 	switch {
 	case err != nil:
 		return err

@@ -457,6 +457,21 @@ BEGIN
         );
         CREATE INDEX dropped_doubts_expiry ON guard.dropped_doubts (dropped_at);
     END IF;
+    -- With OUT parameters instead of a type, PostgreSQL would describe the result anew for every claim.
+    IF pg_catalog.to_regtype('guard.opened_request') IS NULL THEN
+        CREATE TYPE guard.opened_request AS (
+            outcome          text,
+            status           int,
+            headers          text,
+            body             bytea,
+            fence            text,
+            recovered        boolean,
+            downstream_key   text,
+            check_first      boolean,
+            first_attempt_at double precision,
+            in_doubt         boolean
+        );
+    END IF;
 END;
 $do$;
 
@@ -492,6 +507,18 @@ COMMENT ON COLUMN guard.dropped_doubts.request_path IS 'Method and path of the r
 COMMENT ON COLUMN guard.dropped_doubts.request_hash IS 'The request''s hash, from which its downstream key is derived.';
 COMMENT ON COLUMN guard.dropped_doubts.first_attempt_at IS 'When the request first claimed the key.';
 COMMENT ON COLUMN guard.dropped_doubts.dropped_at IS 'When the key stopped showing the doubt.';
+
+COMMENT ON TYPE guard.opened_request IS 'The result of open_request_with_note.';
+COMMENT ON COLUMN guard.opened_request.outcome IS 'claimed, replay, conflict, mismatch, in_doubt or other_schema.';
+COMMENT ON COLUMN guard.opened_request.status IS 'The stored HTTP status of a replay; otherwise 0.';
+COMMENT ON COLUMN guard.opened_request.headers IS 'The stored headers of a replay, as a JSON object.';
+COMMENT ON COLUMN guard.opened_request.body IS 'The stored body of a replay; otherwise null.';
+COMMENT ON COLUMN guard.opened_request.fence IS 'The fencing token of a claim; otherwise 0.';
+COMMENT ON COLUMN guard.opened_request.recovered IS 'True if an earlier attempt did not finish.';
+COMMENT ON COLUMN guard.opened_request.downstream_key IS 'A UUID that every attempt at this request shares, or empty.';
+COMMENT ON COLUMN guard.opened_request.check_first IS 'True if the work may already be done.';
+COMMENT ON COLUMN guard.opened_request.first_attempt_at IS 'In seconds since 1970; 0 unless claimed or in doubt.';
+COMMENT ON COLUMN guard.opened_request.in_doubt IS 'True if the request was refused and its key is in doubt.';
 SET LOCAL check_function_bodies = off;
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.abandon(p_scope text, p_key text, p_fence bigint)
@@ -1210,7 +1237,7 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_claim record;
+    v_claim guard.opened_request;
 BEGIN
     v_claim := guard.open_request_with_note(p_scope, p_key, p_target, p_request_hash, p_previous_hash, p_token, p_recovers,
                                             p_transactional, p_lease_seconds, p_ttl_seconds, p_schema, NULL);
@@ -1245,29 +1272,20 @@ Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 2
 -- detect a duplicate that is running through enter_request (see lock_key). The short lock_timeout keeps a blocked call
 -- from claiming the key long after its caller gave up.
 CREATE OR REPLACE FUNCTION guard.open_request_with_note(
-    p_scope              text,
-    p_key                text,
-    p_target             text,
-    p_request_hash       bytea,
-    p_previous_hash      bytea DEFAULT NULL,
-    p_token              bytea DEFAULT NULL,
-    p_recovers           boolean DEFAULT false,
-    p_transactional      boolean DEFAULT false,
-    p_lease_seconds      double precision DEFAULT 60,
-    p_ttl_seconds        double precision DEFAULT 86400,
-    p_schema             text DEFAULT NULL,
-    p_note               text DEFAULT NULL,
-    OUT outcome          text,
-    OUT status           int,
-    OUT headers          text,
-    OUT body             bytea,
-    OUT fence            text,
-    OUT recovered        boolean,
-    OUT downstream_key   text,
-    OUT check_first      boolean,
-    OUT first_attempt_at double precision,
-    OUT in_doubt         boolean
+    p_scope         text,
+    p_key           text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_previous_hash bytea DEFAULT NULL,
+    p_token         bytea DEFAULT NULL,
+    p_recovers      boolean DEFAULT false,
+    p_transactional boolean DEFAULT false,
+    p_lease_seconds double precision DEFAULT 60,
+    p_ttl_seconds   double precision DEFAULT 86400,
+    p_schema        text DEFAULT NULL,
+    p_note          text DEFAULT NULL
 )
+RETURNS guard.opened_request
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
@@ -1276,12 +1294,14 @@ SET enable_seqscan = off
 SET lock_timeout = '250ms'
 AS $function$
 DECLARE
-    v_now   timestamptz := clock_timestamp();
-    v_fence bigint;
-    v_row   guard.idempotency_keys;
-    v_path  text;
-    v_note  jsonb;
-    v_claim guard.result;
+    v_now    timestamptz := clock_timestamp();
+    v_fence  bigint;
+    v_row    record;
+    v_key    guard.idempotency_keys;
+    v_path   text;
+    v_note   jsonb;
+    v_claim  guard.result;
+    v_opened guard.opened_request;
 BEGIN
     -- Fast paths for a new key and for a replay, if the arguments are ordinary and there is no note. They give the same
     -- result as claim_key. PL/pgSQL prepares each expression again in every transaction, so they use as few
@@ -1294,26 +1314,20 @@ BEGIN
         -- key's row. Skip the lookup under SERIALIZABLE: it could cause serialization failures between requests with
         -- unrelated keys (see claim_key).
         IF current_setting('transaction_isolation') <> 'serializable' THEN
-            SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+            SELECT k.response_status, k.response_headers, k.response_body, k.expires_at, k.request_hash, k.request_path, k.app_schema
+              INTO v_row
+              FROM guard.idempotency_keys AS k
+             WHERE k.scope = p_scope AND k.key = p_key;
         END IF;
         IF FOUND THEN
-            IF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
+            IF v_row.response_status IS NOT NULL AND v_row.expires_at > v_now
                 AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
             THEN
                 IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
                     PERFORM pg_logical_emit_message(true, 'payonce', '');
                 END IF;
-                outcome := 'replay';
-                status := v_row.response_status;
-                headers := coalesce(v_row.response_headers::text, '{}');
-                body := v_row.response_body;
-                fence := '0';
-                recovered := false;
-                downstream_key := '';
-                check_first := false;
-                first_attempt_at := 0::float8;
-                in_doubt := false;
-                RETURN;
+                RETURN ROW('replay', v_row.response_status, v_row.response_headers::text, v_row.response_body,
+                           '0', false, '', false, 0, false)::guard.opened_request;
             END IF;
         -- With p_transactional, another session may be running this request through enter_request. That session would
         -- hold the key's "presence" advisory lock (see lock_key), so insert the row only if that lock is free.
@@ -1326,25 +1340,17 @@ BEGIN
                 v_now, v_now + p_ttl_seconds * interval '1 second', p_token, p_schema)
             ON CONFLICT (scope, key) DO NOTHING;
             IF FOUND THEN
-                fence := v_fence::text;
                 IF clock_timestamp() - v_now > p_lease_seconds * interval '0.1 seconds' THEN -- see claim_key
-                    PERFORM guard.extend_request(p_scope => p_scope, p_key => p_key, p_fence => fence, p_lease_seconds => p_lease_seconds);
+                    PERFORM guard.extend_request(p_scope => p_scope, p_key => p_key, p_fence => v_fence::text, p_lease_seconds => p_lease_seconds);
                 END IF;
-                outcome := 'claimed';
-                status := 0;
-                headers := '{}';
-                recovered := false;
-                -- This repeats the formula of guard.downstream_key, to save the nested call.
-                downstream_key := overlay(overlay(
-                    left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
-                    PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text;
-                check_first := false;
-                first_attempt_at := date_part('epoch', v_now);
-                in_doubt := false;
-                IF p_recovers THEN
-                    check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
-                END IF;
-                RETURN;
+                RETURN ROW(
+                    'claimed', 0, '{}', NULL, v_fence::text, false,
+                    -- This repeats the formula of guard.downstream_key, to save the nested call.
+                    overlay(overlay(
+                        left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
+                        PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text,
+                    CASE WHEN p_recovers THEN guard.is_recovering(make_interval(secs => p_ttl_seconds)) ELSE false END,
+                    v_fence / 1e6::float8, false)::guard.opened_request;
             END IF;
         END IF;
     END IF;
@@ -1359,8 +1365,9 @@ BEGIN
     -- Another server may be running this request through enter_request, which takes advisory locks on the key instead
     -- of writing a row. Check for those locks, unless the key has a row with an active lease: claim_key then
     -- refuses the request anyway.
-    IF (CASE WHEN p_transactional AND (v_row.completed_at IS NULL AND v_row.lease_until > v_now) IS NOT TRUE
-             THEN NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
+    IF (CASE WHEN p_transactional IS NOT TRUE THEN false
+             WHEN current_setting('transaction_isolation') <> 'serializable' AND guard.is_held(p_scope, p_key) THEN false
+             ELSE NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share') END)
     THEN
         v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     ELSE
@@ -1371,32 +1378,27 @@ BEGIN
             p_previous_hash => p_previous_hash, p_token => p_token, p_schema => p_schema, p_note => v_note);
     END IF;
     v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
-    outcome := v_claim.outcome;
-    status := coalesce(v_claim.response_status, 0);
-    headers := coalesce(v_claim.response_headers::text, '{}');
-    body := v_claim.response_body;
-    fence := coalesce(v_claim.fence, 0)::text;
-    recovered := v_claim.recovered;
-    downstream_key := '';
-    check_first := recovered;
-    first_attempt_at := 0::float8;
-    in_doubt := outcome = 'in_doubt';
-    IF recovered OR outcome = 'mismatch' THEN
-        SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
-        IF outcome = 'mismatch' AND FOUND AND v_row.completed_at IS NULL AND (v_row.app_schema <> p_schema) IS NOT TRUE THEN
-            in_doubt := NOT guard.is_held(p_scope, p_key);
+    v_opened := ROW(v_claim.outcome, coalesce(v_claim.response_status, 0), coalesce(v_claim.response_headers::text, '{}'),
+                    v_claim.response_body, coalesce(v_claim.fence, 0)::text, v_claim.recovered, '', v_claim.recovered, 0,
+                    v_claim.outcome = 'in_doubt')::guard.opened_request;
+    IF v_claim.recovered OR v_claim.outcome = 'mismatch' THEN
+        SELECT * INTO v_key FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+        IF v_claim.outcome = 'mismatch' AND FOUND AND v_key.completed_at IS NULL AND (v_key.app_schema <> p_schema) IS NOT TRUE THEN
+            v_opened.in_doubt := NOT guard.is_held(p_scope, p_key);
         END IF;
-        IF recovered OR in_doubt THEN
-            downstream_key := guard.downstream_key(p_scope, p_key, v_row.request_path, v_row.request_hash);
-            first_attempt_at := date_part('epoch', v_row.created_at);
+        IF v_claim.recovered OR v_opened.in_doubt THEN
+            v_opened.downstream_key := guard.downstream_key(p_scope, p_key, v_key.request_path, v_key.request_hash);
+            v_opened.first_attempt_at := date_part('epoch', v_key.created_at);
         END IF;
-    ELSIF outcome = 'claimed' THEN
-        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
-        first_attempt_at := date_part('epoch', v_now);
+    ELSIF v_claim.outcome = 'claimed' THEN
+        v_opened.downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
+        -- A new row's fencing token is the time of its claim.
+        v_opened.first_attempt_at := greatest(date_part('epoch', v_now), v_claim.fence / 1e6::float8);
         IF p_recovers OR p_note IS NOT NULL THEN
-            check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
+            v_opened.check_first := guard.is_recovering(make_interval(secs => p_ttl_seconds));
         END IF;
     END IF;
+    RETURN v_opened;
 END;
 $function$;
 
@@ -4996,6 +4998,7 @@ DECLARE
         'guard.continuity',
         'guard.dropped_doubts',
         'guard.idempotency_keys',
+        'guard.opened_request',
         'guard.operator_log',
         'guard.renewals',
         'guard.result']::text[];

@@ -36,6 +36,21 @@ BEGIN
         );
         CREATE INDEX dropped_doubts_expiry ON guard.dropped_doubts (dropped_at);
     END IF;
+    -- With OUT parameters instead of a type, PostgreSQL would describe the result anew for every claim.
+    IF pg_catalog.to_regtype('guard.opened_request') IS NULL THEN
+        CREATE TYPE guard.opened_request AS (
+            outcome          text,
+            status           int,
+            headers          text,
+            body             bytea,
+            fence            text,
+            recovered        boolean,
+            downstream_key   text,
+            check_first      boolean,
+            first_attempt_at double precision,
+            in_doubt         boolean
+        );
+    END IF;
 END;
 $do$;
 
@@ -71,3 +86,15 @@ COMMENT ON COLUMN guard.dropped_doubts.request_path IS 'Method and path of the r
 COMMENT ON COLUMN guard.dropped_doubts.request_hash IS 'The request''s hash, from which its downstream key is derived.';
 COMMENT ON COLUMN guard.dropped_doubts.first_attempt_at IS 'When the request first claimed the key.';
 COMMENT ON COLUMN guard.dropped_doubts.dropped_at IS 'When the key stopped showing the doubt.';
+
+COMMENT ON TYPE guard.opened_request IS 'The result of open_request_with_note.';
+COMMENT ON COLUMN guard.opened_request.outcome IS 'claimed, replay, conflict, mismatch, in_doubt or other_schema.';
+COMMENT ON COLUMN guard.opened_request.status IS 'The stored HTTP status of a replay; otherwise 0.';
+COMMENT ON COLUMN guard.opened_request.headers IS 'The stored headers of a replay, as a JSON object.';
+COMMENT ON COLUMN guard.opened_request.body IS 'The stored body of a replay; otherwise null.';
+COMMENT ON COLUMN guard.opened_request.fence IS 'The fencing token of a claim; otherwise 0.';
+COMMENT ON COLUMN guard.opened_request.recovered IS 'True if an earlier attempt did not finish.';
+COMMENT ON COLUMN guard.opened_request.downstream_key IS 'A UUID that every attempt at this request shares, or empty.';
+COMMENT ON COLUMN guard.opened_request.check_first IS 'True if the work may already be done.';
+COMMENT ON COLUMN guard.opened_request.first_attempt_at IS 'In seconds since 1970; 0 unless claimed or in doubt.';
+COMMENT ON COLUMN guard.opened_request.in_doubt IS 'True if the request was refused and its key is in doubt.';

@@ -1001,6 +1001,30 @@ CREATE VIEW payments.refunds AS
   WHERE kind = 'refund'::text AND payments.readable(current_setting('search_path'::text), current_setting('enable_seqscan'::text));
 CREATE TRIGGER only_for_reading INSTEAD OF INSERT OR DELETE OR UPDATE ON payments.refunds FOR EACH ROW EXECUTE FUNCTION payments.refuse_old_write();
 
+-- The result of open_request_with_note.
+CREATE TYPE guard.opened_request AS (
+    -- claimed, replay, conflict, mismatch, in_doubt or other_schema.
+    outcome text,
+    -- The stored HTTP status of a replay; otherwise 0.
+    status integer,
+    -- The stored headers of a replay, as a JSON object.
+    headers text,
+    -- The stored body of a replay; otherwise null.
+    body bytea,
+    -- The fencing token of a claim; otherwise 0.
+    fence text,
+    -- True if an earlier attempt did not finish.
+    recovered boolean,
+    -- A UUID that every attempt at this request shares, or empty.
+    downstream_key text,
+    -- True if the work may already be done.
+    check_first boolean,
+    -- In seconds since 1970; 0 unless claimed or in doubt.
+    first_attempt_at double precision,
+    -- True if the request was refused and its key is in doubt.
+    in_doubt boolean
+);
+
 -- What claim and complete answer: always one row.
 CREATE TYPE guard.result AS (
     -- claim: claimed, replay, conflict or mismatch. complete: completed, replay, conflict or gone.

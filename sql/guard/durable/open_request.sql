@@ -27,7 +27,7 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_claim record;
+    v_claim guard.opened_request;
 BEGIN
     v_claim := guard.open_request_with_note(p_scope, p_key, p_target, p_request_hash, p_previous_hash, p_token, p_recovers,
                                             p_transactional, p_lease_seconds, p_ttl_seconds, p_schema, NULL);
