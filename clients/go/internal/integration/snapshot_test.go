@@ -52,7 +52,7 @@ func TestLockComesBeforeTheSnapshot(t *testing.T) {
 					var level string
 					f.check(run("-- name: Lock :exec\n/* ledger */ lock TABLE " + ledger + " IN SHARE ROW EXCLUSIVE MODE"))
 					f.check(run("SELECT sum(amount), current_setting('transaction_isolation') FROM "+ledger, &balance, &level))
-					f.check(run("SELECT FROM orders"))
+					f.check(run("SELECT FROM public.orders"))
 					if level != "repeatable read" || balance < 100 {
 						return errDeclined
 					}
