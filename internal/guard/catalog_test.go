@@ -22,9 +22,11 @@ import (
 
 const ourSchemas = "('guard'::regnamespace, 'payments'::regnamespace)"
 
-// purge is the one exception to the rule in looseFunctions. It is a procedure that commits, and PostgreSQL does not
-// allow such a procedure to be SECURITY DEFINER or to have SET clauses.
+// purge and pairStart are the exceptions to the rule in looseFunctions. They are procedures that commit, and PostgreSQL
+// does not allow such a procedure to be SECURITY DEFINER or to have SET clauses.
 const purge = "guard.purge(integer,integer,interval,double precision)"
+const pairStart = "guard.start(text,text,text,text,uuid,text,boolean,double precision,double precision," +
+	"text,text,boolean,integer,text,text)"
 
 // rows collects the text of a one-column query.
 func rows(t *testing.T, conn *pgx.Conn, sql string, args ...any) []string {
@@ -53,7 +55,7 @@ SELECT p.oid::regprocedure::text
 func TestFunctionsArePinned(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)
-	require.Equal(t, []string{purge}, rows(t, conn, looseFunctions))
+	require.Equal(t, []string{purge, pairStart}, rows(t, conn, looseFunctions))
 
 	for _, loose := range []string{
 		"",
@@ -298,6 +300,7 @@ SELECT p.oid::regprocedure || ' ' || coalesce(nullif(a.name, ''), 'unnamed')
          FROM generate_series(1, cardinality(coalesce(p.proallargtypes, p.proargtypes))) AS i) AS a
  WHERE p.pronamespace IN ` + ourSchemas + `
    AND a.mode NOT IN ('o', 't')
+   AND (p.prokind, a.mode) <> ('p', 'b') -- A procedure returns its results through INOUT parameters.
    AND coalesce(a.name, '') !~ '^p_[a-z]'`
 
 func TestParametersAndVariablesShowWhatTheyAre(t *testing.T) {

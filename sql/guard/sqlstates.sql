@@ -25,7 +25,7 @@ BEGIN
         ('IK014', 'invalid_operation', 'a parameter of an operator''s function is out of range'),
         ('IK015', 'scope_shared', 'the key given to once belongs to a request'),
         ('IK016', 'invalid_transaction', 'the transaction state is not none, open, committing or ended'),
-        ('IK017', 'invalid_token', 'the claim token is not 16 bytes, or the ticket is not one of enter_request'),
+        ('IK017', 'invalid_token', 'the claim token is not 16 bytes, or the ticket is not one of start or enter_request'),
         ('IK018', 'invalid_result', 'the result is not by_status, success, failure, no_effect or unknown'),
         ('IK019', 'not_stored', 'the response was not stored, so the transaction must not commit'),
         ('IK020', 'invalid_note', 'the note is not a JSON object of at most 2048 bytes'),

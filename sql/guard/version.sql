@@ -12,4 +12,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.version() IS
-'The version of the installed guard. An install refuses to replace a newer one.';
+'The version of the installed guard. An install never replaces a newer one.';

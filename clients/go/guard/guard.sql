@@ -5,14 +5,15 @@
 -- else of payonce is needed, and no extension.
 --
 -- Install:   psql -v ON_ERROR_STOP=1 -f this_file mydb
--- Use:       GRANT payonce_app TO my_service;  then guard.claim, guard.complete
---            (skip the GRANT if this file came from payonce sql --role my_service)
+-- Use:       SELECT guard.grant_access('my_service');  then guard.start, guard.finish
+-- Check:     SELECT * FROM guard.check_installation('my_service');
 -- Manual:    \x  and then  \df+ guard.*
 --
 -- Which pair of functions to use:
 --
 -- | to guard                                                   | begin with    | end with       |
 -- | ---------------------------------------------------------- | ------------- | -------------- |
+-- | a request, from any language (begin here)                  | start         | finish         |
 -- | an HTTP request or a job, as payonce's packages do         | open_request  | close_request  |
 -- | many such requests in one statement                        | open_requests | close_requests |
 -- | any work, by your own rules for failures and recovery      | claim         | complete       |
@@ -1941,7 +1942,7 @@ BEGIN
     IF v_indexes IS NULL THEN
         SELECT min(k.expires_at) INTO v_expired
           FROM guard.idempotency_keys AS k
-         WHERE k.response_status IS NOT NULL AND k.expires_at < now() - c_overdue;
+         WHERE k.response_status IS NOT NULL AND k.expires_at < now() - c_overdue AND k.note IS NULL;
     END IF;
 
     RETURN QUERY
@@ -2016,7 +2017,8 @@ $function$;
 
 COMMENT ON FUNCTION guard.grant_access(text, text) IS
 'Lets a role use this installation, now and after upgrades. Call it as the owner. With the p_access service, the role can
-guard requests and purge. To take all access away, revoke USAGE on the schema.
+guard requests and purge. reconciler adds next_doubt, lock_doubt and settle_doubt, which can read every note.
+To take all access away, revoke USAGE on the schema.
 Raises IK014 for an unknown role or p_access.';
 
 -- Decides who may call what. Only the owner may call a routine that is not listed here.
@@ -2033,6 +2035,7 @@ BEGIN
     SELECT a.kind, p.proname::text COLLATE "default", p.oid::regprocedure, p.proname = ANY (a.entries)
       FROM (VALUES
                ('service', ARRAY['claim', 'open_request'], ARRAY[
+                   'start', 'start_in_transaction', 'finish', 'renew',
                    'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'once',
                    'close_request', 'record_commit', 'extend_request', 'renew_request', 'hold_request',
                    'cancel_request', 'open_requests', 'close_requests', 'begin_request', 'finish_request',
@@ -2570,6 +2573,394 @@ $function$;
 COMMENT ON FUNCTION guard.operator_take_attempt(text, text, bigint, text, text, text, boolean) IS
 'The same as operator_take, for the attempt that the operator examined. p_fence is the fence that inspect showed. If another
 attempt has run since, the outcome is stale and nothing changes.';
+
+CREATE OR REPLACE FUNCTION guard.build_response(
+    p_outcome   text,
+    p_status    int,
+    p_headers   text,
+    p_body      bytea,
+    OUT status  int,
+    OUT headers text,
+    OUT body    text
+)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_problem jsonb;
+BEGIN
+    IF p_outcome = 'replay' THEN
+        status := p_status;
+        headers := (p_headers::jsonb || '{"Idempotency-Replayed": "true"}')::text;
+        body := coalesce(convert_from(p_body, 'UTF8'), '');
+        RETURN;
+    END IF;
+    v_problem := guard.get_contract() -> p_outcome;
+    status := (v_problem ->> 'status')::int;
+    headers := jsonb_strip_nulls(jsonb_build_object(
+        'Content-Type', 'application/problem+json', 'Retry-After', nullif(v_problem ->> 'retry_after', '0')))::text;
+    body := (v_problem - 'retry_after')::text;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.build_response(text, int, text, bytea) IS
+'Internal: the HTTP response for a replay of the given response, or for the refusal that p_outcome names.';
+
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.finish(
+    p_ticket    text,
+    p_status    int,
+    p_body      text DEFAULT '',
+    p_headers   text DEFAULT '{"Content-Type": "application/json"}',
+    p_result    text DEFAULT 'by_status',
+    OUT status  int,
+    OUT headers text,
+    OUT body    text
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_ticket jsonb := guard.parse_ticket(p_ticket);
+    v_closed record;
+BEGIN
+    IF (p_status BETWEEN 100 AND 599) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_status must be 100 to 599' USING ERRCODE = 'IK008';
+    END IF;
+    -- The work is already done, so accept every spelling of "nothing". PHP encodes an empty map as [].
+    status := p_status;
+    headers := CASE WHEN p_headers NOT IN ('', '[]', 'null') THEN p_headers ELSE '{}' END;
+    body := coalesce(p_body, '');
+    -- The caller's transaction may contain its order. Only an error keeps a second order from committing.
+    IF guard.classify_result(p_result, p_status, false) = 'success' THEN
+        IF NOT guard.hold(v_ticket ->> 'scope', v_ticket ->> 'key', (v_ticket ->> 'fence')::bigint) THEN
+            RAISE EXCEPTION 'this attempt no longer holds its key, so its transaction must not commit'
+                USING ERRCODE = 'IK019';
+        END IF;
+    END IF;
+    SELECT * INTO v_closed
+      FROM guard.close_request(
+               v_ticket ->> 'scope', v_ticket ->> 'key', v_ticket ->> 'fence', (v_ticket ->> 'recovered')::boolean,
+               v_ticket ->> 'target', decode(v_ticket ->> 'hash', 'hex'), status, headers, convert_to(body, 'UTF8'),
+               p_result, p_recovers => (v_ticket ->> 'recovers')::boolean,
+               p_ttl_seconds => (v_ticket ->> 'ttl')::float8, p_schema => v_ticket ->> 'schema');
+    IF v_closed.outcome NOT IN ('completed', 'released', 'abandoned') THEN
+        SELECT * INTO status, headers, body
+          FROM guard.build_response(v_closed.outcome, v_closed.status, v_closed.headers, v_closed.body);
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.finish(text, int, text, text, text) IS
+'Ends a request that start claimed, and returns the status, headers and body to send after the commit. Call it in the
+transaction that writes the work''s rows. p_headers is a JSON object of strings. p_result is that of close_request: by
+default, a success or a decline is stored, and a 5xx leaves the key in doubt.
+A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the
+stored response. Raises IK008, IK009, IK017 and IK018 for invalid arguments.';
+
+-- Generated from clients/contract.json by "make generate". Do not edit.
+CREATE OR REPLACE FUNCTION guard.get_contract()
+RETURNS jsonb
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN $json${
+        "conflict": {
+            "code": "key_in_progress",
+            "detail": "Retry the same request with the same key.",
+            "retry": "same_key",
+            "retry_after": 1,
+            "status": 409,
+            "title": "A request with this key is being worked on",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#key_in_progress"
+        },
+        "failed": {
+            "code": "internal_error",
+            "detail": "The server's log has the reason.",
+            "retry": "same_key",
+            "retry_after": 0,
+            "status": 500,
+            "title": "Something failed on our side",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#internal_error"
+        },
+        "in_doubt": {
+            "code": "outcome_unknown",
+            "detail": "An earlier attempt did not finish. Retry later with the same key.",
+            "retry": "same_key",
+            "retry_after": 60,
+            "status": 409,
+            "title": "Whether the work was done is not known",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#outcome_unknown"
+        },
+        "key_invalid": {
+            "code": "idempotency_key_invalid",
+            "detail": "Use a UUID, for example.",
+            "retry": "changed_request",
+            "retry_after": 0,
+            "status": 400,
+            "title": "The Idempotency-Key is not 1 to 255 printable ASCII characters",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_invalid"
+        },
+        "key_missing": {
+            "code": "idempotency_key_missing",
+            "detail": "Send a random key, such as a UUID, and reuse it for retries.",
+            "retry": "changed_request",
+            "retry_after": 0,
+            "status": 400,
+            "title": "The Idempotency-Key header is missing",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_missing"
+        },
+        "key_parameters": "^(\u003f:; *[a-z*][a-z0-9_.*-]*(\u003f:=(\u003f:-\u003f[0-9]{1,12}\\.[0-9]{1,3}|@\u003f-\u003f[0-9]{1,15}|\"(\u003f:[ !#-\\[\\]-~]|\\\\[\"\\\\])*\"|[A-Za-z*][!#$%\u0026'*+.^_\\x60|~0-9A-Za-z:/-]*|:[A-Za-z0-9+/=]*:|\\\u003f[01]|%\"(\u003f:[ !#$\u0026-~]|%[0-9a-f]{2})*\"))\u003f)*$",
+        "mismatch": {
+            "code": "key_reused",
+            "detail": "The first request with this key may have succeeded. To get its response, repeat it unchanged. Use a new key only for a new operation.",
+            "retry": "never",
+            "retry_after": 0,
+            "status": 422,
+            "title": "This key was used with another request",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#key_reused"
+        },
+        "mismatch_in_doubt": {
+            "code": "key_reused",
+            "detail": "The first request with this key did not finish, and may have done its work. Repeat it unchanged. Do not send it under a new key.",
+            "retry": "never",
+            "retry_after": 0,
+            "status": 422,
+            "title": "This key was used with another request",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#key_reused"
+        },
+        "other_schema": {
+            "code": "key_reused",
+            "detail": "The first request with this key may have succeeded. Use a new key only for a new operation.",
+            "retry": "never",
+            "retry_after": 0,
+            "status": 422,
+            "title": "This key was used with another request",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#key_reused"
+        },
+        "scope_missing": {
+            "code": "scope_missing",
+            "detail": "The caller was not identified. Authenticate and retry.",
+            "retry": "changed_request",
+            "retry_after": 0,
+            "status": 400,
+            "title": "The request does not tell whose key it has",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#scope_missing"
+        }
+    }$json$::jsonb;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.get_contract() IS
+'Internal: the refusals and the grammar of a key''s parameters, which start shares with the packages.';
+
+-- Reads the header as the packages do: a bare value, or a quoted string of RFC 9651 with optional parameters.
+CREATE OR REPLACE FUNCTION guard.parse_key(p_header text)
+RETURNS text
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_key   text := p_header;
+    v_parts text[];
+BEGIN
+    IF octet_length(p_header) > 1000 THEN
+        RETURN NULL;
+    ELSIF starts_with(p_header, '"') THEN
+        v_parts := regexp_match(p_header, E'^"(([^"\\\\]|\\\\["\\\\])*)"(.*)$');
+        v_key := CASE WHEN length(v_parts[3]) <= 255 AND v_parts[3] ~ (guard.get_contract() ->> 'key_parameters')
+                      THEN regexp_replace(v_parts[1], E'\\\\(.)', E'\\1', 'g') END;
+    END IF;
+    RETURN CASE WHEN v_key ~ '^[ -~]+$' AND length(v_key) <= 255 THEN v_key END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.parse_key(text) IS
+'Internal: the key in an Idempotency-Key header, or null if the header is invalid.';
+
+CREATE OR REPLACE FUNCTION guard.parse_ticket(p_ticket text)
+RETURNS jsonb
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF (p_ticket LIKE '{"key": "%"fence": "%"scope": "%"recovered": %}') IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_ticket must be the ticket that guard.start returned; without one, do not do the work'
+            USING ERRCODE = 'IK017';
+    END IF;
+    RETURN p_ticket::jsonb;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.parse_ticket(text) IS 'Internal: the fields of a ticket of start.';
+
+-- The limit of ten leases is what lets a reconciler assume that an attempt has ended.
+-- Locks: the same as renew_request.
+CREATE OR REPLACE FUNCTION guard.renew(p_ticket text)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_ticket jsonb := guard.parse_ticket(p_ticket);
+    v_left   float8 := date_part('epoch', (v_ticket ->> 'deadline')::timestamptz - clock_timestamp());
+BEGIN
+    IF v_left <= 0 THEN
+        RETURN false;
+    END IF;
+    RETURN guard.renew_request(v_ticket ->> 'scope', v_ticket ->> 'key', v_ticket ->> 'fence',
+                               least((v_ticket ->> 'lease')::float8, v_left));
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.renew(text) IS
+'Holds the key of a ticket of start for another lease from now. Call it in autocommit mode, every third of a lease.
+Returns false once ten leases have passed since start. It does not tell whether the caller still holds the key.';
+
+-- A procedure that commits can neither be SECURITY DEFINER nor set its search_path, so this one qualifies every name.
+-- Its results are INOUT parameters with defaults, because CALL would need a placeholder for each OUT parameter.
+CREATE OR REPLACE PROCEDURE guard.start(
+    p_scope              text,
+    p_idempotency_key    text,
+    p_target             text,
+    p_request            text,
+    p_attempt            uuid,
+    p_note               text DEFAULT NULL,
+    p_recovers           boolean DEFAULT false,
+    p_lease_seconds      double precision DEFAULT 60,
+    p_ttl_seconds        double precision DEFAULT 86400,
+    INOUT ticket         text DEFAULT NULL,
+    INOUT downstream_key text DEFAULT NULL,
+    INOUT check_first    boolean DEFAULT NULL,
+    INOUT status         int DEFAULT NULL,
+    INOUT headers        text DEFAULT NULL,
+    INOUT body           text DEFAULT NULL
+)
+LANGUAGE plpgsql
+SECURITY INVOKER
+AS $procedure$
+BEGIN
+    -- This block only improves an error message. Its COMMIT always fails, but with this text only if the caller has a
+    -- transaction. On a server with another language, the next COMMIT refuses that caller.
+    BEGIN
+        PERFORM 'pragma:disable:check'; -- plpgsql_check reports that failure
+        COMMIT;
+    EXCEPTION
+        WHEN invalid_transaction_termination THEN
+            IF SQLERRM OPERATOR(pg_catalog.=) 'invalid transaction termination' THEN
+                RAISE EXCEPTION 'call guard.start in autocommit mode: its claim must commit before the work begins'
+                    USING ERRCODE = '2D000';
+            END IF;
+    END;
+    -- Above READ COMMITTED, a concurrent duplicate could get 40001 instead of a response.
+    COMMIT;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    SELECT * INTO ticket, downstream_key, check_first, status, headers, body
+      FROM guard.start_in_transaction(p_scope, p_idempotency_key, p_target, p_request, p_attempt, p_note, p_recovers,
+                                      p_lease_seconds, p_ttl_seconds);
+    COMMIT;
+END;
+$procedure$;
+
+COMMENT ON PROCEDURE guard.start IS
+'Claims the key of a request, and commits. CALL it in autocommit mode. If ticket is null, send status, headers (a JSON
+object) and body: they are a replay or a refusal. Otherwise do the work, and pass ticket to finish.
+p_scope identifies the caller. p_idempotency_key is the header as it arrived. p_target is the method, path and query, and
+p_request is the body; a retry must repeat both. p_attempt is a new UUID for each call, so that no cache can answer it.
+p_note and p_recovers are those of open_request_with_note, and so are the results downstream_key and check_first.
+Raises 2D000 inside a transaction, and IK001, IK003, IK005, IK006, IK017 and IK020 for invalid arguments.';
+
+-- Locks: the same as open_request_with_note.
+CREATE OR REPLACE FUNCTION guard.start_in_transaction(
+    p_scope            text,
+    p_idempotency_key  text,
+    p_target           text,
+    p_request          text,
+    p_attempt          uuid,
+    p_note             text DEFAULT NULL,
+    p_recovers         boolean DEFAULT false,
+    p_lease_seconds    double precision DEFAULT 60,
+    p_ttl_seconds      double precision DEFAULT 86400,
+    p_schema           text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
+    OUT ticket         text,
+    OUT downstream_key text,
+    OUT check_first    boolean,
+    OUT status         int,
+    OUT headers        text,
+    OUT body           text
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_key     text := guard.parse_key(p_idempotency_key);
+    v_hash    bytea := sha256(convert_to(coalesce(p_request, ''), 'UTF8'));
+    v_outcome text := CASE WHEN p_idempotency_key IS NULL THEN 'key_missing'
+                           WHEN v_key IS NULL THEN 'key_invalid'
+                           WHEN coalesce(p_scope, '') = '' THEN 'scope_missing' END;
+    v_claim   record;
+    v_stored  bytea;
+BEGIN
+    IF p_attempt IS NULL THEN
+        RAISE EXCEPTION 'p_attempt must be a new UUID for each call' USING ERRCODE = 'IK017';
+    ELSIF coalesce(p_target, '') = '' THEN
+        RAISE EXCEPTION 'p_target must be the method and path, such as POST /charges' USING ERRCODE = 'IK003';
+    ELSIF (p_lease_seconds BETWEEN 0.001 AND 86400) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_lease_seconds must be 0.001 to 86400' USING ERRCODE = 'IK005';
+    ELSIF (p_ttl_seconds BETWEEN p_lease_seconds AND 315360000) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_ttl_seconds must be at least the lease and at most 3650 days' USING ERRCODE = 'IK006';
+    END IF;
+    p_recovers := p_recovers IS TRUE;
+    IF v_outcome IS NULL THEN
+        BEGIN
+            SELECT * INTO v_claim
+              FROM guard.open_request_with_note(
+                       p_scope, v_key, p_target, v_hash, p_token => uuid_send(p_attempt), p_recovers => p_recovers,
+                       p_lease_seconds => p_lease_seconds, p_ttl_seconds => p_ttl_seconds, p_schema => p_schema,
+                       p_note => p_note);
+            v_outcome := CASE WHEN v_claim.outcome = 'mismatch' AND v_claim.in_doubt THEN 'mismatch_in_doubt'
+                              ELSE v_claim.outcome END;
+        EXCEPTION
+            WHEN lock_not_available OR SQLSTATE 'IK010' THEN
+                v_outcome := 'conflict';
+        END;
+    END IF;
+
+    IF v_outcome = 'claimed' THEN
+        downstream_key := v_claim.downstream_key;
+        check_first := v_claim.check_first;
+        ticket := jsonb_build_object(
+            'scope', p_scope, 'key', v_key, 'fence', v_claim.fence, 'recovered', v_claim.recovered, 'target', p_target,
+            'hash', encode(v_hash, 'hex'), 'recovers', p_recovers, 'lease', p_lease_seconds, 'ttl', p_ttl_seconds,
+            'schema', p_schema, 'deadline', clock_timestamp() + make_interval(secs => 10 * p_lease_seconds))::text;
+        RETURN;
+    ELSIF v_outcome = 'replay' THEN
+        status := v_claim.status;
+        headers := v_claim.headers;
+        v_stored := v_claim.body;
+    END IF;
+    SELECT * INTO status, headers, body FROM guard.build_response(v_outcome, status, headers, v_stored);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.start_in_transaction IS
+'The same as start, as a function that does not commit. Use it only if all the work is in this transaction, because a
+rollback forgets the key. A concurrent duplicate waits for 250 ms, and then gets a 409 response.';
 
 -- A procedure that commits can neither be SECURITY DEFINER nor set its search_path. This one therefore runs with its
 -- caller's privileges, qualifies every name, and leaves all access to the table to purge_batch.
@@ -4354,7 +4745,7 @@ BEGIN
         ('IK014', 'invalid_operation', 'a parameter of an operator''s function is out of range'),
         ('IK015', 'scope_shared', 'the key given to once belongs to a request'),
         ('IK016', 'invalid_transaction', 'the transaction state is not none, open, committing or ended'),
-        ('IK017', 'invalid_token', 'the claim token is not 16 bytes, or the ticket is not one of enter_request'),
+        ('IK017', 'invalid_token', 'the claim token is not 16 bytes, or the ticket is not one of start or enter_request'),
         ('IK018', 'invalid_result', 'the result is not by_status, success, failure, no_effect or unknown'),
         ('IK019', 'not_stored', 'the response was not stored, so the transaction must not commit'),
         ('IK020', 'invalid_note', 'the note is not a JSON object of at most 2048 bytes'),
@@ -4897,7 +5288,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.version() IS
-'The version of the installed guard. An install refuses to replace a newer one.';
+'The version of the installed guard. An install never replaces a newer one.';
 
 -- Runs after this version's functions are created, in the same transaction. It changes only the objects in its own
 -- lists, which are generated from the source files.
@@ -4907,6 +5298,7 @@ DECLARE
     c_routines CONSTANT pg_catalog.regprocedure[] := ARRAY[
         'guard.abandon(text, text, bigint)',
         'guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval)',
+        'guard.build_response(text, int, text, bytea)',
         'guard.cancel_request(text, text, bytea)',
         'guard.check_claim(text, text, text, bytea, interval, interval)',
         'guard.check_holder(text, text, bigint)',
@@ -4932,7 +5324,9 @@ DECLARE
         'guard.extend_request(text, text, text, double precision)',
         'guard.find_downstream_key(text, text, text, bytea, bytea, boolean)',
         'guard.find_renewal(text, text, bigint)',
+        'guard.finish(text, int, text, text, text)',
         'guard.finish_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, boolean, text, boolean, boolean, interval)',
+        'guard.get_contract()',
         'guard.get_lineage()',
         'guard.grant_access(text, text)',
         'guard.hold(text, text, bigint)',
@@ -4958,6 +5352,8 @@ DECLARE
         'guard.operator_list(text, text, text, interval, int)',
         'guard.operator_take(text, text, text, text, text, boolean, interval)',
         'guard.operator_take_attempt(text, text, bigint, text, text, text, boolean)',
+        'guard.parse_key(text)',
+        'guard.parse_ticket(text)',
         'guard.pin_claim(text, text, text, text, bytea, boolean, double precision)',
         'guard.preview_claim(text, text, text, bytea, bytea, interval, interval, text)',
         'guard.purge(int, int, interval, float8)',
@@ -4974,6 +5370,7 @@ DECLARE
         'guard.reference(text, text)',
         'guard.refuse_locked_key(text, text, text, bytea, bytea)',
         'guard.release(text, text, bigint)',
+        'guard.renew(text)',
         'guard.renew_request(text, text, text, double precision)',
         'guard.request_path(text)',
         'guard.require_version(int)',
@@ -4981,6 +5378,8 @@ DECLARE
         'guard.schedule_purge(text)',
         'guard.settle_doubt(text, text, text, text, int, text, bytea, text)',
         'guard.sqlstates()',
+        'guard.start(text, text, text, text, uuid, text, boolean, double precision, double precision, text, text, boolean, int, text, text)',
+        'guard.start_in_transaction(text, text, text, text, uuid, text, boolean, double precision, double precision, text)',
         'guard.state(timestamptz, timestamptz, timestamptz, timestamptz)',
         'guard.stats()',
         'guard.store_request(text, text, text, text, bytea, int, text, bytea, text, text, boolean, bytea, double precision, double precision)',
@@ -5181,6 +5580,15 @@ BEGIN
     LOOP
         EXECUTE pg_catalog.format('GRANT EXECUTE ON ROUTINE %s TO %s', v_grant.routine, v_grant.grantee);
     END LOOP;
+END;
+$do$;
+
+-- On Citus, new tables and functions must join the distributed ones before a claim uses them.
+DO $do$
+BEGIN
+    IF guard.is_distributed() THEN
+        PERFORM guard.distribute();
+    END IF;
 END;
 $do$;
 

@@ -54,11 +54,15 @@ func TestAnUpgradeKeepsNarrowGrants(t *testing.T) {
 	conn := db.Conn(t)
 	install(t, db.URL, current(t))
 	exec1(t, conn, "GRANT USAGE ON SCHEMA guard TO "+monitor+"; GRANT EXECUTE ON FUNCTION guard.stats TO "+monitor)
+	require.False(t, mayCall(t, conn, "payonce_app", "next_doubt"))
+	exec1(t, conn, "SELECT guard.grant_access('payonce_app', 'reconciler')")
 	exec1(t, conn, "GRANT EXECUTE ON FUNCTION guard.operator_list TO payonce_app; DROP FUNCTION guard.once")
 	install(t, db.URL, next(t, Version+1))
 	require.True(t, mayCall(t, conn, monitor, "stats"), "the upgrade dropped and created this function")
 	require.False(t, mayCall(t, conn, monitor, "once"))
-	require.True(t, mayCall(t, conn, "payonce_app", "operator_list"))
+	for _, function := range []string{"operator_list", "next_doubt", "lock_doubt", "settle_doubt"} {
+		require.True(t, mayCall(t, conn, "payonce_app", function), function)
+	}
 }
 
 func TestInstallRepairsARestoreWithoutPrivileges(t *testing.T) {

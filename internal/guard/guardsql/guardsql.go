@@ -23,6 +23,9 @@ var head string
 //go:embed begin.sql
 var begin string
 
+//go:embed end.sql
+var end string
+
 // frame wraps the install in a single DO statement, which is atomic whichever tool runs it.
 //
 //go:embed frame.sql
@@ -58,7 +61,7 @@ func write(w io.Writer, migrations, functions fs.FS, version int, options Option
 	if err != nil {
 		return err
 	}
-	steps := sql.Before(version, "guard") + begin + sql.YieldToClaims + makeRoleOptional(tables) + install
+	steps := sql.Before(version, "guard") + begin + sql.YieldToClaims + makeRoleOptional(tables) + install + end
 	script := strings.Replace(frame, "{{install}}", steps, 1)
 	if !options.NoTransaction {
 		script = "\nBEGIN ISOLATION LEVEL READ COMMITTED READ WRITE;\n" + script + "\nCOMMIT;\n"

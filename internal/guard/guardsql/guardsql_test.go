@@ -32,6 +32,8 @@ func TestFileIsPlainSQL(t *testing.T) {
 		{"a way down", `---- create above`},
 		{"a psql command", `(?m)^\\`},
 		{"a character that depends on the client's encoding", `[^\x00-\x7F]`},
+		{"a parameter of Knex", `.*\?`},
+		{"a parameter of SQLAlchemy", `[^:\w]:\w+`},
 		{"the payments", `payments\.`},
 	} {
 		require.Empty(t, regexp.MustCompile(found.pattern).FindString(file), found.what)

@@ -5,14 +5,15 @@
 -- else of payonce is needed, and no extension.
 --
 -- Install:   psql -v ON_ERROR_STOP=1 -f this_file mydb
--- Use:       GRANT payonce_app TO my_service;  then guard.claim, guard.complete
---            (skip the GRANT if this file came from payonce sql --role my_service)
+-- Use:       SELECT guard.grant_access('my_service');  then guard.start, guard.finish
+-- Check:     SELECT * FROM guard.check_installation('my_service');
 -- Manual:    \x  and then  \df+ guard.*
 --
 -- Which pair of functions to use:
 --
 -- | to guard                                                   | begin with    | end with       |
 -- | ---------------------------------------------------------- | ------------- | -------------- |
+-- | a request, from any language (begin here)                  | start         | finish         |
 -- | an HTTP request or a job, as payonce's packages do         | open_request  | close_request  |
 -- | many such requests in one statement                        | open_requests | close_requests |
 -- | any work, by your own rules for failures and recovery      | claim         | complete       |

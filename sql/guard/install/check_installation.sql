@@ -33,7 +33,7 @@ BEGIN
     IF v_indexes IS NULL THEN
         SELECT min(k.expires_at) INTO v_expired
           FROM guard.idempotency_keys AS k
-         WHERE k.response_status IS NOT NULL AND k.expires_at < now() - c_overdue;
+         WHERE k.response_status IS NOT NULL AND k.expires_at < now() - c_overdue AND k.note IS NULL;
     END IF;
 
     RETURN QUERY

@@ -25,5 +25,6 @@ $function$;
 
 COMMENT ON FUNCTION guard.grant_access(text, text) IS
 'Lets a role use this installation, now and after upgrades. Call it as the owner. With the p_access service, the role can
-guard requests and purge. To take all access away, revoke USAGE on the schema.
+guard requests and purge. reconciler adds next_doubt, lock_doubt and settle_doubt, which can read every note.
+To take all access away, revoke USAGE on the schema.
 Raises IK014 for an unknown role or p_access.';

@@ -12,6 +12,7 @@ BEGIN
     SELECT a.kind, p.proname::text COLLATE "default", p.oid::regprocedure, p.proname = ANY (a.entries)
       FROM (VALUES
                ('service', ARRAY['claim', 'open_request'], ARRAY[
+                   'start', 'start_in_transaction', 'finish', 'renew',
                    'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'once',
                    'close_request', 'record_commit', 'extend_request', 'renew_request', 'hold_request',
                    'cancel_request', 'open_requests', 'close_requests', 'begin_request', 'finish_request',

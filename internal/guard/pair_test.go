@@ -1,0 +1,198 @@
+package guard_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/httpserver"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+)
+
+// pairRow is a row of guard.start or guard.finish.
+type pairRow map[string]any
+
+// summarize returns the status, followed by the problem's code or else the body.
+func (r pairRow) summarize() string {
+	problem := struct{ Code any }{r["body"]}
+	_ = json.Unmarshal(fmt.Append(nil, r["body"]), &problem) // Other bodies need not be JSON.
+	return fmt.Sprint(r["status"], " ", problem.Code)
+}
+
+// pairCaller calls the pair with the application's role.
+type pairCaller struct {
+	t          *testing.T
+	app, owner *pgx.Conn
+}
+
+func newPairCaller(t *testing.T) pairCaller {
+	db := pgtest.New(t)
+	return pairCaller{t, db.AppConn(t), db.Conn(t)}
+}
+
+func (c pairCaller) query(sql string, args ...any) pairRow {
+	c.t.Helper()
+	result, err := c.app.Query(c.t.Context(), sql, args...)
+	require.NoError(c.t, err)
+	row, err := pgx.CollectExactlyOneRow(result, pgx.RowToMap)
+	require.NoError(c.t, err)
+	return row
+}
+
+func (c pairCaller) start(key any, options ...string) pairRow {
+	c.t.Helper()
+	arguments := append([]string{"'s', $1, 'POST /', 'request', gen_random_uuid()"}, options...)
+	return c.query("CALL guard.start("+strings.Join(arguments, ", ")+")", key)
+}
+
+func (c pairCaller) finish(claim pairRow, arguments string) pairRow {
+	c.t.Helper()
+	return c.query("SELECT * FROM guard.finish($1, "+arguments+")", claim["ticket"])
+}
+
+func (c pairCaller) endLeases() {
+	run(c.t, c.owner, "UPDATE guard.idempotency_keys SET lease_until = locked_at")
+}
+
+func TestPairReplaysTextExactly(t *testing.T) {
+	t.Parallel()
+	c := newPairCaller(t)
+	for arguments, want := range map[string]string{
+		`201, '{"url":"https:\/\/a\\b 茶"}'`: `201 {"url":"https:\/\/a\\b 茶"}`,
+		"204, NULL, NULL":                   "204 ",
+		"402, 'declined', '[]'":             "402 declined",
+	} {
+		key := want[:3]
+		claim := c.start(key)
+		require.Nil(t, claim["status"])
+		require.Equal(t, want, c.finish(claim, arguments).summarize())
+		replay := c.start(key)
+		require.Nil(t, replay["ticket"])
+		require.Equal(t, want, replay.summarize())
+	}
+	require.Equal(t, `{"Content-Type": "application/json", "Idempotency-Replayed": "true"}`, c.start("201")["headers"])
+}
+
+func TestPairRefusesWithReadyResponses(t *testing.T) {
+	t.Parallel()
+	c := newPairCaller(t)
+	const other = "CALL guard.start($1, 'k', 'POST /', 'another request', gen_random_uuid())"
+	require.Equal(t, "400 idempotency_key_missing", c.start(nil).summarize())
+	require.Equal(t, "400 idempotency_key_invalid", c.start(strings.Repeat("k", 256)).summarize())
+	require.Equal(t, "400 scope_missing", c.query(other, nil).summarize())
+	claim := c.start("k")
+	require.Equal(t, "409 key_in_progress", c.start("k").summarize())
+	require.Equal(t, `{"Retry-After": "1", "Content-Type": "application/problem+json"}`, c.start("k")["headers"])
+	require.Equal(t, "422 key_reused", c.query(other, "s").summarize())
+	c.endLeases()
+	require.Equal(t, "409 outcome_unknown", c.start("k").summarize())
+	require.Contains(t, c.query(other, "s")["body"], "did not finish")
+	require.Equal(t, "201 late", c.finish(claim, "201, 'late'").summarize())
+	run(t, c.app, "SET search_path = information_schema")
+	require.Equal(t, "422 key_reused", c.start("k").summarize(), "another tenant's schema")
+
+	run(t, c.owner, "BEGIN; SELECT guard.start_in_transaction('s', 'open', 'POST /', 'request', gen_random_uuid())")
+	require.Equal(t, "409 key_in_progress", c.start("open").summarize())
+	run(t, c.owner, "ROLLBACK")
+	require.NotNil(t, c.start("open")["ticket"])
+}
+
+func TestPairKeepsADoubtThroughAnOutage(t *testing.T) {
+	t.Parallel()
+	c := newPairCaller(t)
+	const recovers, notSent = "p_recovers => true", "503, p_result => 'no_effect'"
+	c.finish(c.start("k"), notSent)
+	first := c.start("k")
+	require.Equal(t, false, first["check_first"])
+	c.finish(first, "504")
+	require.Equal(t, "409 outcome_unknown", c.start("k").summarize())
+	c.finish(c.start("k", recovers), notSent)
+	last := c.start("k", recovers)
+	require.Equal(t, true, last["check_first"])
+	require.Equal(t, first["downstream_key"], last["downstream_key"])
+
+	c.finish(last, "201, 'paid'")
+	for _, claim := range []pairRow{first, last} {
+		_, err := c.app.Exec(t.Context(), "SELECT guard.finish($1, 201, 'a second order')", claim["ticket"])
+		require.ErrorContains(t, err, "IK019")
+	}
+	require.Equal(t, "201 paid", c.finish(first, "500").summarize())
+
+	run(t, c.owner, "SELECT guard.mark_loss(now())")
+	require.Equal(t, true, c.start("lost", recovers)["check_first"])
+	require.Equal(t, true, c.start("noted", "p_note => '{}'")["check_first"])
+}
+
+func TestPairRenewsForTenLeases(t *testing.T) {
+	t.Parallel()
+	c := newPairCaller(t)
+	const renew = "SELECT guard.renew($1)"
+	run(t, c.app, "SET default_transaction_isolation = serializable")
+	claim := c.start("k", "p_lease_seconds => 3600")
+	require.Equal(t, true, c.query(renew, claim["ticket"])["renew"])
+	c.endLeases()
+	require.Equal(t, "409 key_in_progress", c.start("k", "p_recovers => true").summarize())
+	require.Equal(t, "201 ", c.finish(claim, "201").summarize())
+
+	claim = c.start("brief", "p_lease_seconds => 0.001")
+	run(t, c.app, "SELECT pg_sleep(0.011)")
+	require.Equal(t, false, c.query(renew, claim["ticket"])["renew"])
+}
+
+func TestPairNamesBadInputBeforeTheWork(t *testing.T) {
+	t.Parallel()
+	c := newPairCaller(t)
+	const start = "CALL guard.start('s', 'k', 'POST /', '', gen_random_uuid()"
+	for statement, named := range map[string]string{
+		"BEGIN;" + start + ")":                                                     "autocommit",
+		start + ", p_note => '[1]')":                                               "p_note",
+		start + ", p_note => 'order 1')":                                           "p_note",
+		start + ", p_lease_seconds => NULL)":                                       "p_lease_seconds",
+		start + ", p_lease_seconds => 'NaN')":                                      "p_lease_seconds",
+		start + ", p_ttl_seconds => 1)":                                            "p_ttl_seconds",
+		"CALL guard.start('s', 'k', 'POST /', '', NULL)":                           "p_attempt",
+		"CALL guard.start('s', 'k', '', '', gen_random_uuid())":                    "p_target",
+		"CALL guard.start(repeat('s', 256), 'k', 'POST /', '', gen_random_uuid())": "p_scope",
+		"SELECT guard.finish(NULL, 201)":                                           "p_ticket",
+		"SELECT guard.renew('k')":                                                  "p_ticket",
+	} {
+		_, err := c.app.Exec(t.Context(), statement)
+		require.ErrorContains(t, err, named, statement)
+		run(t, c.app, "ROLLBACK")
+	}
+	require.Empty(t, rows(t, c.owner, "SELECT key FROM guard.idempotency_keys"))
+}
+
+func TestPairSharesKeysWithThePackages(t *testing.T) {
+	t.Parallel()
+	c := newPairCaller(t)
+	claim := c.query(`CALL guard.start(to_json(ARRAY['acme', '17'])::text, '"k"', 'POST /', '茶', gen_random_uuid())`)
+	c.finish(claim, "201")
+	require.Equal(t, []string{"replay"}, rows(t, c.app,
+		`SELECT outcome FROM guard.open_request('["acme","17"]', 'k', 'POST /', sha256($1))`, []byte("茶")))
+
+	random := rand.New(rand.NewPCG(5, 6))
+	parts := []string{
+		`"`, `"k"`, `"a\"\\"`, `\`, "k", ";", ";a", "; b=?1", ";c=1.5", `;d="x"`, ";e=:YQ==:", ";f=a`", "=", " ", "é", "\n",
+		strings.Repeat("x", 254),
+	}
+	var headers, want []string
+	for range 3000 {
+		header := parts[random.IntN(5)]
+		for range random.IntN(4) {
+			header += parts[random.IntN(len(parts))]
+		}
+		key, _ := httpserver.Key(http.Header{"Idempotency-Key": {header}})
+		headers, want = append(headers, header), append(want, key)
+	}
+	const parse = "SELECT coalesce(guard.parse_key(h), '') FROM unnest($1::text[]) AS h"
+	for i, key := range rows(t, c.owner, parse, headers) {
+		require.Equal(t, want[i], key, headers[i])
+	}
+}

@@ -1,0 +1,53 @@
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.finish(
+    p_ticket    text,
+    p_status    int,
+    p_body      text DEFAULT '',
+    p_headers   text DEFAULT '{"Content-Type": "application/json"}',
+    p_result    text DEFAULT 'by_status',
+    OUT status  int,
+    OUT headers text,
+    OUT body    text
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_ticket jsonb := guard.parse_ticket(p_ticket);
+    v_closed record;
+BEGIN
+    IF (p_status BETWEEN 100 AND 599) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_status must be 100 to 599' USING ERRCODE = 'IK008';
+    END IF;
+    -- The work is already done, so accept every spelling of "nothing". PHP encodes an empty map as [].
+    status := p_status;
+    headers := CASE WHEN p_headers NOT IN ('', '[]', 'null') THEN p_headers ELSE '{}' END;
+    body := coalesce(p_body, '');
+    -- The caller's transaction may contain its order. Only an error keeps a second order from committing.
+    IF guard.classify_result(p_result, p_status, false) = 'success' THEN
+        IF NOT guard.hold(v_ticket ->> 'scope', v_ticket ->> 'key', (v_ticket ->> 'fence')::bigint) THEN
+            RAISE EXCEPTION 'this attempt no longer holds its key, so its transaction must not commit'
+                USING ERRCODE = 'IK019';
+        END IF;
+    END IF;
+    SELECT * INTO v_closed
+      FROM guard.close_request(
+               v_ticket ->> 'scope', v_ticket ->> 'key', v_ticket ->> 'fence', (v_ticket ->> 'recovered')::boolean,
+               v_ticket ->> 'target', decode(v_ticket ->> 'hash', 'hex'), status, headers, convert_to(body, 'UTF8'),
+               p_result, p_recovers => (v_ticket ->> 'recovers')::boolean,
+               p_ttl_seconds => (v_ticket ->> 'ttl')::float8, p_schema => v_ticket ->> 'schema');
+    IF v_closed.outcome NOT IN ('completed', 'released', 'abandoned') THEN
+        SELECT * INTO status, headers, body
+          FROM guard.build_response(v_closed.outcome, v_closed.status, v_closed.headers, v_closed.body);
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.finish(text, int, text, text, text) IS
+'Ends a request that start claimed, and returns the status, headers and body to send after the commit. Call it in the
+transaction that writes the work''s rows. p_headers is a JSON object of strings. p_result is that of close_request: by
+default, a success or a decline is stored, and a 5xx leaves the key in doubt.
+A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the
+stored response. Raises IK008, IK009, IK017 and IK018 for invalid arguments.';
