@@ -16,7 +16,7 @@ import (
 
 func TestManualsTransactionStoresItsResponse(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/sql.md")
+	page, err := os.ReadFile("../../docs/reference/sql-calls.md")
 	require.NoError(t, err)
 	_, rest, _ := strings.Cut(string(page), "<!-- own transaction -->\n```sql\n")
 	script, _, _ := strings.Cut(rest, "```")
@@ -28,4 +28,17 @@ func TestManualsTransactionStoresItsResponse(t *testing.T) {
 		require.Equal(t, want, string(output))
 	}
 	require.Equal(t, []string{"the response"}, rows(t, db.Conn(t), "SELECT encode(response_body, 'escape') FROM guard.idempotency_keys"))
+}
+
+func TestManualsChargeIsReplayed(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/sql.md")
+	require.NoError(t, err)
+	_, rest, _ := strings.Cut(string(page), "<!-- charge -->\n```sql\n")
+	script, _, _ := strings.Cut(rest, "```")
+	command := exec.CommandContext(t.Context(), "psql", "-Xq", "-v", "ON_ERROR_STOP=1", "-d", pgtest.New(t).AppURL)
+	command.Stdin = strings.NewReader(script + script)
+	output, err := command.CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	require.Regexp(t, `^Charge .* [0-9a-f-]{36}\n201 .*"paid": true}\n201 .*Replayed.*"paid": true}\n$`, string(output))
 }

@@ -51,7 +51,7 @@ SELECT outcome, fence, recovered, response_status, response_headers, response_bo
 type retrofitted struct{ handler }
 
 // Retrofit returns the same handler as New, but with guard calls added to its two SQL statements. It shows how a
-// service with its own tables uses the guard (docs/sql.md).
+// service with its own tables uses the guard (docs/reference/sql-calls.md).
 //
 // A request needs an Idempotency-Key. The order number for the provider is derived from that key, so a retry refers to
 // the same payment.
