@@ -28,14 +28,16 @@ func TestGeneratedJavaFiles(t *testing.T) {
 // that file itself, because the JDK has no JSON parser.
 func formatJavaContract(t *testing.T) string {
 	var contract struct {
-		Schema     string   `json:"schema_pattern"`
-		Parameters string   `json:"key_parameters_pattern"`
-		RunTarget  string   `json:"run_target"`
-		Transient  string   `json:"transient_sqlstates"`
-		Warnings   []string `json:"standby_warnings"`
-		Headers    []string `json:"stored_headers"`
-		Base       string   `json:"problem_base"`
-		Version    int      `json:"guard_version"`
+		Schema     string            `json:"schema_pattern"`
+		Parameters string            `json:"key_parameters_pattern"`
+		RunTarget  string            `json:"run_target"`
+		Transient  string            `json:"transient_sqlstates"`
+		Warnings   []string          `json:"standby_warnings"`
+		Headers    []string          `json:"stored_headers"`
+		Base       string            `json:"problem_base"`
+		Version    int               `json:"guard_version"`
+		Page       string            `json:"problem_page"`
+		PageTexts  map[string]string `json:"page_texts"`
 		Messages   map[string]string
 		Problems   map[string]map[string]any
 		Statements map[string]string
@@ -63,7 +65,12 @@ func formatJavaContract(t *testing.T) string {
 	declare(`List<String> STANDBY_WARNINGS = List.of("%s")`, strings.Join(contract.Warnings, `", "`))
 	declare(`List<String> STORED_HEADERS = List.of("%s")`, strings.Join(contract.Headers, `", "`))
 	declare("String PROBLEM_BASE = %q", contract.Base)
-	var entries []string
+	declare("String PROBLEM_PAGE = %q", contract.Page)
+	var texts, entries []string
+	for _, name := range slices.Sorted(maps.Keys(contract.PageTexts)) {
+		texts = append(texts, fmt.Sprintf("\n        Map.entry(%q, %q)", name, contract.PageTexts[name]))
+	}
+	declare("Map<String, String> PAGE_TEXTS = Map.ofEntries(%s)", strings.Join(texts, ","))
 	for _, name := range slices.Sorted(maps.Keys(contract.Problems)) {
 		p := contract.Problems[name]
 		entries = append(entries, fmt.Sprintf("\n        Map.entry(%q, new Problem(%v, %v, %q, %q, %q, %q))",

@@ -117,9 +117,10 @@ func TestJavaReadme(t *testing.T) {
 	// The provider's response is lost in the README's first example (/charges) and in its third (/purchases). Each
 	// must still charge only once.
 	s.expect(t, r.with("Idempotency-Key", "4").withBody(`{"amount": 13}`), "500", "409 outcome_unknown", "409 outcome_unknown")
-	charge := s.expect(t, r.withPath("/purchases").with("Idempotency-Key", "5"), "500", "200", "200 replay").body
-	require.Equal(t, charge+"|1\npasted|0", p.run(`psql -XAtc 'SELECT id, count(o) FROM public.bank LEFT JOIN public.orders AS o USING (id)
-		GROUP BY id, bank.ctid ORDER BY id' "$DATABASE_URL"`))
+	sale := s.expect(t, r.withPath("/purchases?cart=1").with("Idempotency-Key", "5"), "500", "200", "200 replay").body
+	charge := p.run(`psql -XAtc "SELECT charge FROM public.sales WHERE status = 'ordered'" "$DATABASE_URL"`)
+	require.JSONEq(t, `{"charge": "`+charge+`", "status": "ordered"}`, sale)
+	require.Equal(t, charge+"\npasted", p.run(`psql -XAtc 'SELECT id FROM public.bank ORDER BY id' "$DATABASE_URL"`))
 
 	charge = s.expect(t, newRequest("/invoices"), "500", "200", "200").body
 	require.Equal(t, "1", p.run(`psql -XAtc "SELECT count(*) FROM public.bank WHERE id = '`+charge+`'" "$DATABASE_URL"`))

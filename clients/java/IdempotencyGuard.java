@@ -48,6 +48,8 @@ import java.sql.SQLTransientConnectionException;
 import java.sql.SQLWarning;
 import java.sql.Statement;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.time.temporal.Temporal;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -132,6 +134,11 @@ public class IdempotencyGuard implements Filter {
      * body.
      */
     public Function<HttpServletRequest, String> key;
+    /**
+     * If set, returns what the key is for, as a Map or a record of at most 2 kB. It may read the body. Unless the first
+     * attempt succeeds or calls Claim.release, the key is kept until a {@link Reconciler} settles it.
+     */
+    public Function<HttpServletRequest, ?> note;
     /** A request without a key runs unguarded instead of being rejected. */
     public boolean optional;
     /** If set, decides whether a response counts as a success, a failure, no effect or unknown. By default, the HTTP status decides. */
@@ -214,14 +221,16 @@ public class IdempotencyGuard implements Filter {
         Guard guard = new Guard(pool, schema, claimTimeout);
         Exchange exchange = new Exchange(guard, route, request, (HttpServletResponse) out);
         exchange.allowWaiting(new Waiting(waitFor, waiters, maxWaiters));
+        exchange.attachNote(note == null ? null : () -> note.apply(exchange.request()));
         try {
             if (exchange.readBody() && open(exchange, guard, Values.formatScope(owner))) {
                 runServlet(exchange, chain);
             }
             exchange.respond();
         } catch (Throwable e) {
-            exchange.abort(e);
-            throw e;
+            if (!exchange.abortOrReplay(e)) {
+                throw e;
+            }
         }
     }
 
@@ -250,8 +259,29 @@ public class IdempotencyGuard implements Filter {
      * distinguishes two jobs. Any other type falls back to that library.
      */
     private static record Arguments(Json library) {
+        private static final int MAX_NOTE_BYTES = 2048;
+
         byte[] hash(Object arguments) {
-            return Values.sha256(CanonicalJson.sort(write(arguments, 0)).getBytes(StandardCharsets.UTF_8));
+            return Values.sha256(format(arguments).getBytes(StandardCharsets.UTF_8));
+        }
+
+        String format(Object value) {
+            return CanonicalJson.sort(write(value, 0));
+        }
+
+        /** Returns a note as JSON, or throws if the guard's SQL would refuse it. */
+        static String formatNote(Object note) {
+            String json;
+            try {
+                json = new Arguments(Jackson.DEFAULT).format(note);
+            } catch (IllegalArgumentException e) {
+                throw new IllegalArgumentException("a note follows the rules for a job's arguments: " + e.getMessage(), e);
+            }
+            int size = json.getBytes(StandardCharsets.UTF_8).length;
+            Values.require(json.startsWith("{"), "a note must be a Map or a record");
+            Values.require(size <= MAX_NOTE_BYTES, "a note may have " + MAX_NOTE_BYTES + " bytes of JSON, not " + size);
+            Values.require(!json.replace("\\\\", "").contains("\\u0000"), "a note cannot contain U+0000");
+            return json;
         }
 
         private String write(Object value, int depth) {
@@ -355,7 +385,7 @@ public class IdempotencyGuard implements Filter {
          * Identifies a request. If the route has a custom fingerprint, {@code hash} comes from that fingerprint, and {@code previousHash} from the raw
          * body. The guard accepts either, so that keys stored before the fingerprint was configured still get their replay.
          */
-        record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash) { }
+        record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash, String note) { }
 
         /** A response as it is stored. body is null if it is too large to store. If result is null, the HTTP status decides what happens to the key. */
         record Ending(int status, String headers, byte[] body, Result result) {
@@ -381,6 +411,9 @@ public class IdempotencyGuard implements Filter {
                 Attempt attempt = GuardTesting.isStandInActive() ? new StandInAttempt(guard, transaction, id.key())
                     : new DatabaseAttempt(guard, route, transaction, id);
                 attempt.opened = attempt.open();
+                if (attempt.opened.is("in_doubt")) {
+                    attempt.logDoubt(attempt.opened.text("downstream_key"), "an earlier attempt did not finish");
+                }
                 return attempt;
             });
         }
@@ -422,17 +455,33 @@ public class IdempotencyGuard implements Filter {
             boolean wasInterrupted = Thread.interrupted();
             try {
                 Row row = store(ending);
-                if (unused && row.outcome().equals("abandoned")) {
-                    Guard.LOG.warning("a handler failed and never used the guard's transaction; it may have written elsewhere, so its key is in doubt");
+                boolean staysClaimed = route != null && (route.recovers() || id.note() != null);
+                if (row.outcome().equals("abandoned") || row.outcome().equals("failed") && staysClaimed) {
+                    logDoubt(claim.downstreamKey, unused
+                        ? "a handler failed and never used the guard's transaction; it may have written elsewhere"
+                        : "an attempt ended without a final result");
                 }
                 return row;
             } catch (SQLException e) {
-                Guard.LOG.log(Level.SEVERE, "could not record a response; its idempotency key may be in doubt", e);
+                Guard.LOG.log(Level.SEVERE, "could not record a response; its idempotency key may be in doubt: "
+                    + Values.describeKey(id.scope(), id.key(), claim.downstreamKey), e);
                 return Row.withError("unconfirmed", e);
             } finally {
                 if (wasInterrupted) {
                     Thread.currentThread().interrupt();
                 }
+            }
+        }
+
+        /** Returns whether a failed attempt's caller gets the stored response, as when a webhook has settled the key. */
+        final boolean isSettled(Row closed) {
+            return id.note() != null && closed.outcome().equals("replay");
+        }
+
+        private void logDoubt(String downstreamKey, String reason) {
+            if (id.key() != null) {
+                String name = Values.describeKey(id.scope(), id.key(), downstreamKey);
+                Guard.LOG.warning(reason + ", so its key is in doubt: " + name);
             }
         }
 
@@ -826,6 +875,25 @@ public class IdempotencyGuard implements Filter {
             return sorted;
         }
 
+        /** Returns the members of an object that PostgreSQL has printed: strings as they are, and the rest as JSON. */
+        static Map<String, String> readMembers(String object) {
+            Map<String, String> members = new TreeMap<>();
+            CanonicalJson parser = new CanonicalJson(object == null ? "{}" : object, true);
+            for (boolean more = parser.take('{'); more && parser.take('"'); more = parser.take(',')) {
+                String name = parser.readString();
+                require(parser.take(':'));
+                if (parser.take('"')) {
+                    members.put(name, parser.readString());
+                } else {
+                    StringBuilder value = new StringBuilder();
+                    parser.copyValue(value, 1);
+                    members.put(name, value.toString());
+                    members.remove(name, "null");
+                }
+            }
+            return members;
+        }
+
         static String quote(String value) {
             StringBuilder json = new StringBuilder("\"");
             for (char c : value.toCharArray()) {
@@ -975,16 +1043,21 @@ public class IdempotencyGuard implements Filter {
         public final String downstreamKey;
         /** True if an earlier attempt may have done the work. Check whether it did before you repeat the work. */
         public final boolean recovered;
-        final String scope;
+        /** When the key was first claimed. A provider may forget an idempotency key a day after that. */
+        public final Instant firstAttemptAt;
+        /** The scope as it is stored. A webhook needs it, and the key, for {@link Reconciler#confirmPaid}. */
+        public final String scope;
+
         final Attempt attempt;
         volatile Result declared;
         volatile boolean lost;
         private volatile boolean gaveConnection;
 
-        Claim(Attempt attempt, String downstreamKey, boolean recovered) {
+        Claim(Attempt attempt, String downstreamKey, boolean recovered, Instant firstAttemptAt) {
+            this.firstAttemptAt = firstAttemptAt == null ? Instant.now() : firstAttemptAt;
             this.attempt = attempt;
             this.recovered = recovered;
-            scope = attempt.id.scope();
+            scope = Objects.requireNonNullElse(attempt.id.scope(), "stand-in");
             key = attempt.id.key();
             this.downstreamKey = key == null ? UUID.randomUUID().toString() : downstreamKey;
         }
@@ -994,7 +1067,7 @@ public class IdempotencyGuard implements Filter {
          * a Claim parameter.
          */
         private Claim() {
-            this(new StandInAttempt(null, null, null), null, false);
+            this(new StandInAttempt(null, null, null), null, false, null);
             if (!GuardTesting.isStandInActive()) {
                 throw new IllegalStateException("no guard provides this Claim; in a test, use @WithStandInClaim or GuardTesting.startStandIn()");
             }
@@ -1012,6 +1085,14 @@ public class IdempotencyGuard implements Filter {
             }
             throw new IllegalStateException("this request is not guarded: add the filter IdempotencyGuard for its path, or @Idempotent; "
                 + "in a test, use GuardTesting.startStandIn()");
+        }
+
+        /**
+         * Returns 20 capital letters and digits that identify one call to a provider, such as "charge" or "refund-2". They
+         * are the same for every attempt. An existing call must keep its identifier, or a retry could pay twice.
+         */
+        public String reference(String step) {
+            return Values.formatReference(downstreamKey, step);
         }
 
         /**
@@ -1117,6 +1198,20 @@ public class IdempotencyGuard implements Filter {
         static final List<String> STANDBY_WARNINGS = List.of("SyncRepWaitForLSN", "DefaultCitusNoticeReceiver");
         static final List<String> STORED_HEADERS = List.of("Content-Type", "Content-Encoding", "Content-Disposition", "Content-Language", "Content-Location", "Content-Range", "Last-Modified", "Location", "ETag", "Link", "Access-Control-Allow-Origin", "Access-Control-Allow-Credentials", "Access-Control-Expose-Headers");
         static final String PROBLEM_BASE = "https://github.com/payonce/payonce/blob/main/docs/problems.md#";
+        static final String PROBLEM_PAGE = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"><title>Your request</title><main><h1>Your request</h1><p>{text}</p><p><small>Code: {code}</small></p></main></html>";
+        static final Map<String, String> PAGE_TEXTS = Map.ofEntries(
+            Map.entry("body_too_large", "Your request was too large, so it was not processed. Go back and send less."),
+            Map.entry("conflict", "Your request is still being processed. Reload this page in a moment to see the result. It will not be processed twice."),
+            Map.entry("default", "We could not finish your request. Reload this page in a moment to try again safely."),
+            Map.entry("in_doubt", "We do not know yet whether your request went through. Do not start again. Reload this page later, or contact us."),
+            Map.entry("key_invalid", "This form is not valid, so it was not processed. Go back, reload the form and submit it again."),
+            Map.entry("key_missing", "This form is not valid, so it was not processed. Go back, reload the form and submit it again."),
+            Map.entry("key_repeated", "This form is not valid, so it was not processed. Go back, reload the form and submit it again."),
+            Map.entry("mismatch", "This form was already submitted with other values, and that may have gone through. Check your account before you start again."),
+            Map.entry("mismatch_in_doubt", "This form was already submitted with other values, and we do not know yet whether that went through. Do not start again. Check your account later, or contact us."),
+            Map.entry("other_schema", "This form was already submitted, and that may have gone through. Check your account before you start again."),
+            Map.entry("scope_missing", "Your request was not processed, because you are not signed in. Sign in and try again."),
+            Map.entry("unconfirmed", "We do not know yet whether your request went through. Do not start again. Reload this page later, or contact us."));
         public static final Map<String, Problem> PROBLEMS = Map.ofEntries(
             Map.entry("body_malformed", new Problem(400, 0, "body_malformed", "changed_request", "The body is not what this call takes", "The body did not arrive completely.")),
             Map.entry("body_too_large", new Problem(413, 0, "body_too_large", "changed_request", "The body is larger than this call takes", "Send a smaller body.")),
@@ -1143,7 +1238,7 @@ public class IdempotencyGuard implements Filter {
     /**
      * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
      *
-     * <p>If the route has no transaction, or has the option recovers or durableClaim, the guard first commits the claim on its own pool. Otherwise it
+     * <p>If the route has no transaction, or has the option note, recovers or durableClaim, the guard first commits the claim on its own pool. Otherwise it
      * begins the route's transaction first, and then claims in one of three ways:
      *
      * <ul>
@@ -1159,7 +1254,7 @@ public class IdempotencyGuard implements Filter {
          */
         private static final String CLAIM_HERE = "SELECT pg_catalog.current_setting('default_transaction_isolation') AS transaction_isolation,"
             + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
-            + Contract.OPEN_HERE.substring("SELECT".length()) + "; COMMIT";
+            + Contract.CLAIM_HERE.substring("SELECT".length()) + "; COMMIT";
         private static final String CLAIM_AND_SEAL = CLAIM_HERE + "; BEGIN; " + Contract.SEAL;
         /** Takes two backend PIDs, A and B. Cancels A's statement if it waits for a lock that B holds, directly or through other backends. */
         private static final String END_SELF_WAIT = "WITH RECURSIVE waits (waiter, pid) AS (SELECT p, p FROM (SELECT ?::int) AS first (p)"
@@ -1198,7 +1293,8 @@ public class IdempotencyGuard implements Filter {
                 endTransaction();
                 return claimed;
             }
-            claim = new Claim(this, claimed.text("downstream_key"), claimed.is("check_first") || claimed.is("recovered"));
+            claim = new Claim(this, claimed.text("downstream_key"), claimed.is("check_first") || claimed.is("recovered"),
+                claimed.firstAttemptAt());
             lease = startLease();
             if (transaction != null) {
                 try {
@@ -1304,10 +1400,10 @@ public class IdempotencyGuard implements Filter {
         }
 
         private Row sendClaim(AtomicInteger sent, Object... arguments) throws SQLException {
-            if (transaction == null || route.needsDurableClaim()) {
+            if (transaction == null || route.needsDurableClaim() || id.note() != null) {
                 schema = new Guard.Text(findSchema());
             } else {
-                settings = beginTransaction(() -> claimIfIdle(sent, arguments));
+                settings = beginTransaction(() -> claimIfIdle(sent, append(arguments, new Guard.Text(null))));
                 schema = new Guard.Text(settings.text(claimedHere ? "schema" : "name"));
                 if (claimedHere) {
                     return settings;
@@ -1322,9 +1418,14 @@ public class IdempotencyGuard implements Filter {
                     endTransaction();
                 }
             }
-            Object[] withSchema = Arrays.copyOf(arguments, arguments.length + 1);
-            withSchema[arguments.length] = schema;
-            return guard.call(guard.claimTimeoutMs, sent, Contract.OPEN_REQUEST, withSchema);
+            Object[] withNote = append(arguments, schema, new Guard.Text(id.note()));
+            return guard.call(guard.claimTimeoutMs, sent, Contract.CLAIM, withNote);
+        }
+
+        private static Object[] append(Object[] first, Object... more) {
+            Object[] all = Arrays.copyOf(first, first.length + more.length);
+            System.arraycopy(more, 0, all, first.length, more.length);
+            return all;
         }
 
         /**
@@ -1441,6 +1542,45 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
+     * A key whose payment the application has to look up or record.
+     *
+     * @param target the request's method and path, or RUN for a job
+     * @param note the note's members as text; a member that is not a string is in JSON, and null members are left out.
+     *     A webhook gets an empty note if the first attempt succeeded or the key is gone.
+     * @param firstAttemptAt when the key was first claimed, or null if a webhook's key is gone
+     * @param response the stored response, which the client may have seen. It is null if there is none, and in a look-up.
+     */
+    public record Doubt(String scope, String key, String target, Map<String, String> note, String downstreamKey,
+            Instant firstAttemptAt, Response response) {
+        /** A stored response. A job's result is its body, in JSON. */
+        public record Response(int status, Map<String, String> headers, byte[] body) { }
+
+        static Doubt read(String scope, String key, Row row) {
+            Response stored = row.columns().get("status") instanceof Integer status && status != 0
+                ? new Response(status, CanonicalJson.readMembers(row.text("headers")), (byte[]) row.columns().get("body"))
+                : null;
+            return new Doubt(scope, key, row.text("target"), CanonicalJson.readMembers(row.text("note")),
+                row.text("downstream_key"), row.firstAttemptAt(), stored);
+        }
+
+        /** Returns what {@link Claim#reference} returned for this step. */
+        public String reference(String step) {
+            return Values.formatReference(downstreamKey, step);
+        }
+
+        /** Returns whether the key belongs to a job, whose verdict needs a result instead of a response. */
+        public boolean isJob() {
+            return Contract.RUN_TARGET.equals(target);
+        }
+
+        /** Leaves out the note and the response, which may identify a buyer. */
+        @Override
+        public String toString() {
+            return Values.describeKey(scope, key, downstreamKey);
+        }
+    }
+
+    /**
      * One guarded HTTP request. A framework adapter first calls {@link #readBody} and then {@link #open}. If both return true, it runs the handler with
      * {@link #request} and {@link #response}. It must always finish with {@link #respond} or {@link #abort}.
      */
@@ -1457,6 +1597,7 @@ public class IdempotencyGuard implements Filter {
         private final BufferedResponse buffered;
         private final Map<String, List<String>> outerHeaders = new HashMap<>();
         private Waiting waiting = Waiting.NEVER;
+        private Supplier<?> note;
         private RequestContent content;
         private Attempt running;
         /** A replay or one of the guard's error responses, to send instead of the handler's response. */
@@ -1497,6 +1638,11 @@ public class IdempotencyGuard implements Filter {
             waiting = allowed;
         }
 
+        /** Makes {@link #open} store a note with the key. Null means that the route has no note. */
+        public void attachNote(Supplier<?> source) {
+            note = source;
+        }
+
         /**
          * Claims the key, and returns whether the handler may run. If keySource is null, the key comes from the Idempotency-Key header. If transaction is
          * null, the response is stored separately from the handler's rows.
@@ -1509,7 +1655,8 @@ public class IdempotencyGuard implements Filter {
         public boolean open(Guard chosen, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
             List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
             if (GuardTesting.isStandInActive()) {
-                return start(chosen, transaction, new Attempt.Identity(null, keys.isEmpty() ? null : keys.get(0), null, null, null));
+                String first = keys.isEmpty() ? null : keys.get(0);
+                return start(chosen, transaction, new Attempt.Identity(null, first, null, null, null, formatNote()));
             }
             String key = null;
             if (!keys.isEmpty() || !route.optional()) {
@@ -1536,11 +1683,16 @@ public class IdempotencyGuard implements Filter {
             String target = request.getMethod() + " " + request.getRequestURI() + (query == null || query.isEmpty() ? "" : "?" + query);
             try {
                 Object selected = key == null ? null : fingerprint.select(request());
-                return selected == null ? new Attempt.Identity(scope, key, target, content.hash(), null)
-                    : new Attempt.Identity(scope, key, target, Values.sha256(Values.encodeFingerprint(selected)), content.hash());
+                byte[] hash = selected == null ? content.hash() : Values.sha256(Values.encodeFingerprint(selected));
+                return new Attempt.Identity(scope, key, target, hash, selected == null ? null : content.hash(),
+                    key == null ? null : formatNote());
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
+        }
+
+        private String formatNote() {
+            return note == null ? null : Arguments.formatNote(note.get());
         }
 
         private boolean start(Guard chosen, Transaction transaction, Attempt.Identity id) {
@@ -1570,9 +1722,7 @@ public class IdempotencyGuard implements Filter {
             if (running != null) {
                 Row row = close();
                 if (!SENT_AS_IS.contains(row.outcome())) {
-                    substitute = row;
-                    response.reset();
-                    outerHeaders.forEach((name, values) -> values.forEach(value -> response.addHeader(name, value)));
+                    replaceResponse(row);
                 }
             }
             if (substitute == null) {
@@ -1583,18 +1733,45 @@ public class IdempotencyGuard implements Filter {
                 if (substitute.outcome().equals("other_schema")) {
                     Guard.LOG.severe(Contract.OTHER_SCHEMA_MESSAGE);
                 }
-                Responses.sendProblem(response, Contract.PROBLEMS.get(substitute.outcome()));
+                boolean hidesDoubt = substitute.outcome().equals("mismatch") && substitute.is("in_doubt");
+                Responses.sendProblem(request, response, hidesDoubt ? "mismatch_in_doubt" : substitute.outcome());
             }
         }
 
         /** Ends the attempt without sending anything, because code outside the guard will send the response for this error. */
         public void abort(Throwable error) {
             if (running != null) {
-                Attempt attempt = running;
-                running = null;
-                attempt.close(new Attempt.Ending(predictStatus(error), Responses.encodeHeaders(Map.of(Responses.ERROR_PAGE, "true")),
-                    new byte[0], attempt.claim.declared));
+                closeWithError(error);
             }
+        }
+
+        /**
+         * Like {@link #abort}, but if a key with a note was settled while the handler ran, this method sends the stored
+         * response and returns true. The caller must then send nothing.
+         */
+        public boolean abortOrReplay(Throwable error) throws IOException {
+            Attempt attempt = running;
+            Row closed = attempt == null ? null : closeWithError(error);
+            if (closed == null || !attempt.isSettled(closed)) {
+                return false;
+            }
+            Guard.LOG.info("a handler failed after its key was settled, so the stored response is sent: " + error);
+            replaceResponse(closed);
+            respond();
+            return true;
+        }
+
+        private Row closeWithError(Throwable error) {
+            Attempt attempt = running;
+            running = null;
+            String headers = Responses.encodeHeaders(Map.of(Responses.ERROR_PAGE, "true"));
+            return attempt.close(new Attempt.Ending(predictStatus(error), headers, new byte[0], attempt.claim.declared));
+        }
+
+        private void replaceResponse(Row instead) {
+            substitute = instead;
+            response.reset();
+            outerHeaders.forEach((name, values) -> values.forEach(value -> response.addHeader(name, value)));
         }
 
         /** Throws if other code had consumed the body before {@link #readBody} ran. */
@@ -2293,8 +2470,28 @@ public class IdempotencyGuard implements Filter {
     public static final class InDoubtException extends RunException {
         private static final long serialVersionUID = 1;
 
+        private final String downstreamKey;
+        private final Instant firstAttemptAt;
+
         public InDoubtException() {
-            super("an attempt at this job did not finish, so the work may have been done; check, and then resolve the key", null);
+            this(null, null);
+        }
+
+        public InDoubtException(String downstreamKey, Instant firstAttemptAt) {
+            super("an attempt at this job did not finish, so the work may have been done; check, and then resolve the key"
+                + (downstreamKey == null ? "" : "; its downstream key is " + downstreamKey), null);
+            this.downstreamKey = downstreamKey;
+            this.firstAttemptAt = firstAttemptAt;
+        }
+
+        /** Returns the key under which a provider may know the unfinished attempt. */
+        public String downstreamKey() {
+            return downstreamKey;
+        }
+
+        /** Returns when the key was first claimed, or null if that is not known. */
+        public Instant firstAttemptAt() {
+            return firstAttemptAt;
         }
     }
 
@@ -2427,7 +2624,7 @@ public class IdempotencyGuard implements Filter {
 
         @Override
         public boolean isUsed() {
-            return owner.hasGivenConnection();
+            return owner == null || owner.hasGivenConnection();
         }
 
         @Override
@@ -2470,14 +2667,14 @@ public class IdempotencyGuard implements Filter {
         private final Json json;
         private final Attempt.Identity id;
 
-        JobCall(Object scope, String key, Object arguments, Class<T> type, Route route, Json json) {
+        JobCall(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Json json) {
             this.type = type;
-            this.route = route;
+            route = options.toRoute();
             this.json = json;
             Values.require(!isAsynchronous(type), NOT_SYNCHRONOUS);
             Values.require(json != null || isVoid(), "a job's result needs a JSON library: add Jackson, or provide a Json");
             id = new Attempt.Identity(requireName("scope", formatScope(scope)), requireName("key", key), Contract.RUN_TARGET,
-                new Arguments(json).hash(arguments), null);
+                new Arguments(json).hash(arguments), null, options.note);
         }
 
         <E extends Exception> RunResult<T> run(Jobs.Setup setup, Job<T, E> job) throws E {
@@ -2489,7 +2686,10 @@ public class IdempotencyGuard implements Filter {
             try {
                 value = job.run(attempt.claim);
             } catch (Throwable e) {
-                attempt.close(new Attempt.Ending(500, HEADERS, NULL, attempt.claim.declared));
+                Row closed = attempt.close(new Attempt.Ending(500, HEADERS, NULL, attempt.claim.declared));
+                if (attempt.isSettled(closed) && !(e instanceof Error || e instanceof InterruptedException)) {
+                    return replay(closed);
+                }
                 throw e;
             }
             if (value != null && isAsynchronous(value.getClass())) {
@@ -2523,7 +2723,7 @@ public class IdempotencyGuard implements Filter {
                 return replayOrThrow(closed);
             }
             if (failure != null) {
-                throw new ResultNotStoredException(failure);
+                throw new ResultNotStoredException(failure, value);
             }
             return new RunResult<>(decoded, false);
         }
@@ -2536,7 +2736,7 @@ public class IdempotencyGuard implements Filter {
                 return replayOrThrow(closed);
             }
             if (declared == Result.UNKNOWN) {
-                throw new InDoubtException();
+                throw new InDoubtException(attempt.claim.downstreamKey, attempt.claim.firstAttemptAt);
             }
             return new RunResult<>(value, false);
         }
@@ -2545,8 +2745,8 @@ public class IdempotencyGuard implements Filter {
             return switch (row.outcome()) {
                 case "replay" -> replay(row);
                 case "conflict" -> throw new InProgressException(route.lease());
-                case "in_doubt" -> throw new InDoubtException();
-                case "mismatch", "other_schema" -> throw new MismatchException();
+                case "in_doubt" -> throw new InDoubtException(row.text("downstream_key"), row.firstAttemptAt());
+                case "mismatch", "other_schema" -> throw new MismatchException(row.is("in_doubt"));
                 case "busy", "unavailable", "unconfirmed" -> throw newUnavailable(row.error());
                 default -> throw new RunException("the job did not run; check the connection's settings, and that guard.sql has run: " + row.error(), row.error());
             };
@@ -2649,7 +2849,7 @@ public class IdempotencyGuard implements Filter {
         public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Job<T, E> job)
                 throws E {
             Values.require(type != null && options != null && job != null, "run needs the class of the result, options and a job");
-            JobCall<T> call = new JobCall<>(scope, key, arguments, type, options.toRoute(), json == null ? Jackson.DEFAULT : json);
+            JobCall<T> call = new JobCall<>(scope, key, arguments, type, options, json == null ? Jackson.DEFAULT : json);
             return call.run(prepare(options), job);
         }
 
@@ -2816,8 +3016,21 @@ public class IdempotencyGuard implements Filter {
     public static final class MismatchException extends RunException {
         private static final long serialVersionUID = 1;
 
+        private final boolean inDoubt;
+
         public MismatchException() {
-            super("this key was first used with other arguments or under another database schema", null);
+            this(false);
+        }
+
+        public MismatchException(boolean inDoubt) {
+            super("this key was first used with other arguments or under another database schema"
+                + (inDoubt ? "; that attempt did not finish, so its work may have been done" : ""), null);
+            this.inDoubt = inDoubt;
+        }
+
+        /** Returns whether the first attempt did not finish. If so, alert an operator, as for {@link InDoubtException}. */
+        public boolean inDoubt() {
+            return inDoubt;
         }
     }
 
@@ -3003,6 +3216,174 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
+    /**
+     * Settles keys that have a note and whose first attempt did not succeed. The application asks its provider, and the
+     * guard's SQL decides whether that answer still counts. In Spring Boot, get one from GuardTemplate.reconciler().
+     */
+    public static final class Reconciler {
+        /** Where the guard's SQL is installed. */
+        public String schema = "guard";
+        /** Encodes the bodies of verdicts. By default, Jackson does that if the application has it. */
+        public Json json;
+        /** The most keys that one pass looks up. */
+        public int limit = 1000;
+
+        private final Supplier<Transaction> transactions;
+
+        /** Asks the provider about a key. It runs outside any transaction, and must never charge. */
+        public interface LookUp<F> {
+            F find(Doubt doubt) throws Exception;
+        }
+
+        /** Writes the application's rows while the key is locked. The reconciler commits them with the verdict. */
+        public interface Settle<F> {
+            Verdict decide(Connection tx, Doubt doubt, F found) throws Exception;
+        }
+
+        /** The keys of one pass. An unpaid verdict that came too early counts as unknown. */
+        public record Counts(int paid, int unpaid, int unknown, int stale, int failed) { }
+
+        /** Uses the application's pool. With the stand-in of {@link GuardTesting}, the pool may be null. */
+        public Reconciler(DataSource pool) {
+            this(() -> pool == null ? null : new JdbcTransaction(pool, new AtomicBoolean(true)));
+        }
+
+        private Reconciler(Supplier<Transaction> transactions) {
+            this.transactions = transactions;
+        }
+
+        /** For adapters: returns a reconciler that works in a framework's transactions. They begin with a null claim. */
+        public static Reconciler withTransactions(Supplier<Transaction> transactions) {
+            return new Reconciler(transactions);
+        }
+
+        /**
+         * Makes one pass over the due keys whose notes contain {@code match}. An exception for one key is logged and
+         * counted, and the pass goes on. Schedule it about once a minute, on any number of servers.
+         */
+        public <F> Counts reconcile(Map<String, ?> match, LookUp<F> lookUp, Settle<F> settle) throws SQLException {
+            Values.require(lookUp != null && settle != null && limit > 0, "reconcile needs two functions and a limit");
+            String wanted = Arguments.formatNote(match);
+            List<String> outcomes = new ArrayList<>();
+            while (outcomes.size() < limit && !GuardTesting.isStandInActive() && !Thread.currentThread().isInterrupted()) {
+                Row next = handOut(wanted);
+                if (next.columns().isEmpty()) {
+                    break;
+                }
+                outcomes.add(reconcileKey(next, lookUp, settle));
+            }
+            Function<String, Integer> count = outcome -> Collections.frequency(outcomes, outcome);
+            return new Counts(count.apply("paid"), count.apply("unpaid") + count.apply("closed"),
+                count.apply("unknown") + count.apply("too_early"), count.apply("stale") + count.apply("other_schema"),
+                count.apply("failed"));
+        }
+
+        /**
+         * Records a charge that a verified webhook reports. {@code settle} runs even if the key needs no verdict, so it
+         * must ignore a charge that it knows. Returns false if the verdict was UNKNOWN, and nothing was committed.
+         */
+        public <F> boolean confirmPaid(Object scope, String key, F charge, Settle<F> settle) throws Exception {
+            String outcome = settleKey(Values.formatScope(scope), key, null, charge, settle);
+            if (outcome.equals("other_schema")) {
+                throw new SQLException(Contract.OTHER_SCHEMA_MESSAGE);
+            }
+            return outcome.equals("paid");
+        }
+
+        private Row handOut(String match) throws SQLException {
+            Guard guard = new Guard(null, schema);
+            Transaction transaction = newTransaction();
+            Connection tx = transaction.begin(null);
+            try {
+                Row next = transaction.hasEarlierWork(tx) ? guard.query(tx, Contract.NEXT_DOUBT, match)
+                    : guard.beginReadCommitted(tx, Guard.CLOSE_TIMEOUT_MS, Contract.NEXT_DOUBT, match);
+                transaction.commit();
+                return next;
+            } catch (SQLException e) {
+                throw explainDenial(e);
+            } finally {
+                transaction.close();
+            }
+        }
+
+        private <F> String reconcileKey(Row next, LookUp<F> lookUp, Settle<F> settle) {
+            String scope = next.text("scope");
+            String key = next.text("key");
+            try {
+                return settleKey(scope, key, next.text("ticket"), lookUp.find(Doubt.read(scope, key, next)), settle);
+            } catch (Exception e) {
+                if (e instanceof InterruptedException) {
+                    Thread.currentThread().interrupt();
+                }
+                String name = Values.describeKey(scope, key, next.text("downstream_key"));
+                Guard.LOG.log(Level.SEVERE, "could not reconcile " + name, e);
+                return "failed";
+            }
+        }
+
+        /** Returns the verdict's name if it has committed, and otherwise why it has not. */
+        private <F> String settleKey(String scope, String key, String ticket, F found, Settle<F> settle) throws Exception {
+            Transaction transaction = newTransaction();
+            Connection tx = transaction == null ? null : transaction.begin(null);
+            try {
+                Row locked = call(tx, Contract.LOCK_DOUBT + "; " + Contract.SEAL, scope, key, new Guard.Text(ticket));
+                if (!Set.of("locked", "no_note").contains(locked.outcome())) {
+                    return locked.outcome();
+                }
+                Doubt doubt = Doubt.read(scope, key, locked);
+                Verdict verdict = Objects.requireNonNull(settle.decide(tx, doubt, found), "settle must return a Verdict");
+                if (verdict.name.equals("unknown")) {
+                    return verdict.name;
+                }
+                String outcome = storeVerdict(tx, doubt, ticket, verdict);
+                if (!Set.of("settled", "no_note").contains(outcome)) {
+                    return outcome;
+                }
+                if (transaction != null) {
+                    transaction.flush();
+                    transaction.commit();
+                }
+                return verdict.name;
+            } finally {
+                if (transaction != null) {
+                    transaction.close();
+                }
+            }
+        }
+
+        private String storeVerdict(Connection tx, Doubt doubt, String ticket, Verdict verdict) throws Exception {
+            Values.require(verdict.status != null || doubt.isJob() || doubt.target().isEmpty(),
+                "this key belongs to a route, so its verdict needs a status");
+            return call(tx, Contract.UNSEAL + "; " + Contract.SETTLE_DOUBT, doubt.scope(), doubt.key(),
+                new Guard.Text(ticket), verdict.name, Objects.requireNonNullElse(verdict.status, 200),
+                new Arguments(null).format(verdict.headers), verdict.encodeBody(json == null ? Jackson.DEFAULT : json))
+                .outcome();
+        }
+
+        private Transaction newTransaction() {
+            Transaction transaction = transactions.get();
+            Values.require(transaction != null || GuardTesting.isStandInActive(), "reconciling needs a DataSource");
+            return transaction;
+        }
+
+        /** The stand-in has no keys, so it gives the result that the SQL gives for an unknown key. */
+        private Row call(Connection tx, String sql, Object... arguments) throws SQLException {
+            if (GuardTesting.isStandInActive()) {
+                return new Row(Map.of("outcome", "no_note", "target", "", "downstream_key", ""));
+            }
+            try {
+                return new Guard(null, schema).query(tx, sql, arguments);
+            } catch (SQLException e) {
+                throw explainDenial(e);
+            }
+        }
+
+        private SQLException explainDenial(SQLException error) {
+            return !"42501".equals(error.getSQLState()) ? error : new SQLException("this role may not reconcile; as the "
+                + "schema's owner, run: SELECT " + schema + ".grant_access('ROLE', 'reconciler')", "42501", error);
+        }
+    }
+
     /** A request's body and its hash. A retry is compared with the stored hash, so the calculation must never change. */
     private static record RequestContent(byte[] body, byte[] hash, boolean consumed) {
         /** Returns null if the content exceeds the limit. */
@@ -3070,17 +3451,33 @@ public class IdempotencyGuard implements Filter {
         private Responses() {
         }
 
-        static void sendProblem(HttpServletResponse response, Contract.Problem problem) throws IOException {
+        static void sendProblem(HttpServletRequest request, HttpServletResponse response, String name) throws IOException {
+            Contract.Problem problem = Contract.PROBLEMS.get(name);
             response.setStatus(problem.status());
-            response.setContentType("application/problem+json");
             response.setHeader("Cache-Control", "no-store");
             if (problem.retryAfter() > 0) {
                 response.setIntHeader("Retry-After", problem.retryAfter());
             }
+            if (isNavigation(request)) {
+                String text = Contract.PAGE_TEXTS.getOrDefault(name, Contract.PAGE_TEXTS.get("default"));
+                response.setContentType("text/html; charset=utf-8");
+                response.getOutputStream().write(Contract.PROBLEM_PAGE.replace("{text}", text)
+                    .replace("{code}", problem.code()).getBytes(StandardCharsets.UTF_8));
+                return;
+            }
+            response.setContentType("application/problem+json");
             response.getOutputStream().write("{\"type\": %s, \"code\": %s, \"status\": %s, \"title\": %s, \"detail\": %s, \"retry\": %s}"
                 .formatted(quote(Contract.PROBLEM_BASE + problem.code()), quote(problem.code()), problem.status(), quote(problem.title()),
                     quote(problem.detail()), quote(problem.retry()))
                 .getBytes(StandardCharsets.UTF_8));
+        }
+
+        /** Returns whether a browser will show the response as a page. Some programs also list text/html first. */
+        private static boolean isNavigation(HttpServletRequest request) {
+            String mode = request.getHeader("Sec-Fetch-Mode");
+            String accepted = String.valueOf(request.getHeader("Accept"));
+            return mode != null ? mode.equals("navigate")
+                : accepted.startsWith("text/html") && accepted.contains("application/xhtml+xml");
         }
 
         static void sendReplay(HttpServletRequest request, HttpServletResponse response, Row row) throws IOException {
@@ -3163,10 +3560,17 @@ public class IdempotencyGuard implements Filter {
 
     /**
      * The work is done, but its result was too large or could not be encoded or decoded. Do not retry. If the job came from a queue, acknowledge its
-     * message.
+     * message, and alert an operator: the result may have been a refusal.
      */
     public static final class ResultNotStoredException extends RunException {
         private static final long serialVersionUID = 1;
+
+        private transient Object value;
+
+        ResultNotStoredException(Throwable cause, Object value) {
+            this(cause);
+            this.value = value;
+        }
 
         public ResultNotStoredException(Throwable cause) {
             super("the job is done, but its result is not available: it is too large, or could not be encoded or decoded", cause);
@@ -3175,6 +3579,11 @@ public class IdempotencyGuard implements Filter {
         /** Reports a key that an operator has completed with a status other than 2xx. */
         public ResultNotStoredException(int status) {
             super("this job's key was resolved with the status " + status + ", so the job has no result and will not run again", null);
+        }
+
+        /** Returns what the job returned, if this call ran it. For later calls, the value is null. */
+        public Object value() {
+            return value;
         }
     }
 
@@ -3223,6 +3632,12 @@ public class IdempotencyGuard implements Filter {
             return (String) columns.get(name);
         }
 
+        /** Returns null if the row has no such time. */
+        Instant firstAttemptAt() {
+            return columns.get("first_attempt_at") instanceof Double seconds && seconds > 0
+                ? Instant.EPOCH.plus(Math.round(seconds * 1e6), ChronoUnit.MICROS) : null;
+        }
+
         boolean is(String name) {
             return Boolean.TRUE.equals(columns.get(name));
         }
@@ -3242,6 +3657,8 @@ public class IdempotencyGuard implements Filter {
 
     /** The options of {@link Jobs#run}. Begin with {@link #defaults}. Each method returns a copy, so threads can share an instance. */
     public static final class RunOptions {
+        /** The note as JSON, or null. */
+        String note;
         private boolean recovers;
         private boolean transaction;
         private boolean durableClaim;
@@ -3278,6 +3695,15 @@ public class IdempotencyGuard implements Filter {
          */
         public RunOptions durableClaim(boolean value) {
             return change(copy -> copy.durableClaim = value);
+        }
+
+        /**
+         * Stores what the job is for, as a Map or a record of at most 2 kB. Unless the first attempt succeeds or calls
+         * Claim.release, the key is kept until a {@link Reconciler} settles it.
+         */
+        public RunOptions note(Object value) {
+            String json = Arguments.formatNote(value);
+            return change(copy -> copy.note = json);
         }
 
         /** How long a stalled or crashed attempt may keep its key. */
@@ -3327,6 +3753,7 @@ public class IdempotencyGuard implements Filter {
             copy.lease = lease;
             copy.ttl = ttl;
             copy.limit = limit;
+            copy.note = note;
             copy.waitFor = waitFor;
             change.accept(copy);
             return copy;
@@ -3456,11 +3883,11 @@ public class IdempotencyGuard implements Filter {
     /** An attempt in a test. It has no key in any database, and only commits or rolls back the application's transaction. */
     private static final class StandInAttempt extends Attempt {
         StandInAttempt(Guard guard, Transaction transaction, String key) {
-            super(guard, null, transaction, new Identity(null, key, null, null, null));
+            super(guard, null, transaction, new Identity(null, key, null, null, null, null));
         }
 
         Claim newClaim(boolean recovered) {
-            return new Claim(this, UUID.randomUUID().toString(), recovered);
+            return new Claim(this, UUID.randomUUID().toString(), recovered, null);
         }
 
         @Override
@@ -3656,6 +4083,24 @@ public class IdempotencyGuard implements Filter {
             return (value instanceof List || value.getClass().isArray() ? formatArray(listParts(value)) : formatText(value)).getBytes(StandardCharsets.UTF_8);
         }
 
+        /** Computes what the SQL function reference does. */
+        static String formatReference(String downstreamKey, String step) {
+            require(step != null && !step.isEmpty() && StandardCharsets.UTF_8.newEncoder().canEncode(step),
+                "a reference needs the name of its step, such as \"charge\"");
+            byte[] digest = sha256((downstreamKey + ":" + step).getBytes(StandardCharsets.UTF_8));
+            StringBuilder reference = new StringBuilder();
+            for (int i = 0; i < 20; i++) {
+                reference.append("0123456789ABCDEFGHJKMNPQRSTVWXYZ".charAt(digest[i] & 31));
+            }
+            return reference.toString();
+        }
+
+        /** Names a key in a log. The quoting keeps a client's text from forging a line. */
+        static String describeKey(String scope, String key, String downstreamKey) {
+            return "scope=%s key=%s downstream_key=%s"
+                .formatted(CanonicalJson.quote(scope), CanonicalJson.quote(key), downstreamKey);
+        }
+
         static byte[] sha256(byte[] bytes) {
             try {
                 // Cloning avoids MessageDigest.getInstance, which takes longer than the hash itself.
@@ -3681,6 +4126,69 @@ public class IdempotencyGuard implements Filter {
 
         private static String formatArray(List<String> parts) {
             return parts.stream().map(part -> part == null ? "null" : CanonicalJson.quote(part)).collect(Collectors.joining(",", "[", "]"));
+        }
+    }
+
+    /** What became of a key's payment, and what its retries get from now on. A verdict never replaces a stored response. */
+    public static final class Verdict {
+        /** The payment is still pending. The transaction rolls back, and the key is handed out again later. */
+        public static final Verdict UNKNOWN = new Verdict("unknown", null, null, Map.of());
+        private static final Map<String, String> AS_JSON = Map.of("Content-Type", "application/json");
+
+        final String name;
+        /** Null for the result of a job. */
+        final Integer status;
+        final Object body;
+        final Map<String, String> headers;
+
+        private Verdict(String name, Integer status, Object body, Map<String, String> headers) {
+            this.name = name;
+            this.status = status;
+            this.body = body;
+            this.headers = headers;
+        }
+
+        /** The provider has a charge. Pass a success only if the order is fulfilled. A body other than bytes is JSON. */
+        public static Verdict paid(int status, Object body) {
+            return new Verdict("paid", status, body, AS_JSON);
+        }
+
+        /** The provider has a job's payment. {@link Jobs#run} then replays this result. */
+        public static Verdict paid(Object result) {
+            return new Verdict("paid", null, result, AS_JSON);
+        }
+
+        /** The provider has no charge. Pass a decline. It counts only from an hour after the last attempt's deadline. */
+        public static Verdict unpaid(int status, Object body) {
+            return new Verdict("unpaid", status, body, AS_JSON);
+        }
+
+        /** The provider does not have a job's payment. {@link Jobs#run} then replays this result. */
+        public static Verdict unpaid(Object result) {
+            return new Verdict("unpaid", null, result, AS_JSON);
+        }
+
+        /** Returns an unpaid verdict that counts at once, because the provider can never accept this reference again. */
+        public Verdict closed() {
+            Values.require(name.equals("unpaid"), "only an unpaid verdict can be closed");
+            return new Verdict("closed", status, body, headers);
+        }
+
+        /** Returns a copy whose response has this header. */
+        public Verdict withHeader(String header, String value) {
+            Values.require(header.matches("[\\w.-]+") && value.matches("\\P{Cntrl}*"), "invalid response header");
+            Map<String, String> all = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+            all.putAll(headers);
+            all.put(header, value);
+            return new Verdict(name, status, body, all);
+        }
+
+        byte[] encodeBody(Json json) throws Exception {
+            if (status != null && (body == null || body instanceof byte[])) {
+                return body == null ? new byte[0] : (byte[]) body;
+            }
+            Values.require(json != null || body == null, "a verdict needs a JSON library: add Jackson, or provide a Json");
+            return body == null ? "null".getBytes(StandardCharsets.UTF_8) : json.encode(body);
         }
     }
 

@@ -8,6 +8,8 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.awaitility.Awaitility;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -108,6 +110,13 @@ record Database(String name) {
 
     int count(String rows) {
         return jdbc().queryForObject("SELECT count(*) FROM " + rows, Integer.class);
+    }
+
+    /** Moves every key into the past by a PostgreSQL interval. */
+    void passTime(String interval) {
+        jdbc().execute(Stream.of("locked_at lease_until created_at completed_at expires_at deadline due_at".split(" "))
+            .map(column -> "%1$s = %1$s - interval '%2$s'".formatted(column, interval))
+            .collect(Collectors.joining(", ", "UPDATE guard.idempotency_keys SET ", "; DELETE FROM guard.renewals")));
     }
 
     void awaitRows(String rows, int least) {

@@ -23,8 +23,29 @@ import java.util.stream.IntStream;
  * distinguishes two jobs. Any other type falls back to that library.
  */
 record Arguments(Json library) {
+    private static final int MAX_NOTE_BYTES = 2048;
+
     byte[] hash(Object arguments) {
-        return Values.sha256(CanonicalJson.sort(write(arguments, 0)).getBytes(StandardCharsets.UTF_8));
+        return Values.sha256(format(arguments).getBytes(StandardCharsets.UTF_8));
+    }
+
+    String format(Object value) {
+        return CanonicalJson.sort(write(value, 0));
+    }
+
+    /** Returns a note as JSON, or throws if the guard's SQL would refuse it. */
+    static String formatNote(Object note) {
+        String json;
+        try {
+            json = new Arguments(Jackson.DEFAULT).format(note);
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException("a note follows the rules for a job's arguments: " + e.getMessage(), e);
+        }
+        int size = json.getBytes(StandardCharsets.UTF_8).length;
+        Values.require(json.startsWith("{"), "a note must be a Map or a record");
+        Values.require(size <= MAX_NOTE_BYTES, "a note may have " + MAX_NOTE_BYTES + " bytes of JSON, not " + size);
+        Values.require(!json.replace("\\\\", "").contains("\\u0000"), "a note cannot contain U+0000");
+        return json;
     }
 
     private String write(Object value, int depth) {

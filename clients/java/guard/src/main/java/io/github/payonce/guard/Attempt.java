@@ -24,7 +24,7 @@ abstract class Attempt {
      * Identifies a request. If the route has a custom fingerprint, {@code hash} comes from that fingerprint, and {@code previousHash} from the raw
      * body. The guard accepts either, so that keys stored before the fingerprint was configured still get their replay.
      */
-    record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash) { }
+    record Identity(String scope, String key, String target, byte[] hash, byte[] previousHash, String note) { }
 
     /** A response as it is stored. body is null if it is too large to store. If result is null, the HTTP status decides what happens to the key. */
     record Ending(int status, String headers, byte[] body, Result result) {
@@ -50,6 +50,9 @@ abstract class Attempt {
             Attempt attempt = GuardTesting.isStandInActive() ? new StandInAttempt(guard, transaction, id.key())
                 : new DatabaseAttempt(guard, route, transaction, id);
             attempt.opened = attempt.open();
+            if (attempt.opened.is("in_doubt")) {
+                attempt.logDoubt(attempt.opened.text("downstream_key"), "an earlier attempt did not finish");
+            }
             return attempt;
         });
     }
@@ -91,17 +94,33 @@ abstract class Attempt {
         boolean wasInterrupted = Thread.interrupted();
         try {
             Row row = store(ending);
-            if (unused && row.outcome().equals("abandoned")) {
-                Guard.LOG.warning("a handler failed and never used the guard's transaction; it may have written elsewhere, so its key is in doubt");
+            boolean staysClaimed = route != null && (route.recovers() || id.note() != null);
+            if (row.outcome().equals("abandoned") || row.outcome().equals("failed") && staysClaimed) {
+                logDoubt(claim.downstreamKey, unused
+                    ? "a handler failed and never used the guard's transaction; it may have written elsewhere"
+                    : "an attempt ended without a final result");
             }
             return row;
         } catch (SQLException e) {
-            Guard.LOG.log(Level.SEVERE, "could not record a response; its idempotency key may be in doubt", e);
+            Guard.LOG.log(Level.SEVERE, "could not record a response; its idempotency key may be in doubt: "
+                + Values.describeKey(id.scope(), id.key(), claim.downstreamKey), e);
             return Row.withError("unconfirmed", e);
         } finally {
             if (wasInterrupted) {
                 Thread.currentThread().interrupt();
             }
+        }
+    }
+
+    /** Returns whether a failed attempt's caller gets the stored response, as when a webhook has settled the key. */
+    final boolean isSettled(Row closed) {
+        return id.note() != null && closed.outcome().equals("replay");
+    }
+
+    private void logDoubt(String downstreamKey, String reason) {
+        if (id.key() != null) {
+            String name = Values.describeKey(id.scope(), id.key(), downstreamKey);
+            Guard.LOG.warning(reason + ", so its key is in doubt: " + name);
         }
     }
 

@@ -47,6 +47,25 @@ final class CanonicalJson {
         return sorted;
     }
 
+    /** Returns the members of an object that PostgreSQL has printed: strings as they are, and the rest as JSON. */
+    static Map<String, String> readMembers(String object) {
+        Map<String, String> members = new TreeMap<>();
+        CanonicalJson parser = new CanonicalJson(object == null ? "{}" : object, true);
+        for (boolean more = parser.take('{'); more && parser.take('"'); more = parser.take(',')) {
+            String name = parser.readString();
+            require(parser.take(':'));
+            if (parser.take('"')) {
+                members.put(name, parser.readString());
+            } else {
+                StringBuilder value = new StringBuilder();
+                parser.copyValue(value, 1);
+                members.put(name, value.toString());
+                members.remove(name, "null");
+            }
+        }
+        return members;
+    }
+
     static String quote(String value) {
         StringBuilder json = new StringBuilder("\"");
         for (char c : value.toCharArray()) {

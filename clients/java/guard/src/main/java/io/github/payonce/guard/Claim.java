@@ -4,6 +4,7 @@ import jakarta.servlet.ServletRequest;
 import jakarta.servlet.http.HttpServletRequest;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Instant;
 import java.util.Objects;
 import java.util.UUID;
 
@@ -15,16 +16,21 @@ public class Claim {
     public final String downstreamKey;
     /** True if an earlier attempt may have done the work. Check whether it did before you repeat the work. */
     public final boolean recovered;
-    final String scope;
+    /** When the key was first claimed. A provider may forget an idempotency key a day after that. */
+    public final Instant firstAttemptAt;
+    /** The scope as it is stored. A webhook needs it, and the key, for {@link Reconciler#confirmPaid}. */
+    public final String scope;
+
     final Attempt attempt;
     volatile Result declared;
     volatile boolean lost;
     private volatile boolean gaveConnection;
 
-    Claim(Attempt attempt, String downstreamKey, boolean recovered) {
+    Claim(Attempt attempt, String downstreamKey, boolean recovered, Instant firstAttemptAt) {
+        this.firstAttemptAt = firstAttemptAt == null ? Instant.now() : firstAttemptAt;
         this.attempt = attempt;
         this.recovered = recovered;
-        scope = attempt.id.scope();
+        scope = Objects.requireNonNullElse(attempt.id.scope(), "stand-in");
         key = attempt.id.key();
         this.downstreamKey = key == null ? UUID.randomUUID().toString() : downstreamKey;
     }
@@ -34,7 +40,7 @@ public class Claim {
      * a Claim parameter.
      */
     private Claim() {
-        this(new StandInAttempt(null, null, null), null, false);
+        this(new StandInAttempt(null, null, null), null, false, null);
         if (!GuardTesting.isStandInActive()) {
             throw new IllegalStateException("no guard provides this Claim; in a test, use @WithStandInClaim or GuardTesting.startStandIn()");
         }
@@ -52,6 +58,14 @@ public class Claim {
         }
         throw new IllegalStateException("this request is not guarded: add the filter IdempotencyGuard for its path, or @Idempotent; "
             + "in a test, use GuardTesting.startStandIn()");
+    }
+
+    /**
+     * Returns 20 capital letters and digits that identify one call to a provider, such as "charge" or "refund-2". They
+     * are the same for every attempt. An existing call must keep its identifier, or a retry could pay twice.
+     */
+    public String reference(String step) {
+        return Values.formatReference(downstreamKey, step);
     }
 
     /**

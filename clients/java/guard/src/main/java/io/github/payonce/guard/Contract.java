@@ -44,6 +44,20 @@ public final class Contract {
     static final List<String> STANDBY_WARNINGS = List.of("SyncRepWaitForLSN", "DefaultCitusNoticeReceiver");
     static final List<String> STORED_HEADERS = List.of("Content-Type", "Content-Encoding", "Content-Disposition", "Content-Language", "Content-Location", "Content-Range", "Last-Modified", "Location", "ETag", "Link", "Access-Control-Allow-Origin", "Access-Control-Allow-Credentials", "Access-Control-Expose-Headers");
     static final String PROBLEM_BASE = "https://github.com/payonce/payonce/blob/main/docs/problems.md#";
+    static final String PROBLEM_PAGE = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"><title>Your request</title><main><h1>Your request</h1><p>{text}</p><p><small>Code: {code}</small></p></main></html>";
+    static final Map<String, String> PAGE_TEXTS = Map.ofEntries(
+        Map.entry("body_too_large", "Your request was too large, so it was not processed. Go back and send less."),
+        Map.entry("conflict", "Your request is still being processed. Reload this page in a moment to see the result. It will not be processed twice."),
+        Map.entry("default", "We could not finish your request. Reload this page in a moment to try again safely."),
+        Map.entry("in_doubt", "We do not know yet whether your request went through. Do not start again. Reload this page later, or contact us."),
+        Map.entry("key_invalid", "This form is not valid, so it was not processed. Go back, reload the form and submit it again."),
+        Map.entry("key_missing", "This form is not valid, so it was not processed. Go back, reload the form and submit it again."),
+        Map.entry("key_repeated", "This form is not valid, so it was not processed. Go back, reload the form and submit it again."),
+        Map.entry("mismatch", "This form was already submitted with other values, and that may have gone through. Check your account before you start again."),
+        Map.entry("mismatch_in_doubt", "This form was already submitted with other values, and we do not know yet whether that went through. Do not start again. Check your account later, or contact us."),
+        Map.entry("other_schema", "This form was already submitted, and that may have gone through. Check your account before you start again."),
+        Map.entry("scope_missing", "Your request was not processed, because you are not signed in. Sign in and try again."),
+        Map.entry("unconfirmed", "We do not know yet whether your request went through. Do not start again. Reload this page later, or contact us."));
     public static final Map<String, Problem> PROBLEMS = Map.ofEntries(
         Map.entry("body_malformed", new Problem(400, 0, "body_malformed", "changed_request", "The body is not what this call takes", "The body did not arrive completely.")),
         Map.entry("body_too_large", new Problem(413, 0, "body_too_large", "changed_request", "The body is larger than this call takes", "Send a smaller body.")),

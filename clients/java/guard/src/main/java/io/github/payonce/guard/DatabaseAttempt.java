@@ -13,7 +13,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 /**
  * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
  *
- * <p>If the route has no transaction, or has the option recovers or durableClaim, the guard first commits the claim on its own pool. Otherwise it
+ * <p>If the route has no transaction, or has the option note, recovers or durableClaim, the guard first commits the claim on its own pool. Otherwise it
  * begins the route's transaction first, and then claims in one of three ways:
  *
  * <ul>
@@ -29,7 +29,7 @@ final class DatabaseAttempt extends Attempt {
      */
     private static final String CLAIM_HERE = "SELECT pg_catalog.current_setting('default_transaction_isolation') AS transaction_isolation,"
         + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
-        + Contract.OPEN_HERE.substring("SELECT".length()) + "; COMMIT";
+        + Contract.CLAIM_HERE.substring("SELECT".length()) + "; COMMIT";
     private static final String CLAIM_AND_SEAL = CLAIM_HERE + "; BEGIN; " + Contract.SEAL;
     /** Takes two backend PIDs, A and B. Cancels A's statement if it waits for a lock that B holds, directly or through other backends. */
     private static final String END_SELF_WAIT = "WITH RECURSIVE waits (waiter, pid) AS (SELECT p, p FROM (SELECT ?::int) AS first (p)"
@@ -68,7 +68,8 @@ final class DatabaseAttempt extends Attempt {
             endTransaction();
             return claimed;
         }
-        claim = new Claim(this, claimed.text("downstream_key"), claimed.is("check_first") || claimed.is("recovered"));
+        claim = new Claim(this, claimed.text("downstream_key"), claimed.is("check_first") || claimed.is("recovered"),
+            claimed.firstAttemptAt());
         lease = startLease();
         if (transaction != null) {
             try {
@@ -174,10 +175,10 @@ final class DatabaseAttempt extends Attempt {
     }
 
     private Row sendClaim(AtomicInteger sent, Object... arguments) throws SQLException {
-        if (transaction == null || route.needsDurableClaim()) {
+        if (transaction == null || route.needsDurableClaim() || id.note() != null) {
             schema = new Guard.Text(findSchema());
         } else {
-            settings = beginTransaction(() -> claimIfIdle(sent, arguments));
+            settings = beginTransaction(() -> claimIfIdle(sent, append(arguments, new Guard.Text(null))));
             schema = new Guard.Text(settings.text(claimedHere ? "schema" : "name"));
             if (claimedHere) {
                 return settings;
@@ -192,9 +193,14 @@ final class DatabaseAttempt extends Attempt {
                 endTransaction();
             }
         }
-        Object[] withSchema = Arrays.copyOf(arguments, arguments.length + 1);
-        withSchema[arguments.length] = schema;
-        return guard.call(guard.claimTimeoutMs, sent, Contract.OPEN_REQUEST, withSchema);
+        Object[] withNote = append(arguments, schema, new Guard.Text(id.note()));
+        return guard.call(guard.claimTimeoutMs, sent, Contract.CLAIM, withNote);
+    }
+
+    private static Object[] append(Object[] first, Object... more) {
+        Object[] all = Arrays.copyOf(first, first.length + more.length);
+        System.arraycopy(more, 0, all, first.length, more.length);
+        return all;
     }
 
     /**

@@ -32,6 +32,7 @@ public final class Exchange {
     private final BufferedResponse buffered;
     private final Map<String, List<String>> outerHeaders = new HashMap<>();
     private Waiting waiting = Waiting.NEVER;
+    private Supplier<?> note;
     private RequestContent content;
     private Attempt running;
     /** A replay or one of the guard's error responses, to send instead of the handler's response. */
@@ -72,6 +73,11 @@ public final class Exchange {
         waiting = allowed;
     }
 
+    /** Makes {@link #open} store a note with the key. Null means that the route has no note. */
+    public void attachNote(Supplier<?> source) {
+        note = source;
+    }
+
     /**
      * Claims the key, and returns whether the handler may run. If keySource is null, the key comes from the Idempotency-Key header. If transaction is
      * null, the response is stored separately from the handler's rows.
@@ -84,7 +90,8 @@ public final class Exchange {
     public boolean open(Guard chosen, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
         List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
         if (GuardTesting.isStandInActive()) {
-            return start(chosen, transaction, new Attempt.Identity(null, keys.isEmpty() ? null : keys.get(0), null, null, null));
+            String first = keys.isEmpty() ? null : keys.get(0);
+            return start(chosen, transaction, new Attempt.Identity(null, first, null, null, null, formatNote()));
         }
         String key = null;
         if (!keys.isEmpty() || !route.optional()) {
@@ -111,11 +118,16 @@ public final class Exchange {
         String target = request.getMethod() + " " + request.getRequestURI() + (query == null || query.isEmpty() ? "" : "?" + query);
         try {
             Object selected = key == null ? null : fingerprint.select(request());
-            return selected == null ? new Attempt.Identity(scope, key, target, content.hash(), null)
-                : new Attempt.Identity(scope, key, target, Values.sha256(Values.encodeFingerprint(selected)), content.hash());
+            byte[] hash = selected == null ? content.hash() : Values.sha256(Values.encodeFingerprint(selected));
+            return new Attempt.Identity(scope, key, target, hash, selected == null ? null : content.hash(),
+                key == null ? null : formatNote());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    private String formatNote() {
+        return note == null ? null : Arguments.formatNote(note.get());
     }
 
     private boolean start(Guard chosen, Transaction transaction, Attempt.Identity id) {
@@ -145,9 +157,7 @@ public final class Exchange {
         if (running != null) {
             Row row = close();
             if (!SENT_AS_IS.contains(row.outcome())) {
-                substitute = row;
-                response.reset();
-                outerHeaders.forEach((name, values) -> values.forEach(value -> response.addHeader(name, value)));
+                replaceResponse(row);
             }
         }
         if (substitute == null) {
@@ -158,18 +168,45 @@ public final class Exchange {
             if (substitute.outcome().equals("other_schema")) {
                 Guard.LOG.severe(Contract.OTHER_SCHEMA_MESSAGE);
             }
-            Responses.sendProblem(response, Contract.PROBLEMS.get(substitute.outcome()));
+            boolean hidesDoubt = substitute.outcome().equals("mismatch") && substitute.is("in_doubt");
+            Responses.sendProblem(request, response, hidesDoubt ? "mismatch_in_doubt" : substitute.outcome());
         }
     }
 
     /** Ends the attempt without sending anything, because code outside the guard will send the response for this error. */
     public void abort(Throwable error) {
         if (running != null) {
-            Attempt attempt = running;
-            running = null;
-            attempt.close(new Attempt.Ending(predictStatus(error), Responses.encodeHeaders(Map.of(Responses.ERROR_PAGE, "true")),
-                new byte[0], attempt.claim.declared));
+            closeWithError(error);
         }
+    }
+
+    /**
+     * Like {@link #abort}, but if a key with a note was settled while the handler ran, this method sends the stored
+     * response and returns true. The caller must then send nothing.
+     */
+    public boolean abortOrReplay(Throwable error) throws IOException {
+        Attempt attempt = running;
+        Row closed = attempt == null ? null : closeWithError(error);
+        if (closed == null || !attempt.isSettled(closed)) {
+            return false;
+        }
+        Guard.LOG.info("a handler failed after its key was settled, so the stored response is sent: " + error);
+        replaceResponse(closed);
+        respond();
+        return true;
+    }
+
+    private Row closeWithError(Throwable error) {
+        Attempt attempt = running;
+        running = null;
+        String headers = Responses.encodeHeaders(Map.of(Responses.ERROR_PAGE, "true"));
+        return attempt.close(new Attempt.Ending(predictStatus(error), headers, new byte[0], attempt.claim.declared));
+    }
+
+    private void replaceResponse(Row instead) {
+        substitute = instead;
+        response.reset();
+        outerHeaders.forEach((name, values) -> values.forEach(value -> response.addHeader(name, value)));
     }
 
     /** Throws if other code had consumed the body before {@link #readBody} ran. */

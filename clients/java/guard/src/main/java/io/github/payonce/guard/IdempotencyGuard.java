@@ -55,6 +55,11 @@ public class IdempotencyGuard implements Filter {
      * body.
      */
     public Function<HttpServletRequest, String> key;
+    /**
+     * If set, returns what the key is for, as a Map or a record of at most 2 kB. It may read the body. Unless the first
+     * attempt succeeds or calls Claim.release, the key is kept until a {@link Reconciler} settles it.
+     */
+    public Function<HttpServletRequest, ?> note;
     /** A request without a key runs unguarded instead of being rejected. */
     public boolean optional;
     /** If set, decides whether a response counts as a success, a failure, no effect or unknown. By default, the HTTP status decides. */
@@ -137,14 +142,16 @@ public class IdempotencyGuard implements Filter {
         Guard guard = new Guard(pool, schema, claimTimeout);
         Exchange exchange = new Exchange(guard, route, request, (HttpServletResponse) out);
         exchange.allowWaiting(new Waiting(waitFor, waiters, maxWaiters));
+        exchange.attachNote(note == null ? null : () -> note.apply(exchange.request()));
         try {
             if (exchange.readBody() && open(exchange, guard, Values.formatScope(owner))) {
                 runServlet(exchange, chain);
             }
             exchange.respond();
         } catch (Throwable e) {
-            exchange.abort(e);
-            throw e;
+            if (!exchange.abortOrReplay(e)) {
+                throw e;
+            }
         }
     }
 

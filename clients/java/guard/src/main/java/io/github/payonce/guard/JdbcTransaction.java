@@ -70,7 +70,7 @@ final class JdbcTransaction implements Transaction {
 
     @Override
     public boolean isUsed() {
-        return owner.hasGivenConnection();
+        return owner == null || owner.hasGivenConnection();
     }
 
     @Override

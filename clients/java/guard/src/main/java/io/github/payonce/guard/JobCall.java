@@ -21,14 +21,14 @@ final class JobCall<T> {
     private final Json json;
     private final Attempt.Identity id;
 
-    JobCall(Object scope, String key, Object arguments, Class<T> type, Route route, Json json) {
+    JobCall(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Json json) {
         this.type = type;
-        this.route = route;
+        route = options.toRoute();
         this.json = json;
         Values.require(!isAsynchronous(type), NOT_SYNCHRONOUS);
         Values.require(json != null || isVoid(), "a job's result needs a JSON library: add Jackson, or provide a Json");
         id = new Attempt.Identity(requireName("scope", formatScope(scope)), requireName("key", key), Contract.RUN_TARGET,
-            new Arguments(json).hash(arguments), null);
+            new Arguments(json).hash(arguments), null, options.note);
     }
 
     <E extends Exception> RunResult<T> run(Jobs.Setup setup, Job<T, E> job) throws E {
@@ -40,7 +40,10 @@ final class JobCall<T> {
         try {
             value = job.run(attempt.claim);
         } catch (Throwable e) {
-            attempt.close(new Attempt.Ending(500, HEADERS, NULL, attempt.claim.declared));
+            Row closed = attempt.close(new Attempt.Ending(500, HEADERS, NULL, attempt.claim.declared));
+            if (attempt.isSettled(closed) && !(e instanceof Error || e instanceof InterruptedException)) {
+                return replay(closed);
+            }
             throw e;
         }
         if (value != null && isAsynchronous(value.getClass())) {
@@ -74,7 +77,7 @@ final class JobCall<T> {
             return replayOrThrow(closed);
         }
         if (failure != null) {
-            throw new ResultNotStoredException(failure);
+            throw new ResultNotStoredException(failure, value);
         }
         return new RunResult<>(decoded, false);
     }
@@ -87,7 +90,7 @@ final class JobCall<T> {
             return replayOrThrow(closed);
         }
         if (declared == Result.UNKNOWN) {
-            throw new InDoubtException();
+            throw new InDoubtException(attempt.claim.downstreamKey, attempt.claim.firstAttemptAt);
         }
         return new RunResult<>(value, false);
     }
@@ -96,8 +99,8 @@ final class JobCall<T> {
         return switch (row.outcome()) {
             case "replay" -> replay(row);
             case "conflict" -> throw new InProgressException(route.lease());
-            case "in_doubt" -> throw new InDoubtException();
-            case "mismatch", "other_schema" -> throw new MismatchException();
+            case "in_doubt" -> throw new InDoubtException(row.text("downstream_key"), row.firstAttemptAt());
+            case "mismatch", "other_schema" -> throw new MismatchException(row.is("in_doubt"));
             case "busy", "unavailable", "unconfirmed" -> throw newUnavailable(row.error());
             default -> throw new RunException("the job did not run; check the connection's settings, and that guard.sql has run: " + row.error(), row.error());
         };

@@ -54,7 +54,7 @@ public class Jobs {
     public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Job<T, E> job)
             throws E {
         Values.require(type != null && options != null && job != null, "run needs the class of the result, options and a job");
-        JobCall<T> call = new JobCall<>(scope, key, arguments, type, options.toRoute(), json == null ? Jackson.DEFAULT : json);
+        JobCall<T> call = new JobCall<>(scope, key, arguments, type, options, json == null ? Jackson.DEFAULT : json);
         return call.run(prepare(options), job);
     }
 

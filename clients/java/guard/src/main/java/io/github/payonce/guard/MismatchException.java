@@ -4,7 +4,20 @@ package io.github.payonce.guard;
 public final class MismatchException extends RunException {
     private static final long serialVersionUID = 1;
 
+    private final boolean inDoubt;
+
     public MismatchException() {
-        super("this key was first used with other arguments or under another database schema", null);
+        this(false);
+    }
+
+    public MismatchException(boolean inDoubt) {
+        super("this key was first used with other arguments or under another database schema"
+            + (inDoubt ? "; that attempt did not finish, so its work may have been done" : ""), null);
+        this.inDoubt = inDoubt;
+    }
+
+    /** Returns whether the first attempt did not finish. If so, alert an operator, as for {@link InDoubtException}. */
+    public boolean inDoubt() {
+        return inDoubt;
     }
 }

@@ -30,17 +30,33 @@ final class Responses {
     private Responses() {
     }
 
-    static void sendProblem(HttpServletResponse response, Contract.Problem problem) throws IOException {
+    static void sendProblem(HttpServletRequest request, HttpServletResponse response, String name) throws IOException {
+        Contract.Problem problem = Contract.PROBLEMS.get(name);
         response.setStatus(problem.status());
-        response.setContentType("application/problem+json");
         response.setHeader("Cache-Control", "no-store");
         if (problem.retryAfter() > 0) {
             response.setIntHeader("Retry-After", problem.retryAfter());
         }
+        if (isNavigation(request)) {
+            String text = Contract.PAGE_TEXTS.getOrDefault(name, Contract.PAGE_TEXTS.get("default"));
+            response.setContentType("text/html; charset=utf-8");
+            response.getOutputStream().write(Contract.PROBLEM_PAGE.replace("{text}", text)
+                .replace("{code}", problem.code()).getBytes(StandardCharsets.UTF_8));
+            return;
+        }
+        response.setContentType("application/problem+json");
         response.getOutputStream().write("{\"type\": %s, \"code\": %s, \"status\": %s, \"title\": %s, \"detail\": %s, \"retry\": %s}"
             .formatted(quote(Contract.PROBLEM_BASE + problem.code()), quote(problem.code()), problem.status(), quote(problem.title()),
                 quote(problem.detail()), quote(problem.retry()))
             .getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Returns whether a browser will show the response as a page. Some programs also list text/html first. */
+    private static boolean isNavigation(HttpServletRequest request) {
+        String mode = request.getHeader("Sec-Fetch-Mode");
+        String accepted = String.valueOf(request.getHeader("Accept"));
+        return mode != null ? mode.equals("navigate")
+            : accepted.startsWith("text/html") && accepted.contains("application/xhtml+xml");
     }
 
     static void sendReplay(HttpServletRequest request, HttpServletResponse response, Row row) throws IOException {

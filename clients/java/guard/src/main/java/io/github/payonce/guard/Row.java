@@ -1,6 +1,8 @@
 package io.github.payonce.guard;
 
 import java.sql.SQLException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.Map;
 
 /** The result of one of the guard's SQL functions, by column name. */
@@ -24,6 +26,12 @@ record Row(Map<String, Object> columns) {
 
     String text(String name) {
         return (String) columns.get(name);
+    }
+
+    /** Returns null if the row has no such time. */
+    Instant firstAttemptAt() {
+        return columns.get("first_attempt_at") instanceof Double seconds && seconds > 0
+            ? Instant.EPOCH.plus(Math.round(seconds * 1e6), ChronoUnit.MICROS) : null;
     }
 
     boolean is(String name) {

@@ -5,6 +5,8 @@ import java.util.function.Consumer;
 
 /** The options of {@link Jobs#run}. Begin with {@link #defaults}. Each method returns a copy, so threads can share an instance. */
 public final class RunOptions {
+    /** The note as JSON, or null. */
+    String note;
     private boolean recovers;
     private boolean transaction;
     private boolean durableClaim;
@@ -41,6 +43,15 @@ public final class RunOptions {
      */
     public RunOptions durableClaim(boolean value) {
         return change(copy -> copy.durableClaim = value);
+    }
+
+    /**
+     * Stores what the job is for, as a Map or a record of at most 2 kB. Unless the first attempt succeeds or calls
+     * Claim.release, the key is kept until a {@link Reconciler} settles it.
+     */
+    public RunOptions note(Object value) {
+        String json = Arguments.formatNote(value);
+        return change(copy -> copy.note = json);
     }
 
     /** How long a stalled or crashed attempt may keep its key. */
@@ -90,6 +101,7 @@ public final class RunOptions {
         copy.lease = lease;
         copy.ttl = ttl;
         copy.limit = limit;
+        copy.note = note;
         copy.waitFor = waitFor;
         change.accept(copy);
         return copy;

@@ -7,11 +7,11 @@ import java.util.UUID;
 /** An attempt in a test. It has no key in any database, and only commits or rolls back the application's transaction. */
 final class StandInAttempt extends Attempt {
     StandInAttempt(Guard guard, Transaction transaction, String key) {
-        super(guard, null, transaction, new Identity(null, key, null, null, null));
+        super(guard, null, transaction, new Identity(null, key, null, null, null, null));
     }
 
     Claim newClaim(boolean recovered) {
-        return new Claim(this, UUID.randomUUID().toString(), recovered);
+        return new Claim(this, UUID.randomUUID().toString(), recovered, null);
     }
 
     @Override

@@ -61,6 +61,24 @@ public final class Values {
         return (value instanceof List || value.getClass().isArray() ? formatArray(listParts(value)) : formatText(value)).getBytes(StandardCharsets.UTF_8);
     }
 
+    /** Computes what the SQL function reference does. */
+    static String formatReference(String downstreamKey, String step) {
+        require(step != null && !step.isEmpty() && StandardCharsets.UTF_8.newEncoder().canEncode(step),
+            "a reference needs the name of its step, such as \"charge\"");
+        byte[] digest = sha256((downstreamKey + ":" + step).getBytes(StandardCharsets.UTF_8));
+        StringBuilder reference = new StringBuilder();
+        for (int i = 0; i < 20; i++) {
+            reference.append("0123456789ABCDEFGHJKMNPQRSTVWXYZ".charAt(digest[i] & 31));
+        }
+        return reference.toString();
+    }
+
+    /** Names a key in a log. The quoting keeps a client's text from forging a line. */
+    static String describeKey(String scope, String key, String downstreamKey) {
+        return "scope=%s key=%s downstream_key=%s"
+            .formatted(CanonicalJson.quote(scope), CanonicalJson.quote(key), downstreamKey);
+    }
+
     static byte[] sha256(byte[] bytes) {
         try {
             // Cloning avoids MessageDigest.getInstance, which takes longer than the hash itself.

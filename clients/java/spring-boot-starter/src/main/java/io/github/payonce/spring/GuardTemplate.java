@@ -6,6 +6,7 @@ import io.github.payonce.guard.GuardSql;
 import io.github.payonce.guard.GuardTesting;
 import io.github.payonce.guard.Job;
 import io.github.payonce.guard.Jobs;
+import io.github.payonce.guard.Reconciler;
 import io.github.payonce.guard.RunOptions;
 import io.github.payonce.guard.RunResult;
 import java.sql.Connection;
@@ -18,6 +19,7 @@ import org.springframework.context.ApplicationContext;
 import org.springframework.jdbc.core.ConnectionCallback;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.transaction.IllegalTransactionStateException;
+import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.Assert;
 import org.springframework.util.function.SingletonSupplier;
@@ -60,6 +62,15 @@ public class GuardTemplate implements DisposableBean {
     public <T, E extends Exception> RunResult<T> run(Object scope, String key, Object arguments, Class<T> type, RunOptions options, Job<T, E> job)
             throws E {
         return jobs.get().run(scope, key, arguments, type, options, job);
+    }
+
+    /** Returns a new reconciler. It settles each key in a new Spring transaction, which every data layer joins. */
+    public Reconciler reconciler() {
+        WorkSetup setup = new WorkSetup(this, "GuardTemplate.reconciler", true, Isolation.DEFAULT);
+        Reconciler reconciler = Reconciler.withTransactions(() -> setup.newTransaction(null));
+        reconciler.schema = schema();
+        reconciler.json = jobs.get().json;
+        return reconciler;
     }
 
     /**

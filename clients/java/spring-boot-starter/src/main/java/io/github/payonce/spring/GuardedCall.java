@@ -55,6 +55,7 @@ final class GuardedCall {
         DataSource pool = isStandIn ? null : route.setup().findPool();
         SpringTransaction transaction = route.setup().newTransaction(pool);
         String scope = isStandIn ? GuardTesting.checkScope(() -> route.findScope(request, arguments)) : route.findScope(request, arguments);
+        exchange.attachNote(route.findNote(request, arguments));
         claimed = exchange.open(route.setup().newGuard(pool), scope, route.findKey(request, arguments), route.findFingerprint(arguments), transaction);
         reached = true;
         if (!claimed) {

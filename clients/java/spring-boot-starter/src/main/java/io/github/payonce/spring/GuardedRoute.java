@@ -42,6 +42,7 @@ final class GuardedRoute {
     private final List<String> parameters;
     private final SpelExpression scope;
     private final SpelExpression key;
+    private final SpelExpression note;
     private final Function<Object[], Fingerprint> fingerprint;
     private final AtomicBoolean warned = new AtomicBoolean();
     /** Shared between requests, because it caches its look-ups. */
@@ -57,6 +58,7 @@ final class GuardedRoute {
         parameters = names == null ? List.of() : List.of(names);
         scope = parseExpression(annotation.scope());
         key = annotation.key().isEmpty() ? null : parseExpression(annotation.key());
+        note = annotation.note().isEmpty() ? null : parseExpression(annotation.note());
         fingerprint = parseFingerprint(annotation.fingerprint());
         options = new Route(annotation.recovers(), annotation.optional(), parseDuration(annotation.lease()), parseDuration(annotation.ttl()),
             annotation.limit(), List.of(annotation.store()), findClassifier(annotation.classify()), false, annotation.durableClaim());
@@ -92,6 +94,10 @@ final class GuardedRoute {
 
     Supplier<String> findKey(HttpServletRequest request, Object[] arguments) {
         return key == null ? null : () -> Values.formatText(evaluate(key, request, arguments));
+    }
+
+    Supplier<Object> findNote(HttpServletRequest request, Object[] arguments) {
+        return note == null ? null : () -> evaluate(note, request, arguments);
     }
 
     Fingerprint findFingerprint(Object[] arguments) {

@@ -28,6 +28,12 @@ public @interface Idempotent {
     String key() default "";
 
     /**
+     * An expression for what the key is for, as a map or a record of at most 2 kB, such as <code>{cart: #cart}</code>.
+     * Unless the first attempt succeeds or calls Claim.release, the key is kept until a reconciler settles it.
+     */
+    String note() default "";
+
+    /**
      * How a retry is compared with the first request: "raw" compares the body's bytes, and "json" compares the body as JSON, ignoring white space and
      * field order. Any other value is an expression, whose results are compared. The HTTP method, path and query must always match too.
      */

@@ -87,7 +87,9 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
             }
             return errorView;
         } catch (Throwable e) {
-            exchange.abort(e);
+            if (exchange.abortOrReplay(e)) {
+                return null;
+            }
             throw e;
         }
     }
@@ -125,12 +127,18 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
             if (view.isEmpty()) {
                 return null;
             }
-            exchange.abort(e);
-            return view;
+            return exchange.abortOrReplay(e) ? newHandledView() : view;
         } finally {
             request.removeAttribute(GuardedCall.ATTRIBUTE);
             RequestContextHolder.setRequestAttributes(outer);
         }
+    }
+
+    /** Returns the view that tells Spring to render nothing. */
+    private static ModelAndView newHandledView() {
+        ModelAndView handled = new ModelAndView();
+        handled.clear();
+        return handled;
     }
 
     private ModelAndView resolveException(HttpServletRequest request, HttpServletResponse response, Object handler, Exception error)

@@ -347,7 +347,7 @@ class SpringTransaction implements Transaction {
          */
         @Override
         public void suspend() {
-            if (!ending && !hasEffects) {
+            if (!ending && !hasEffects && claim != null) {
                 try {
                     claim.recordEffects();
                 } catch (SQLException e) {
