@@ -70,6 +70,9 @@ class LeaseTest {
     @Test
     void renewsWhereTheKeyWasClaimed() {
         try (HikariDataSource tenant = DATABASE.newPool()) {
+            tenant.setJdbcUrl(null);
+            tenant.setDataSourceClassName("org.postgresql.ds.PGSimpleDataSource");
+            tenant.addDataSourceProperty("url", DATABASE.url());
             Jobs jobs = newJobs(Database.admin().source());
             jobs.transactionPool = new DelegatingDataSource(tenant);
             jobs.run("s", "tenant", null, Void.class, IN_TRANSACTION, claim -> outlastLease(claim.key, IN_TRANSACTION));

@@ -15,7 +15,7 @@ import javax.sql.DataSource;
  * instead would keep that connection, and a database at its connection limit would then refuse the application.
  */
 final class SpareConnections {
-    private static final Class<?> HIKARI = findHikariClass();
+    private static final Class<?> HIKARI = findClass("com.zaxxer.hikari.HikariDataSource");
 
     private final Guard guard;
     /** The ways to connect, in the order in which they are tried. A way returns null if it does not apply. */
@@ -84,8 +84,8 @@ final class SpareConnections {
     private static Connection connect(DataSource pool) throws SQLException {
         String user = (String) read(pool, "Username");
         String password = (String) read(pool, "Password");
-        Object running = read(pool, "HikariPoolMXBean");
-        Object inner = running == null ? read(pool, "DataSource") : read(running, "UnwrappedDataSource");
+        Class<?> type = read(pool, "DataSourceClassName") instanceof String name ? findClass(name) : null;
+        Object inner = type != null && pool.isWrapperFor(type) ? pool.unwrap(type) : read(pool, "DataSource");
         if (inner instanceof DataSource source) {
             return user == null ? source.getConnection() : source.getConnection(user, password);
         }
@@ -108,9 +108,9 @@ final class SpareConnections {
         }
     }
 
-    private static Class<?> findHikariClass() {
+    private static Class<?> findClass(String name) {
         try {
-            return Class.forName("com.zaxxer.hikari.HikariDataSource");
+            return Class.forName(name);
         } catch (ClassNotFoundException e) {
             return null;
         }
