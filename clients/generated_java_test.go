@@ -38,6 +38,8 @@ func formatJavaContract(t *testing.T) string {
 		Version    int               `json:"guard_version"`
 		Page       string            `json:"problem_page"`
 		PageTexts  map[string]string `json:"page_texts"`
+		RoleMarker string            `json:"role_marker"`
+		Role       string            `json:"role_pattern"`
 		Messages   map[string]string
 		Problems   map[string]map[string]any
 		Statements map[string]string
@@ -60,6 +62,8 @@ func formatJavaContract(t *testing.T) string {
 	}
 	declare("Pattern SCHEMA_PATTERN = Pattern.compile(%q)", contract.Schema)
 	declare("Pattern KEY_PARAMETERS = Pattern.compile(%q)", contract.Parameters)
+	declare("String ROLE_MARKER = %q", contract.RoleMarker)
+	declare("Pattern ROLE_PATTERN = Pattern.compile(%q)", contract.Role)
 	declare("String RUN_TARGET = %q", contract.RunTarget)
 	declare("Pattern TRANSIENT = Pattern.compile(%q)", contract.Transient)
 	declare(`List<String> STANDBY_WARNINGS = List.of("%s")`, strings.Join(contract.Warnings, `", "`))

@@ -304,7 +304,7 @@ func checkSpringFormat6(t *testing.T, s *target) {
 			orders       int
 		}{
 			"return":  {"ran 36", "replayed 36", 1},
-			"large":   {"ResultNotStoredException", "ResultNotStoredException", 1},
+			"large":   {"ran 360", "ResultNotStoredException", 1},
 			"abandon": {"InDoubtException", "InDoubtException", 0},
 		} {
 			r := newRequest("/format6/jobs")

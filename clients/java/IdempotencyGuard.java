@@ -1193,6 +1193,8 @@ public class IdempotencyGuard implements Filter {
         static final String OTHER_SCHEMA_MESSAGE = "a key was refused because it was first used under another database schema (current_schema()); if each tenant has its own schema, add the tenant to the route's scope";
         static final Pattern SCHEMA_PATTERN = Pattern.compile("\\bguard\\.[a-z_*%]|'guard'|\\b(?:[Ss]chema|SCHEMA) guard\\b");
         static final Pattern KEY_PARAMETERS = Pattern.compile("(?:; *[a-z*][a-z0-9_.*-]*(?:=(?:-?[0-9]{1,12}\\.[0-9]{1,3}|@?-?[0-9]{1,15}|\"(?:[ !#-\\[\\]-~]|\\\\[\"\\\\])*\"|[A-Za-z*][!#$%&'*+.^_\\x60|~0-9A-Za-z:/-]*|:[A-Za-z0-9+/=]*:|\\?[01]|%\"(?:[ !#$&-~]|%[0-9a-f]{2})*\"))?)*");
+        static final String ROLE_MARKER = "pg_catalog.current_setting('payonce.role', true)";
+        static final Pattern ROLE_PATTERN = Pattern.compile("^[^'\"\\\\%$\\x00-\\x1f]{1,63}$");
         static final String RUN_TARGET = "RUN";
         static final Pattern TRANSIENT = Pattern.compile("^(08|25006|40|53|55|57|IK010)");
         static final List<String> STANDBY_WARNINGS = List.of("SyncRepWaitForLSN", "DefaultCitusNoticeReceiver");
@@ -2131,6 +2133,9 @@ public class IdempotencyGuard implements Filter {
         private static final String RESOURCE = "/META-INF/payonce/guard.sql";
         private static final String NO_SCHEMA = "3F000";
         private static final String NO_FUNCTION = "42883";
+        private static final String LIST_PROBLEMS =
+            "SELECT ARRAY(SELECT problem || ' ' || remedy FROM (" + Contract.CHECK + ") AS found) AS problems";
+        private static final long PURGE_TIMEOUT_MS = 60_000;
         private static final long CHECK_TIMEOUT_MS = 10_000;
 
         private GuardSql() {
@@ -2141,25 +2146,32 @@ public class IdempotencyGuard implements Filter {
          * tests on H2.
          */
         public static void install(Connection db, String schema) throws SQLException {
+            install(db, schema, null);
+        }
+
+        /** Installs the SQL, and grants access to an existing role instead of payonce_app. Upgrades keep that choice. */
+        public static void install(Connection db, String schema, String role) throws SQLException {
             if (PgDriver.isPostgres(db)) {
                 try (Statement statement = db.createStatement()) {
                     statement.setEscapeProcessing(false);
-                    statement.execute(readScript(schema));
+                    statement.execute(readScript(schema, role));
                 }
             }
         }
 
-        /**
-         * Installs the SQL and commits, but only if the SQL is missing or too old. An older instance of the application can therefore still start after
-         * an upgrade. With {@link #install} it would fail, because the script refuses to replace a newer version.
-         */
+        /** Installs the SQL and commits, but only if the SQL is missing or too old. */
         public static void installIfOutdated(DataSource database, String schema) throws SQLException {
+            installIfOutdated(database, schema, null);
+        }
+
+        /** The same, for a role other than payonce_app. */
+        public static void installIfOutdated(DataSource database, String schema, String role) throws SQLException {
             try {
                 checkVersion(database, schema);
             } catch (SetupException e) {
                 try (Connection db = database.getConnection()) {
                     db.setAutoCommit(true);
-                    install(db, schema);
+                    install(db, schema, role);
                 }
             }
         }
@@ -2177,6 +2189,37 @@ public class IdempotencyGuard implements Filter {
                     .replaceAll(found -> Matcher.quoteReplacement(found.group().replace("guard", schema)));
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
+            }
+        }
+
+        /** Returns the script for a role other than payonce_app. A null role gives the default script. */
+        public static String readScript(String schema, String role) {
+            Values.require(role == null || Contract.ROLE_PATTERN.matcher(role).matches(),
+                "invalid role: use 1 to 63 characters without quotes, backslashes, % or $");
+            return role == null ? readScript(schema) : readScript(schema).replace(Contract.ROLE_MARKER, "'" + role + "'");
+        }
+
+        /** Deletes expired keys in short transactions, and returns their number. Schedule it at least daily. */
+        public static long purge(DataSource database, String schema) throws SQLException {
+            if (GuardTesting.isStandInActive()) {
+                return 0;
+            }
+            Guard guard = new Guard(database, schema);
+            long total = 0;
+            try (Connection db = database.getConnection()) {
+                for (int deleted = -1; deleted != 0 && !Thread.currentThread().isInterrupted(); total += deleted) {
+                    deleted = (Integer) guard.beginReadCommitted(db, PURGE_TIMEOUT_MS, Contract.PURGE + "; COMMIT")
+                        .columns().get("deleted");
+                }
+            }
+            return total;
+        }
+
+        /** Returns the problems with grants, durability settings, indexes and purging, each with its remedy. */
+        public static List<String> checkInstallation(DataSource database, String schema) throws SQLException {
+            try (Connection db = Pools.borrow(database, CHECK_TIMEOUT_MS)) {
+                Row row = new Guard(database, schema).queryWithTimeout(db, CHECK_TIMEOUT_MS, LIST_PROBLEMS);
+                return List.of((String[]) ((java.sql.Array) row.columns().get("problems")).getArray());
             }
         }
 
@@ -2202,10 +2245,12 @@ public class IdempotencyGuard implements Filter {
         /**
          * Runs {@link #checkVersion} and logs any error instead of throwing it, because an application may start before its database is up or migrated.
          * The result is normally empty. It holds the error if the database is not PostgreSQL, since no migration can fix that.
+         * It also logs the problems that {@link #checkInstallation} finds.
          */
         public static Optional<SQLException> checkAtStartup(DataSource database, String schema) {
             try {
                 checkVersion(database, schema);
+                logProblems(database, schema);
             } catch (SetupException e) {
                 if (!GuardTesting.isStandInActive()) {
                     Guard.LOG.severe(e.getMessage());
@@ -2215,6 +2260,14 @@ public class IdempotencyGuard implements Filter {
                 Guard.LOG.warning("could not check the version of the guard's SQL: " + e);
             }
             return Optional.empty();
+        }
+
+        private static void logProblems(DataSource database, String schema) {
+            try {
+                checkInstallation(database, schema).forEach(Guard.LOG::warning);
+            } catch (SQLException e) {
+                Guard.LOG.warning("could not check the guard's installation: " + e);
+            }
         }
 
         static boolean isMissing(SQLException error) {
@@ -2723,7 +2776,9 @@ public class IdempotencyGuard implements Filter {
                 return replayOrThrow(closed);
             }
             if (failure != null) {
-                throw new ResultNotStoredException(failure, value);
+                Guard.LOG.log(Level.SEVERE, "could not store a job's result, so only this caller gets it: "
+                    + Values.describeKey(id.scope(), id.key(), attempt.claim.downstreamKey), failure);
+                return new RunResult<>(value, false);
             }
             return new RunResult<>(decoded, false);
         }
@@ -3559,18 +3614,11 @@ public class IdempotencyGuard implements Filter {
     }
 
     /**
-     * The work is done, but its result was too large or could not be encoded or decoded. Do not retry. If the job came from a queue, acknowledge its
-     * message, and alert an operator: the result may have been a refusal.
+     * An earlier call did the work and got its result, which was too large or could not be encoded or decoded. Do not
+     * retry. Acknowledge the job's message, and alert an operator: that result may have been a refusal.
      */
     public static final class ResultNotStoredException extends RunException {
         private static final long serialVersionUID = 1;
-
-        private transient Object value;
-
-        ResultNotStoredException(Throwable cause, Object value) {
-            this(cause);
-            this.value = value;
-        }
 
         public ResultNotStoredException(Throwable cause) {
             super("the job is done, but its result is not available: it is too large, or could not be encoded or decoded", cause);
@@ -3579,11 +3627,6 @@ public class IdempotencyGuard implements Filter {
         /** Reports a key that an operator has completed with a status other than 2xx. */
         public ResultNotStoredException(int status) {
             super("this job's key was resolved with the status " + status + ", so the job has no result and will not run again", null);
-        }
-
-        /** Returns what the job returned, if this call ran it. For later calls, the value is null. */
-        public Object value() {
-            return value;
         }
     }
 
@@ -3767,7 +3810,7 @@ public class IdempotencyGuard implements Filter {
     /**
      * The result of a job that is done.
      *
-     * @param value the job's result, decoded from the stored JSON
+     * @param value the job's result, decoded from the stored JSON, or as the job returned it if it could not be stored
      * @param replayed whether an earlier call did the work
      */
     public record RunResult<T>(T value, boolean replayed) { }
@@ -3778,7 +3821,7 @@ public class IdempotencyGuard implements Filter {
      * instead would keep that connection, and a database at its connection limit would then refuse the application.
      */
     private static final class SpareConnections {
-        private static final Class<?> HIKARI = findHikariClass();
+        private static final Class<?> HIKARI = findClass("com.zaxxer.hikari.HikariDataSource");
 
         private final Guard guard;
         /** The ways to connect, in the order in which they are tried. A way returns null if it does not apply. */
@@ -3847,8 +3890,8 @@ public class IdempotencyGuard implements Filter {
         private static Connection connect(DataSource pool) throws SQLException {
             String user = (String) read(pool, "Username");
             String password = (String) read(pool, "Password");
-            Object running = read(pool, "HikariPoolMXBean");
-            Object inner = running == null ? read(pool, "DataSource") : read(running, "UnwrappedDataSource");
+            Class<?> type = read(pool, "DataSourceClassName") instanceof String name ? findClass(name) : null;
+            Object inner = type != null && pool.isWrapperFor(type) ? pool.unwrap(type) : read(pool, "DataSource");
             if (inner instanceof DataSource source) {
                 return user == null ? source.getConnection() : source.getConnection(user, password);
             }
@@ -3871,9 +3914,9 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        private static Class<?> findHikariClass() {
+        private static Class<?> findClass(String name) {
             try {
-                return Class.forName("com.zaxxer.hikari.HikariDataSource");
+                return Class.forName(name);
             } catch (ClassNotFoundException e) {
                 return null;
             }

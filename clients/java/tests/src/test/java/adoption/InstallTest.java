@@ -23,6 +23,7 @@ import liquibase.Scope;
 import liquibase.changelog.FastCheckService;
 import liquibase.database.jvm.JdbcConnection;
 import liquibase.resource.DirectoryResourceAccessor;
+import org.awaitility.Awaitility;
 import org.flywaydb.core.Flyway;
 import org.flywaydb.core.api.configuration.FluentConfiguration;
 import org.junit.jupiter.api.BeforeAll;
@@ -36,7 +37,9 @@ import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
 /** Tests the documented ways to install the guard's SQL. */
 class InstallTest {
-    private static final String FUNCTIONS = "SELECT proname || md5(prosrc) FROM pg_proc WHERE pronamespace = to_regnamespace('guard') ORDER BY 1";
+    /** Leaves out the stubs that an upgrade keeps for calls that are still running. */
+    private static final String FUNCTIONS = "SELECT proname || md5(prosrc) FROM pg_proc"
+        + " WHERE pronamespace = to_regnamespace('guard') AND prosrc NOT LIKE '%this function is gone%' ORDER BY 1";
 
     @BeforeAll
     static void copyRecipes() {
@@ -61,6 +64,44 @@ class InstallTest {
             assertThat(new Guard(owner, "keys").once(db, "events", "1", Duration.ofDays(1))).isTrue();
             GuardSql.checkVersion(owner, "keys");
         }
+    }
+
+    @Test
+    void grantsAccessOnlyToANamedRole() {
+        Database database = Database.createEmpty();
+        String role = database.name() + "_service";
+        database.jdbc().execute("CREATE ROLE " + role);
+        Application.prepare(OrdersInMemory.class, database.listProperties("spring.datasource"))
+            .withPropertyValues("payonce.initialize-schema=true", "payonce.schema=keys", "payonce.role=" + role)
+            .run(context -> assertThat(context).hasNotFailed());
+        assertThat(database.jdbc().queryForList("SELECT grantee::regrole::text FROM pg_namespace, aclexplode(nspacl)"
+            + " WHERE nspname = 'keys' AND grantee <> nspowner", String.class)).containsExactly(role);
+        assertThatThrownBy(() -> GuardSql.readScript("guard", "o'brien")).hasMessageContaining("invalid role");
+    }
+
+    @Test
+    void leavesANewerVersionInPlace() throws SQLException {
+        Database database = Database.createWithGuard();
+        database.jdbc().execute("CREATE OR REPLACE FUNCTION guard.version() RETURNS int LANGUAGE sql AS 'SELECT 999'");
+        try (Connection db = database.source().getConnection()) {
+            GuardSql.install(db, "guard");
+        }
+        assertThat(database.jdbc().queryForObject("SELECT guard.version()", Integer.class)).isEqualTo(999);
+    }
+
+    @Test
+    void warnsOfExpiredKeysUntilTheReadmePurgesThem() throws Exception {
+        Database database = Database.createWithGuard();
+        database.jdbc().execute("SELECT guard.once('old', n::text) FROM generate_series(1, 2100) AS n");
+        database.passTime("100 days");
+        database.jdbc().execute("SELECT guard.once('new', '1')");
+        WebApplicationContextRunner application =
+            Application.prepare(OrdersInMemory.class, database.listProperties("spring.datasource"));
+        application.run(context -> assertThat(Logs.take()).contains("Nothing has purged"));
+        Manual.compile("Purge", Manual.readBlock("README.md", "record Purge"));
+        application.withBean(Class.forName("shop.Purge")).run(context -> Awaitility.await()
+            .atMost(Duration.ofMinutes(1)).until(() -> database.count("guard.idempotency_keys") == 1));
+        assertThat(GuardSql.checkInstallation(database.source(), "guard")).noneMatch(text -> text.contains("purged"));
     }
 
     @Test

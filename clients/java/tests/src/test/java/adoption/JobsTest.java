@@ -108,7 +108,8 @@ class JobsTest {
         assertThat(jobs.run("s", "k", 1, Receipt.class, claim -> null)).isEqualTo(new RunResult<>(receipt, true));
         assertThatThrownBy(() -> jobs.run("s", "k", 2, Void.class, NEVER)).isInstanceOf(MismatchException.class);
         assertThatThrownBy(() -> jobs.run("s", "k", 1, Integer.class, claim -> 1)).isInstanceOf(ResultNotStoredException.class);
-        assertThatThrownBy(() -> jobs.run("s", "abstract", 1, Runnable.class, claim -> () -> { })).isInstanceOf(ResultNotStoredException.class);
+        Runnable unstorable = () -> { };
+        assertThat(jobs.run("s", "abstract", 1, Runnable.class, claim -> unstorable).value()).isSameAs(unstorable);
         assertThatThrownBy(() -> jobs.run("s", "abstract", 1, Void.class, NEVER)).isInstanceOf(ResultNotStoredException.class);
     }
 
@@ -192,7 +193,9 @@ class JobsTest {
                 .satisfies(result -> assertThat(result.value()).isInstanceOf(Map.class)).extracting(RunResult::replayed).isEqualTo(false);
         }
         assertThatIllegalArgumentException().isThrownBy(() -> standIn.run("s", "k", Double.NaN, Void.class, NEVER));
-        assertThatThrownBy(() -> standIn.run("s", "k", 1, String.class, DEFAULTS.limit(2), claim -> "long")).isInstanceOf(ResultNotStoredException.class);
+        Logs.take();
+        assertThat(standIn.run("s", "k", 1, String.class, DEFAULTS.limit(2), claim -> "ok").value()).isEqualTo("ok");
+        assertThat(Logs.take()).contains("could not store a job's result");
         assertThatThrownBy(() -> standIn.run("s", "k", 1, Void.class, claim -> {
             claim.abandon();
             return null;

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.springframework.mock.web.MockHttpServletRequest;
 
@@ -64,6 +65,16 @@ class JsonFingerprintTest {
         for (String body : List.of("[".repeat(1 << 20), "1".repeat(1 << 20), "1e" + "9".repeat(1 << 20), "\"" + "\\\\".repeat(1 << 19))) {
             assertThat(select(body.getBytes(StandardCharsets.UTF_8))).isNull();
         }
+    }
+
+    @Test
+    void sortsAWideObjectInsideDeepNesting() throws IOException {
+        List<String> members = IntStream.range(100_000, 160_000).mapToObj(name -> "\"" + name + "\":1").toList();
+        List<String> shuffled = new ArrayList<>(members);
+        Collections.shuffle(shuffled, new Random(1));
+        String nest = "{\"a\":".repeat(198) + "{%s}" + "}".repeat(198);
+        assertThat(select(nest.formatted(String.join(",", shuffled)).getBytes(StandardCharsets.UTF_8)))
+            .isEqualTo(nest.formatted(String.join(",", members)));
     }
 
     private static Object select(byte[] body) throws IOException {

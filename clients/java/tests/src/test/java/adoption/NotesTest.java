@@ -2,14 +2,11 @@ package adoption;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.jayway.jsonpath.JsonPath;
 import io.github.payonce.guard.Doubt;
 import io.github.payonce.guard.GuardTesting;
-import io.github.payonce.guard.Jobs;
 import io.github.payonce.guard.Reconciler;
-import io.github.payonce.guard.ResultNotStoredException;
 import io.github.payonce.guard.RunOptions;
 import io.github.payonce.guard.Verdict;
 import io.github.payonce.spring.WithStandInClaim;
@@ -51,12 +48,5 @@ class NotesTest {
         assertThat(reconciler.reconcile(Map.of(), Doubt::key, settle)).isEqualTo(new Reconciler.Counts(0, 0, 0, 0, 0));
         assertThat(reconciler.confirmPaid("s", "k", "1", settle)).isTrue();
         assertThat(seen).containsExactly("k1");
-    }
-
-    @Test
-    void givesTheCallerAResultThatCannotBeStored() {
-        RunOptions small = RunOptions.defaults().limit(2);
-        assertThatThrownBy(() -> new Jobs(null).run("s", "k", 1, String.class, small, claim -> "paid"))
-            .isInstanceOfSatisfying(ResultNotStoredException.class, e -> assertThat(e.value()).isEqualTo("paid"));
     }
 }

@@ -39,6 +39,8 @@ public final class Contract {
     static final String OTHER_SCHEMA_MESSAGE = "a key was refused because it was first used under another database schema (current_schema()); if each tenant has its own schema, add the tenant to the route's scope";
     static final Pattern SCHEMA_PATTERN = Pattern.compile("\\bguard\\.[a-z_*%]|'guard'|\\b(?:[Ss]chema|SCHEMA) guard\\b");
     static final Pattern KEY_PARAMETERS = Pattern.compile("(?:; *[a-z*][a-z0-9_.*-]*(?:=(?:-?[0-9]{1,12}\\.[0-9]{1,3}|@?-?[0-9]{1,15}|\"(?:[ !#-\\[\\]-~]|\\\\[\"\\\\])*\"|[A-Za-z*][!#$%&'*+.^_\\x60|~0-9A-Za-z:/-]*|:[A-Za-z0-9+/=]*:|\\?[01]|%\"(?:[ !#$&-~]|%[0-9a-f]{2})*\"))?)*");
+    static final String ROLE_MARKER = "pg_catalog.current_setting('payonce.role', true)";
+    static final Pattern ROLE_PATTERN = Pattern.compile("^[^'\"\\\\%$\\x00-\\x1f]{1,63}$");
     static final String RUN_TARGET = "RUN";
     static final Pattern TRANSIENT = Pattern.compile("^(08|25006|40|53|55|57|IK010)");
     static final List<String> STANDBY_WARNINGS = List.of("SyncRepWaitForLSN", "DefaultCitusNoticeReceiver");

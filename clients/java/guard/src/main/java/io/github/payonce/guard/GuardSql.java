@@ -7,6 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.List;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import javax.sql.DataSource;
@@ -16,6 +17,9 @@ public final class GuardSql {
     private static final String RESOURCE = "/META-INF/payonce/guard.sql";
     private static final String NO_SCHEMA = "3F000";
     private static final String NO_FUNCTION = "42883";
+    private static final String LIST_PROBLEMS =
+        "SELECT ARRAY(SELECT problem || ' ' || remedy FROM (" + Contract.CHECK + ") AS found) AS problems";
+    private static final long PURGE_TIMEOUT_MS = 60_000;
     private static final long CHECK_TIMEOUT_MS = 10_000;
 
     private GuardSql() {
@@ -26,25 +30,32 @@ public final class GuardSql {
      * tests on H2.
      */
     public static void install(Connection db, String schema) throws SQLException {
+        install(db, schema, null);
+    }
+
+    /** Installs the SQL, and grants access to an existing role instead of payonce_app. Upgrades keep that choice. */
+    public static void install(Connection db, String schema, String role) throws SQLException {
         if (PgDriver.isPostgres(db)) {
             try (Statement statement = db.createStatement()) {
                 statement.setEscapeProcessing(false);
-                statement.execute(readScript(schema));
+                statement.execute(readScript(schema, role));
             }
         }
     }
 
-    /**
-     * Installs the SQL and commits, but only if the SQL is missing or too old. An older instance of the application can therefore still start after
-     * an upgrade. With {@link #install} it would fail, because the script refuses to replace a newer version.
-     */
+    /** Installs the SQL and commits, but only if the SQL is missing or too old. */
     public static void installIfOutdated(DataSource database, String schema) throws SQLException {
+        installIfOutdated(database, schema, null);
+    }
+
+    /** The same, for a role other than payonce_app. */
+    public static void installIfOutdated(DataSource database, String schema, String role) throws SQLException {
         try {
             checkVersion(database, schema);
         } catch (SetupException e) {
             try (Connection db = database.getConnection()) {
                 db.setAutoCommit(true);
-                install(db, schema);
+                install(db, schema, role);
             }
         }
     }
@@ -62,6 +73,37 @@ public final class GuardSql {
                 .replaceAll(found -> Matcher.quoteReplacement(found.group().replace("guard", schema)));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Returns the script for a role other than payonce_app. A null role gives the default script. */
+    public static String readScript(String schema, String role) {
+        Values.require(role == null || Contract.ROLE_PATTERN.matcher(role).matches(),
+            "invalid role: use 1 to 63 characters without quotes, backslashes, % or $");
+        return role == null ? readScript(schema) : readScript(schema).replace(Contract.ROLE_MARKER, "'" + role + "'");
+    }
+
+    /** Deletes expired keys in short transactions, and returns their number. Schedule it at least daily. */
+    public static long purge(DataSource database, String schema) throws SQLException {
+        if (GuardTesting.isStandInActive()) {
+            return 0;
+        }
+        Guard guard = new Guard(database, schema);
+        long total = 0;
+        try (Connection db = database.getConnection()) {
+            for (int deleted = -1; deleted != 0 && !Thread.currentThread().isInterrupted(); total += deleted) {
+                deleted = (Integer) guard.beginReadCommitted(db, PURGE_TIMEOUT_MS, Contract.PURGE + "; COMMIT")
+                    .columns().get("deleted");
+            }
+        }
+        return total;
+    }
+
+    /** Returns the problems with grants, durability settings, indexes and purging, each with its remedy. */
+    public static List<String> checkInstallation(DataSource database, String schema) throws SQLException {
+        try (Connection db = Pools.borrow(database, CHECK_TIMEOUT_MS)) {
+            Row row = new Guard(database, schema).queryWithTimeout(db, CHECK_TIMEOUT_MS, LIST_PROBLEMS);
+            return List.of((String[]) ((java.sql.Array) row.columns().get("problems")).getArray());
         }
     }
 
@@ -87,10 +129,12 @@ public final class GuardSql {
     /**
      * Runs {@link #checkVersion} and logs any error instead of throwing it, because an application may start before its database is up or migrated.
      * The result is normally empty. It holds the error if the database is not PostgreSQL, since no migration can fix that.
+     * It also logs the problems that {@link #checkInstallation} finds.
      */
     public static Optional<SQLException> checkAtStartup(DataSource database, String schema) {
         try {
             checkVersion(database, schema);
+            logProblems(database, schema);
         } catch (SetupException e) {
             if (!GuardTesting.isStandInActive()) {
                 Guard.LOG.severe(e.getMessage());
@@ -100,6 +144,14 @@ public final class GuardSql {
             Guard.LOG.warning("could not check the version of the guard's SQL: " + e);
         }
         return Optional.empty();
+    }
+
+    private static void logProblems(DataSource database, String schema) {
+        try {
+            checkInstallation(database, schema).forEach(Guard.LOG::warning);
+        } catch (SQLException e) {
+            Guard.LOG.warning("could not check the guard's installation: " + e);
+        }
     }
 
     static boolean isMissing(SQLException error) {

@@ -7,6 +7,7 @@ import java.util.Arrays;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
+import java.util.logging.Level;
 
 /** One call of {@link Jobs#run}. It stores the job's result as a response with status 200, which the packages of other languages can replay. */
 final class JobCall<T> {
@@ -77,7 +78,9 @@ final class JobCall<T> {
             return replayOrThrow(closed);
         }
         if (failure != null) {
-            throw new ResultNotStoredException(failure, value);
+            Guard.LOG.log(Level.SEVERE, "could not store a job's result, so only this caller gets it: "
+                + Values.describeKey(id.scope(), id.key(), attempt.claim.downstreamKey), failure);
+            return new RunResult<>(value, false);
         }
         return new RunResult<>(decoded, false);
     }

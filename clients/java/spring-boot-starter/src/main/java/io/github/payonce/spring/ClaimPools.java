@@ -68,12 +68,16 @@ final class ClaimPools {
     }
 
     /** Installs or upgrades the SQL in every database that holds keys. */
-    void install() throws SQLException {
-        Collection<DataSource> databases = configured != null ? List.of(newConfiguredSource())
-            : routing != null ? routing.getResolvedDataSources().values() : Stream.ofNullable(application).toList();
-        for (DataSource database : databases) {
-            GuardSql.installIfOutdated(database, properties.schema());
+    void install(String role) throws SQLException {
+        for (DataSource database : listDatabases()) {
+            GuardSql.installIfOutdated(database, properties.schema(), role);
         }
+    }
+
+    /** Returns a DataSource for every database that holds keys. None of them starts one of the guard's pools. */
+    Collection<DataSource> listDatabases() {
+        return configured != null ? List.of(newConfiguredSource())
+            : routing != null ? routing.getResolvedDataSources().values() : Stream.ofNullable(application).toList();
     }
 
     boolean hasOwnAddress() {

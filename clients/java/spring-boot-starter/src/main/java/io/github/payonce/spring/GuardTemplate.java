@@ -109,6 +109,26 @@ public class GuardTemplate implements DisposableBean {
         }
     }
 
+    /**
+     * Deletes expired keys in every database that holds keys, and returns their number. Schedule it at least daily. If
+     * one database fails, the others are still purged before this method throws.
+     */
+    public long purge() {
+        long total = 0;
+        SQLException failure = null;
+        for (DataSource database : pools.listDatabases()) {
+            try {
+                total += GuardSql.purge(database, schema());
+            } catch (SQLException e) {
+                failure = e;
+            }
+        }
+        if (failure != null) {
+            throw new IllegalStateException("could not purge expired keys: " + failure.getMessage(), failure);
+        }
+        return total;
+    }
+
     @Override
     public void destroy() {
         pools.close();

@@ -39,7 +39,7 @@ public class PayonceAutoConfiguration {
     @Lazy(false)
     @ConditionalOnProperty(name = "payonce.initialize-schema", havingValue = "true")
     InitializingBean payonceSchemaInitializer(GuardTemplate template) {
-        return template.pools()::install;
+        return () -> template.pools().install(template.context().getEnvironment().getProperty("payonce.role"));
     }
 
     @Configuration(proxyBeanMethods = false)

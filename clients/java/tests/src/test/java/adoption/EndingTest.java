@@ -1,0 +1,72 @@
+package adoption;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.github.payonce.guard.Jobs;
+import io.github.payonce.guard.RunOptions;
+import io.github.payonce.guard.UnavailableException;
+import java.io.IOException;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.SQLWarning;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.aopalliance.intercept.MethodInterceptor;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
+
+/** Tests what each way of ending a job leaves behind, without any retry that could outwait a lease. */
+class EndingTest {
+    private static final Database DATABASE = Database.createWithGuard();
+
+    /** The claim commits, but its caller sees only an error. */
+    @Test
+    void cancelsAClaimWhoseReplyWasLost() {
+        AtomicBoolean hasFailed = new AtomicBoolean();
+        Jobs jobs = LeaseTest.newJobs(new DelegatingDataSource(DATABASE.source()) {
+            @Override
+            public Connection getConnection() throws SQLException {
+                ProxyFactory connection = new ProxyFactory(super.getConnection());
+                connection.addAdvice((MethodInterceptor) call -> {
+                    Object result = call.proceed();
+                    if (call.getMethod().getName().equals("close") && !hasFailed.getAndSet(true)) {
+                        assertThat(DATABASE.count("guard.idempotency_keys WHERE key = 'lost'")).isOne();
+                        throw new SQLWarning("the commit was not confirmed");
+                    }
+                    return result;
+                });
+                return (Connection) connection.getProxy();
+            }
+        });
+        assertThatThrownBy(() -> jobs.run("s", "lost", 1, Void.class, claim -> null))
+            .isInstanceOf(UnavailableException.class);
+        Awaitility.await().atMost(Duration.ofMinutes(1))
+            .until(() -> DATABASE.count("guard.idempotency_keys WHERE key = 'lost'") == 0);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"writes, 0", "ignores its transaction, 1", "records effects, 1", "abandons and releases, 1"})
+    void freesAKeyOnlyIfTheRollbackUndidEverything(String action, int keys) {
+        RunOptions options = RunOptions.defaults().transaction(true);
+        Jobs jobs = LeaseTest.newJobs(DATABASE.source());
+        assertThatThrownBy(() -> jobs.run("s", action, 1, Void.class, options, claim -> {
+            if (!action.startsWith("ignores")) {
+                claim.tx().createStatement().execute(ClaimTest.INSERT);
+            }
+            if (action.startsWith("records")) {
+                claim.recordEffects();
+            } else if (action.startsWith("abandons")) {
+                claim.abandon();
+                claim.release();
+            }
+            throw new IOException();
+        })).isInstanceOf(IOException.class);
+        assertThat(DATABASE.count("guard.idempotency_keys WHERE key = '" + action + "'")).isEqualTo(keys);
+        assertThat(DATABASE.count("orders")).isZero();
+    }
+}
