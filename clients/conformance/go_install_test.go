@@ -28,6 +28,9 @@ func TestInstallGo(t *testing.T) {
 		p.run(`cat "$(go list -m -f '{{.Dir}}' github.com/payonce/payonce/clients/go)/LICENSE"`))
 	p.checkScript("go run github.com/payonce/payonce/clients/go/cmd/payonce-guard")
 	p.checkRecipe(`cd "$ROOT"; ` + p.readBlock("docs/sql.md", "-f clients/guard.sql"))
+	p.run(`mkdir cloned; cd cloned; go mod init cloned; cp ../main.go .
+		go mod edit -replace "github.com/payonce/payonce/clients/go=$ROOT/clients/go"
+		` + p.readBlock("clients/go/README.md", " install\n") + "go build")
 	p.run(`mkdir earlier; cd earlier; go mod init earlier
 		go get github.com/payonce/payonce/examples/middleware/nethttp; go build github.com/payonce/payonce/examples/middleware/nethttp`)
 
@@ -57,18 +60,21 @@ type client struct{}
 
 var provider client
 
-func (client) Charge(ctx context.Context, key string) error {
+func (client) Charge(ctx context.Context, key string) (string, error) {
 	ctx, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: giveUp})
 	request, _ := http.NewRequestWithContext(ctx, "POST", os.Getenv("PROVIDER")+"/"+key, nil)
 	http.DefaultClient.Do(request)
-	return context.DeadlineExceeded
+	return "", context.DeadlineExceeded
 }
 
-func (client) HasCharge(_ context.Context, key string) (bool, error) {
+func (client) ListCharges(_ context.Context, key string) ([]string, error) {
 	response, err := http.Get(os.Getenv("PROVIDER") + "/" + key)
-	return err == nil && response.StatusCode == 200, err
+	if err != nil || response.StatusCode != 200 {
+		return nil, err
+	}
+	return []string{"charge " + key}, nil
 }`
 
 // checkGoExamples runs the README's three examples with a provider whose charges time out.
@@ -79,11 +85,13 @@ func checkGoExamples(t *testing.T, p *project) {
 		blocks = append(blocks, p.readBlock(page, text))
 		require.Equal(t, blocks[len(blocks)-1], p.readBlock("clients/go/README.zh-CN.md", text))
 	}
+	reconciler := p.readBlock("clients/go/docs/reconciling.md", "guard.Reconcile(")
 	p.write("examples/provider.go", goProvider)
 	p.write("examples/main.go", strings.NewReplacer(
-		place, `if provider.Charge(r.Context(), "first") != nil { w.WriteHeader(500); return }`,
-		serve, blocks[1]+blocks[2]+serve).Replace(blocks[0]))
-	p.run(p.readBlock(page, "CREATE TABLE orders") + "cd examples; go build")
+		place, `if _, err := provider.Charge(r.Context(), "first"); err != nil { w.WriteHeader(500); return }`,
+		`"time"`, `"time"; "github.com/jackc/pgx/v5"`,
+		serve, blocks[1]+blocks[2]+strings.Replace(reconciler, "time.Minute", "time.Second", 1)+serve).Replace(blocks[0]))
+	p.run(p.readBlock(page, "CREATE TABLE orders") + p.readBlock(page, "CREATE TABLE purchases") + "cd examples; go build")
 	psp := &provider{calls: map[string][]string{}}
 	server := httptest.NewServer(psp)
 	defer server.Close()
@@ -95,13 +103,21 @@ func checkGoExamples(t *testing.T, p *project) {
 	} {
 		(&target{App: app}).expect(t, newRequest(path).with("X-Tenant", "acme").with("X-User", "alice"), summaries...)
 	}
+	s, left := &target{App: app}, newRequest("/purchases").with("X-Tenant", "acme").with("X-User", "bob")
+	s.expect(t, left, "500")
+	p.run(`psql -c 'UPDATE guard.idempotency_keys SET due_at = now() WHERE note IS NOT NULL' "$DATABASE_URL"`)
+	await(t, "both purchases are reconciled", func() bool {
+		return p.run(`psql -XAtc 'SELECT count(verdict) FROM guard.idempotency_keys' "$DATABASE_URL"`) == "2"
+	})
+	s.expect(t, left, "201 replay")
+	require.Equal(t, "f\nf", p.run(`psql -XAtc 'SELECT needs_refund FROM purchases' "$DATABASE_URL"`))
 	psp.mu.Lock()
 	defer psp.mu.Unlock()
-	require.Len(t, psp.calls, 2)
+	require.Len(t, psp.calls, 3)
 	for key, charges := range psp.calls {
 		require.Len(t, charges, 1, key)
 	}
-	require.Equal(t, "2", p.run(`psql -XAtqc 'SELECT count(*) FROM orders' -c 'DROP TABLE orders' "$DATABASE_URL"`))
+	require.Equal(t, "1", p.run(`psql -XAtqc 'SELECT count(*) FROM orders' -c 'DROP TABLE orders' "$DATABASE_URL"`))
 }
 
 // goRecipesApp is an app that uses the documented recipes. On /race, the first attempt for each key responds 409, as
@@ -111,7 +127,7 @@ const goRecipesApp = `package main
 import ("context"; "crypto/sha256"; "encoding/json"; "errors"; "fmt"; "net/http"; "os"; "strings"; "sync"; "time")
 import "github.com/payonce/payonce/clients/go/guard"
 
-type Withdrawal struct{ ID string }
+type Withdrawal struct{ ID, Account string; Amount int }
 
 var transfers int
 
@@ -121,7 +137,7 @@ func main() {
 	g := guard.Must(guard.New(context.Background(), os.Getenv("DATABASE_URL")))
 	g.SetClaimTimeout(time.Minute)
 	http.HandleFunc("POST /job", func(w http.ResponseWriter, r *http.Request) {
-		if acknowledge, _ := payOut(r.Context(), g, Withdrawal{"1"}); !acknowledge || transfers != 1 {
+		if acknowledge, _ := payOut(r.Context(), g, Withdrawal{"1", "alice", 5}); !acknowledge || transfers != 1 {
 			w.WriteHeader(500)
 		}
 	})

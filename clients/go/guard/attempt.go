@@ -32,6 +32,8 @@ type attempt struct {
 
 	fence    string
 	tookOver bool
+	// note is the JSON text that is stored with the claim, or nil.
+	note any
 	// tenant is the name that the route's TenantSchema function returned, or "" if the route has no such function.
 	tenant string
 	// schema is current_schema() of the handler's connection, and is stored with the claim. It is nil on a route

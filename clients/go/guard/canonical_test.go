@@ -93,3 +93,22 @@ func TestCanonicalFormKeepsOnlyTheMeaning(t *testing.T) {
 		}
 	}
 }
+
+func BenchmarkCanonicalize(b *testing.B) {
+	for _, count := range []int{6000, 60000} {
+		var members strings.Builder
+		for i := range count {
+			fmt.Fprintf(&members, `"%d":1,`, i)
+		}
+		for _, depth := range []int{0, maxDepth - 1} {
+			body := []byte(strings.Repeat(`{"a":`, depth) + "{" + members.String() + `"":1}` + strings.Repeat("}", depth))
+			b.Run(fmt.Sprintf("members=%d/depth=%d", count, depth), func(b *testing.B) {
+				for b.Loop() {
+					if canonicalize(body) == nil {
+						b.Fatal("the body was not read as JSON")
+					}
+				}
+			})
+		}
+	}
+}

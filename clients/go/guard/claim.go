@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -17,6 +18,8 @@ var ErrLeaseLost = errors.New("another attempt has taken over this idempotency k
 // Claim describes the idempotency key under which a handler or a job runs. The handler can call Release to say that
 // its work had no effect, or Abandon to say that the outcome is unknown.
 type Claim struct {
+	// Scope identifies the caller. Send it and Key to the provider as metadata, if a webhook will call ConfirmPaid.
+	Scope string
 	// Key is empty if the route is Optional and the request has no key.
 	Key string
 	// DownstreamKey is a UUID to send to a provider as its idempotency key. It is the same for every attempt at this
@@ -24,6 +27,8 @@ type Claim struct {
 	DownstreamKey string
 	// Recovered means that an earlier attempt may have done the work. Check whether it did before you repeat the work.
 	Recovered bool
+	// FirstAttemptAt is when the first attempt at this request began.
+	FirstAttemptAt time.Time
 	// Tx is the transaction of a route with JoinPool or Transaction. You need not call its Commit: the guard commits it
 	// when it stores a successful response.
 	Tx pgx.Tx
@@ -31,7 +36,6 @@ type Claim struct {
 	SQL *SQLTx
 
 	attempt                   *attempt
-	scope                     string
 	released, abandoned, lost uint32 // atomic, because a handler's goroutines may set them
 }
 
@@ -56,7 +60,8 @@ func Of(r *http.Request) *Claim {
 	case claim != nil:
 		return claim
 	case testmode.IsStandingIn():
-		return &Claim{Key: parseKey(r.Header.Get("Idempotency-Key")), DownstreamKey: formatUUID(newToken())}
+		key := parseKey(r.Header.Get("Idempotency-Key"))
+		return &Claim{Key: key, DownstreamKey: formatUUID(newToken()), FirstAttemptAt: time.Now()}
 	}
 	panic("payonce: this request has not passed through the guard's middleware, which also skips GET, HEAD, OPTIONS and TRACE; " +
 		"a test that calls the handler directly needs guardtest.StandIn or guardtest.WithClaim")
@@ -69,6 +74,7 @@ func (c *Claim) Release() { atomic.StoreUint32(&c.released, 1) }
 func (c *Claim) Abandon() { atomic.StoreUint32(&c.abandoned, 1) }
 
 // Hold keeps other attempts from taking the key over until tx ends. Call it in a transaction that you opened yourself.
+// If a webhook calls ConfirmPaid, also call it in Claim.Tx before you record the charge, so that both lock the key first.
 // It returns ErrLeaseLost if another attempt already has the key.
 func (c *Claim) Hold(ctx context.Context, tx pgx.Tx) error { return c.hold(ctx, queryPgx(tx)) }
 

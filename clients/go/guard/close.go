@@ -20,11 +20,12 @@ type record struct {
 // it returns the replay or the error response to send instead.
 func (a *attempt) close(ctx context.Context, response record, result Result) *outcome {
 	a.stopExtending()
-	state := "none"
+	state, doubt := "none", "payonce: an attempt did not finish, so its key is in doubt"
 	if a.tx != nil && a.tx.detach(ctx) || atomic.LoadUint32(&a.claim.lost) != 0 {
 		state = "ended"
 	} else if a.tx != nil && result == ByStatus && response.status >= http.StatusInternalServerError && a.request.key != "" {
-		slog.WarnContext(ctx, "payonce: a handler failed without using the route's transaction; it may have written elsewhere, so its key is in doubt")
+		doubt = "payonce: a handler failed without using the route's transaction; " +
+			"it may have written elsewhere, so its key is in doubt"
 	} else if a.tx != nil && isSuccess(result, response.status) {
 		a.route.warnedUnused.Do(func() {
 			slog.WarnContext(ctx, "payonce: a handler succeeded without using the route's transaction; if it writes elsewhere, "+
@@ -41,9 +42,13 @@ func (a *attempt) close(ctx context.Context, response record, result Result) *ou
 	}
 	if !isClosed { // If the reply to COMMIT was lost, this call also finds out whether the commit succeeded.
 		if err := a.call(ctx, finishTimeout, a.describe(response, result, state, &got)); err != nil {
-			slog.ErrorContext(ctx, "payonce: could not record a response; its idempotency key may be in doubt", "error", err)
+			a.logDoubt(ctx, slog.LevelError, "payonce: could not record a response; its idempotency key may be in doubt",
+				"error", err)
 			return &outcome{name: "unconfirmed", cause: err}
 		}
+	}
+	if got.name == "abandoned" || got.name == "failed" && (a.route.recovers || a.note != nil) {
+		a.logDoubt(ctx, slog.LevelWarn, doubt)
 	}
 	if got.name == "completed" || got.name == "released" || got.name == "abandoned" {
 		return nil
@@ -93,7 +98,7 @@ func (a *attempt) describe(response record, result Result, state string, got *ou
 		name = "close_here"
 	}
 	return statement{text: s.guard.statements[name], into: got.targets(), args: []any{
-		a.claim.scope, r.key, a.fence, a.tookOver, r.target, r.hash[:], response.status, response.headers, body,
+		a.claim.Scope, r.key, a.fence, a.tookOver, r.target, r.hash[:], response.status, response.headers, body,
 		string(result), state, s.recovers, s.legacy, s.ttl.Seconds(), a.schema,
 	}}
 }

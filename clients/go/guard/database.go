@@ -143,7 +143,7 @@ func (a *attempt) call(ctx context.Context, timeout time.Duration, query stateme
 
 // describeKey builds a call of the named guard function, with the attempt's scope and key as its first arguments.
 func (a *attempt) describeKey(name string, ok *bool, more ...any) statement {
-	return statement{text: a.route.guard.statements[name], args: append([]any{a.claim.scope, a.request.key}, more...), into: []any{ok}}
+	return statement{text: a.route.guard.statements[name], args: append([]any{a.claim.Scope, a.request.key}, more...), into: []any{ok}}
 }
 
 func (a *attempt) tryCall(ctx context.Context, timeout time.Duration, name string, more ...any) {

@@ -33,7 +33,7 @@ type Guard struct {
 	schema       string
 	statements   map[string]string
 	// openHere is the SQL that claims a key on the connection that the handler will use. It returns the columns of
-	// statements["open_here"] plus two more: whether BEGIN must wait until the handler's first statement
+	// statements["claim_here"] plus two more: whether BEGIN must wait until the handler's first statement
 	// (see mustBeginLate), and the process ID.
 	openHere string
 	// joined is the configuration of the pool that the application passed to the guard. That pool's BeforeConnect hook
@@ -174,7 +174,7 @@ func newGuard(schema string) (g *Guard, err error) {
 	}
 	g.extraConnections = make(chan struct{}, maxExtraConnections)
 	g.openHere = "SELECT *, " + mustBeginLate + ", pg_catalog.pg_backend_pid()" +
-		" FROM (" + g.statements["open_here"] + ") AS opened"
+		" FROM (" + g.statements["claim_here"] + ") AS opened"
 	return g, nil
 }
 

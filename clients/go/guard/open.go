@@ -51,16 +51,19 @@ func (a *attempt) claimKey(ctx context.Context) *outcome {
 		return a.reportFailure(ctx, s.unusable)
 	}
 	var got outcome
+	var isInDoubt bool
 	query := statement{
-		text: s.guard.statements["open_request"],
-		args: []any{claim.scope, r.key, r.target, r.hash[:], r.rawHash[:], token, s.recovers, s.connect != nil, s.lease.Seconds(), s.ttl.Seconds(), nil},
-		into: got.targets(&a.fence, &a.tookOver, &claim.DownstreamKey, &claim.Recovered),
+		text: s.guard.statements["claim"],
+		args: []any{claim.Scope, r.key, r.target, r.hash[:], r.rawHash[:], token, s.recovers, s.connect != nil,
+			s.lease.Seconds(), s.ttl.Seconds(), nil, a.note},
+		into: got.targets(&a.fence, &a.tookOver, &claim.DownstreamKey, &claim.Recovered,
+			(*epoch)(&claim.FirstAttemptAt), &isInDoubt),
 	}
 	var sent int
 	var err error
 	switch {
 	case r.key == "":
-		claim.DownstreamKey, got.name = formatUUID(token), "claimed"
+		claim.DownstreamKey, claim.FirstAttemptAt, got.name = formatUUID(token), time.Now(), "claimed"
 		if s.connect != nil {
 			a.tx, err = s.begin(ctx, a.tenant)
 		}
@@ -71,6 +74,11 @@ func (a *attempt) claimKey(ctx context.Context) *outcome {
 	}
 	if err != nil {
 		got = *a.reportFailure(ctx, err)
+	} else if isInDoubt {
+		a.logDoubt(ctx, slog.LevelWarn, "payonce: a retry was refused, because its key is in doubt")
+		if got.name == "mismatch" {
+			got.name = "mismatch_in_doubt"
+		}
 	}
 	switch {
 	case got.name == "claimed":
@@ -100,7 +108,8 @@ func (a *attempt) openInPool(ctx context.Context, query statement, got *outcome)
 	s := a.route
 	var schema string
 	var hasStandby, isLate bool
-	here := statement{text: s.guard.openHere, args: query.args[:10], into: append(query.into, &schema, &hasStandby, &isLate, &a.backend)}
+	here := statement{text: s.guard.openHere, args: append(query.args[:10:10], a.note),
+		into: append(query.into, &schema, &hasStandby, &isLate, &a.backend)}
 	a.tx, err = s.borrow(ctx, func(ctx context.Context, tx *transaction) (keep bool, err error) {
 		batch, beginsNow := tx.listCall(append(tx.selectTenant(a.tenant), here)...), !s.beginsLate.Load()
 		if beginsNow {
@@ -155,7 +164,7 @@ func (a *attempt) confirm(ctx context.Context, got *outcome) (err error) {
 	case "replay": // If the key has just expired, this call claims it, but only until the statement ends.
 		err = a.call(ctx, s.guard.limitClaim(), statement{
 			text: s.guard.statements["enter_in_schema"],
-			args: []any{a.claim.scope, r.key, r.target, r.hash[:], r.rawHash[:], s.lease.Seconds(), s.ttl.Seconds(), a.schema},
+			args: []any{a.claim.Scope, r.key, r.target, r.hash[:], r.rawHash[:], s.lease.Seconds(), s.ttl.Seconds(), a.schema},
 			into: again.targets(new(string), new(bool), new(string), new(bool)),
 		})
 	default:

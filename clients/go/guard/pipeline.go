@@ -3,8 +3,10 @@ package guard
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -113,6 +115,17 @@ func exchange(server *pgconn.PgConn, batch []statement) (isReady bool, err error
 	return false, broken
 }
 
+// epoch is a time that SQL returns as seconds since 1970, or as 0 if there is none.
+type epoch time.Time
+
+// Scan implements sql.Scanner.
+func (e *epoch) Scan(value any) error {
+	if seconds, _ := value.(float64); seconds != 0 {
+		*e = epoch(time.UnixMicro(int64(math.Round(seconds * 1e6))))
+	}
+	return nil
+}
+
 // decodeRow reads columns in binary format. A NULL becomes the zero value.
 func decodeRow(values [][]byte, into []any) error {
 	if len(values) != len(into) {
@@ -126,6 +139,10 @@ func decodeRow(values [][]byte, into []any) error {
 			*target = slices.Clone(value)
 		case *bool:
 			*target = len(value) == 1 && value[0] == 1
+		case *epoch:
+			if len(value) == 8 {
+				_ = target.Scan(math.Float64frombits(binary.BigEndian.Uint64(value)))
+			}
 		case *int:
 			*target = 0
 			for _, digit := range value {

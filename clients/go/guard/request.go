@@ -65,7 +65,7 @@ func (s *Route) readRequest(w http.ResponseWriter, r *http.Request, optional boo
 
 // callWithBody calls an application's function with a copy of the request, so that the function can parse a form
 // without consuming the body.
-func callWithBody(call func(*http.Request, []byte) string, r *http.Request, body []byte) string {
+func callWithBody[T any](call func(*http.Request, []byte) T, r *http.Request, body []byte) T {
 	lent := r.WithContext(r.Context())
 	lent.Body = io.NopCloser(bytes.NewReader(body))
 	defer func() {

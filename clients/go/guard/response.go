@@ -2,6 +2,7 @@ package guard
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"compress/zlib"
 	"encoding/json"
@@ -70,18 +71,19 @@ func (c *recorder) isComplete() bool {
 	return c.status == http.StatusNoContent || strings.HasPrefix(c.header.Get("Content-Type"), "application/json") && json.Valid(c.body)
 }
 
-func (c *recorder) encodeHeaders(extra []string) string {
+// encodeHeaders returns the headers to store. earlier has those that were set before the handler ran.
+func encodeHeaders(header, earlier http.Header, extra []string) string {
 	stored := map[string]string{}
 	for _, name := range slices.Concat(contract.StoredHeaders, extra) {
-		values := c.header.Values(name)
+		values := header.Values(name)
 		if isCookie(name) { // Skip cookies from earlier middleware, which sets them again on a replay.
-			values = slices.DeleteFunc(slices.Clone(values), func(cookie string) bool { return slices.Contains(c.w.Header().Values(name), cookie) })
+			values = slices.DeleteFunc(slices.Clone(values), func(cookie string) bool { return slices.Contains(earlier.Values(name), cookie) })
 		}
 		if len(values) > 0 {
 			stored[name] = encodeHeaderValue(strings.Join(values, ", "))
 		}
 	}
-	if c.w.Header().Get("Content-Encoding") != "" { // An outer middleware has set the header, but will compress the body only later.
+	if earlier.Get("Content-Encoding") != "" { // An outer middleware has set the header, but will compress the body only later.
 		delete(stored, "Content-Encoding")
 	}
 	encoded, _ := json.Marshal(stored) // strings always encode
@@ -105,15 +107,30 @@ type problem struct {
 	RetryAfter int    `json:"retry_after,omitempty"`
 }
 
-func (p problem) send(w http.ResponseWriter) {
+func (p problem) send(w http.ResponseWriter, r *http.Request, name string) {
 	if p.RetryAfter > 0 {
 		w.Header().Set("Retry-After", strconv.Itoa(p.RetryAfter))
 	}
 	p.Type, p.RetryAfter = contract.ProblemBase+p.Code, 0
-	w.Header().Set("Content-Type", "application/problem+json")
 	w.Header().Set("Cache-Control", "no-store")
+	if isNavigation(r) {
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		w.WriteHeader(p.Status)
+		text := cmp.Or(contract.PageTexts[name], contract.PageTexts["default"])
+		_, _ = strings.NewReplacer("{text}", text, "{code}", p.Code).WriteString(w, contract.ProblemPage)
+		return
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(p.Status)
 	_ = json.NewEncoder(w).Encode(p)
+}
+
+// isNavigation reports whether a browser will show the response as a page. Over plain HTTP, browsers send no
+// Sec-Fetch-Mode.
+func isNavigation(r *http.Request) bool {
+	mode, accept := r.Header.Get("Sec-Fetch-Mode"), r.Header.Get("Accept")
+	return mode == "navigate" ||
+		mode == "" && strings.HasPrefix(accept, "text/html") && strings.Contains(accept, "application/xhtml+xml")
 }
 
 // outcome is what the guard sends instead of the handler's response. It is either a replay or a "problem", which is one
@@ -142,7 +159,7 @@ func (o *outcome) send(w http.ResponseWriter, r *http.Request) {
 		if !ok {
 			known = contract.Problems["failed"]
 		}
-		known.send(w)
+		known.send(w, r, o.name)
 		return
 	}
 	var body io.Reader = bytes.NewReader(o.body)
@@ -152,18 +169,22 @@ func (o *outcome) send(w http.ResponseWriter, r *http.Request) {
 			delete(headers, "Content-Encoding")
 		}
 	}
-	for name, value := range headers {
-		if isCookie(name) {
-			for _, cookie := range splitCookies(decodeHeaderValue(value)) {
-				w.Header().Add(name, cookie)
-			}
-		} else if !strings.HasPrefix(name, "Access-Control-") || w.Header().Get(name) == "" {
-			w.Header().Set(name, decodeHeaderValue(value))
-		}
-	}
+	restoreHeaders(w.Header(), headers)
 	w.Header().Set("Idempotency-Replayed", "true")
 	w.WriteHeader(o.status)
 	_, _ = io.Copy(w, body)
+}
+
+func restoreHeaders(into http.Header, headers map[string]string) {
+	for name, value := range headers {
+		if isCookie(name) {
+			for _, cookie := range splitCookies(decodeHeaderValue(value)) {
+				into.Add(name, cookie)
+			}
+		} else if !strings.HasPrefix(name, "Access-Control-") || into.Get(name) == "" {
+			into.Set(name, decodeHeaderValue(value))
+		}
+	}
 }
 
 func decompress(coding string, body []byte) (io.Reader, error) {

@@ -20,6 +20,8 @@ type Route struct {
 	guard                 *Guard
 	findKey, describeBody func(*http.Request, []byte) string
 	findSchema            func(*http.Request) string
+	findNote              func(*http.Request, []byte) any
+	jobNote               *any
 	around                func(*Claim, func())
 	classify              func(Response) Result
 
@@ -52,6 +54,9 @@ func (g *Guard) Route(options ...Option) *Route {
 	s, err := g.newRoute(day, new(memory), options)
 	if err != nil {
 		panic("payonce: " + err.Error())
+	}
+	if s.jobNote != nil {
+		panic("payonce: JobNote is for Run; a route needs Note")
 	}
 	if !s.ownsPool {
 		logSetupError(s.unusable)
@@ -112,17 +117,19 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 			slog.WarnContext(ctx, "payonce: the scope or a part of it is empty, so the real guard would reject this request", "path", r.URL.Path)
 		})
 	}
-	if outer := FromContext(ctx); outer != nil && outer.attempt != nil && instead == nil && outer.scope == scope && outer.Key == read.key {
+	if outer := FromContext(ctx); outer != nil && outer.attempt != nil && instead == nil && outer.Scope == scope && outer.Key == read.key {
 		outer.Release()
 		panic("payonce: this request is guarded twice")
 	}
 	a := &Attempt{recorder: recorder{w: w, header: w.Header().Clone()}, incoming: r, ctx: ctx}
 	a.route, a.request, a.label = s, read, slog.String("path", r.URL.Path)
-	a.claim = Claim{Key: read.key, attempt: &a.attempt, scope: scope}
+	a.claim = Claim{Key: read.key, attempt: &a.attempt, Scope: scope}
 	switch {
 	case instead != nil:
 	case !a.findTenant(ctx) && !standsIn:
 		instead = &outcome{name: "scope_missing"}
+	case !a.readNote(ctx):
+		instead = &outcome{name: "failed"}
 	default:
 		instead = a.open(r.Context())
 	}

@@ -25,11 +25,12 @@ const (
 // protects any function, such as a payout job, in the same way that Middleware protects a handler.
 //
 // The key is a business ID of 1 to 255 characters. A later call with the same key must pass equal arguments. The
-// options are Recovers, Lease, TTL (30 days by default), Limit, Wait and those that join a transaction.
+// options are JobNote, Recovers, Lease, TTL (30 days by default), Limit, Wait and those that join a transaction.
 //
 // Even the first call returns the value decoded from the stored JSON, so that all callers get the same value.
 // Unexported fields are therefore zero, and a number in an interface is a json.Number. If work calls Claim.Release and
-// returns a value, Run returns that value, stores nothing and rolls the job's transaction back.
+// returns a value, Run returns that value, stores nothing and rolls the job's transaction back. If the value cannot
+// be stored, the call that ran work returns it as it is, and later calls return ErrResultNotStored.
 //
 // If you call Run from a route or a job that has a transaction, work cannot use that transaction, and needs a second
 // connection for its writes. Take that connection from a separate pool. Otherwise a burst of requests can exhaust the
@@ -67,7 +68,7 @@ func Run[T any](
 	}
 	var zero T
 	if got.name != "replay" {
-		return zero, false, got.describeError(ctx, a.route.lease)
+		return zero, false, got.describeError(ctx, a)
 	}
 	if got.status >= http.StatusMultipleChoices {
 		err = fmt.Errorf("the key was completed with status %d", got.status)
@@ -91,10 +92,12 @@ func (g *Guard) newJob(scope, key string, arguments any, options []Option) (*att
 		return nil, err
 	case s.findKey != nil || s.describeBody != nil || s.findSchema != nil || s.classify != nil || s.store != nil || s.optional || s.allowEmpty:
 		return nil, errors.New("the options Key, Fingerprint, TenantSchema, Classify, Store, Optional and AllowEmpty need an HTTP request")
+	case s.findNote != nil:
+		return nil, errors.New("the option Note needs an HTTP request; use JobNote")
 	case s.limit < 0:
 		return nil, errors.New("the limit must not be negative")
 	case !isStorable(scope) || !isStorable(key):
-		return nil, errors.New("the scope and the key must each be 1 to 255 characters of UTF-8, without U+0000")
+		return nil, errNotStorable
 	}
 	form, err := encodeArguments(arguments)
 	if err != nil {
@@ -102,9 +105,14 @@ func (g *Guard) newJob(scope, key string, arguments any, options []Option) (*att
 	}
 	hash := sha256.Sum256(form)
 	a := &attempt{route: s, request: request{key: key, target: contract.RunTarget, hash: hash, rawHash: hash}, label: slog.String("scope", scope)}
-	a.claim = Claim{Key: key, attempt: a, scope: scope}
-	return a, nil
+	a.claim = Claim{Key: key, attempt: a, Scope: scope}
+	if s.jobNote != nil {
+		a.note, err = encodeNote(*s.jobNote)
+	}
+	return a, err
 }
+
+var errNotStorable = errors.New("the scope and the key must each be 1 to 255 characters of UTF-8, without U+0000")
 
 func isStorable(text string) bool {
 	return text != "" && utf8.RuneCountInString(text) <= maxKeyLength && utf8.ValidString(text) && !strings.Contains(text, "\x00")
@@ -120,7 +128,10 @@ func performJob[T any](ctx context.Context, a *attempt, work func(context.Contex
 			if ctx.Err() != nil { // After a cancellation, something that work started may still be running.
 				failure.status = http.StatusGatewayTimeout
 			}
-			a.close(closing, failure, a.readDeclared())
+			got := a.close(closing, failure, a.readDeclared())
+			if a.note != nil && got != nil && got.name == "replay" { // A verdict came first.
+				instead = got
+			}
 		}
 	}()
 	if err = ctx.Err(); err != nil { // The context ended while the key was being claimed.
@@ -147,7 +158,9 @@ func performJob[T any](ctx context.Context, a *attempt, work func(context.Contex
 	case result == Unknown:
 		instead = &outcome{name: "in_doubt"}
 	default:
-		instead = &outcome{name: "not_stored", cause: notStored}
+		slog.ErrorContext(ctx, "payonce: a job's result cannot be stored, so only this call returns it",
+			a.label, "key", a.claim.Key, "error", notStored)
+		value = returned
 	}
 	return value, instead, nil
 }

@@ -20,7 +20,8 @@ var (
 	ErrInDoubt = errors.New("whether the work was done is not known")
 	// ErrMismatch means that the key was used with other arguments, or under another schema. No retry can succeed.
 	ErrMismatch = errors.New("this key was used with other arguments")
-	// ErrResultNotStored means that the work is done, but its result was too large or could not be encoded or decoded. Acknowledge the job.
+	// ErrResultNotStored means that an earlier call finished, but its result was too large or could not be encoded or
+	// decoded. Acknowledge the job, and alert an operator: the result may have been a decline.
 	ErrResultNotStored = errors.New("the job has finished, but its result is not available")
 	// ErrCommitFailed means that the function returned, but its transaction could not commit, for example because of a
 	// deferred constraint or an ignored error. Handle it as if the function had returned an error.
@@ -38,10 +39,18 @@ type RunError struct {
 	Kind error
 	// RetryAfter is how long to wait before a retry. It is zero unless Kind is ErrInProgress or ErrUnavailable.
 	RetryAfter time.Duration
-	cause      error
+	// InDoubt means that an attempt with this key did not finish, so alert an operator. It is set with ErrInDoubt, and
+	// can be set with ErrMismatch. DownstreamKey and FirstAttemptAt are then those of that attempt.
+	InDoubt        bool
+	DownstreamKey  string
+	FirstAttemptAt time.Time
+	cause          error
 }
 
 func (e *RunError) Error() string {
+	if e.InDoubt {
+		return fmt.Sprintf("payonce: %v: the attempt with the downstream key %s is in doubt", e.Kind, e.DownstreamKey)
+	}
 	if e.cause == nil {
 		return fmt.Sprintf("payonce: %v", e.Kind)
 	}
@@ -55,12 +64,17 @@ func (e *RunError) Is(target error) bool { return target == e.Kind }
 func (e *RunError) Unwrap() error { return e.cause }
 
 // describeError converts an outcome into the error that Run returns. It is not called for a replay.
-func (o *outcome) describeError(ctx context.Context, lease time.Duration) error {
+func (o *outcome) describeError(ctx context.Context, a *attempt) error {
+	doubt := &RunError{InDoubt: true, DownstreamKey: a.claim.DownstreamKey, FirstAttemptAt: a.claim.FirstAttemptAt}
 	switch o.name {
 	case "conflict":
-		return &RunError{Kind: ErrInProgress, RetryAfter: lease, cause: ctx.Err()}
+		return &RunError{Kind: ErrInProgress, RetryAfter: a.route.lease, cause: ctx.Err()}
 	case "in_doubt":
-		return &RunError{Kind: ErrInDoubt}
+		doubt.Kind = ErrInDoubt
+		return doubt
+	case "mismatch_in_doubt":
+		doubt.Kind = ErrMismatch
+		return doubt
 	case "mismatch":
 		return &RunError{Kind: ErrMismatch}
 	case "other_schema":
@@ -69,8 +83,6 @@ func (o *outcome) describeError(ctx context.Context, lease time.Duration) error 
 		if o.cause != nil && (!isTransient(o.cause) || errors.Is(o.cause, pgx.ErrTxCommitRollback)) {
 			return &RunError{Kind: ErrCommitFailed, cause: o.cause}
 		}
-	case "not_stored":
-		return &RunError{Kind: ErrResultNotStored, cause: o.cause}
 	}
 	return &RunError{Kind: ErrUnavailable, RetryAfter: time.Duration(contract.Problems["unavailable"].RetryAfter) * time.Second, cause: o.cause}
 }

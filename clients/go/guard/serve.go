@@ -92,7 +92,7 @@ func (a *Attempt) End() {
 	if a.wasCancelled && !isSuccess(result, response.Status) { // The cancellation may have interrupted a call to a provider.
 		result = Unknown
 	}
-	stored := record{status: response.Status, headers: a.encodeHeaders(a.route.store)}
+	stored := record{status: response.Status, headers: encodeHeaders(a.header, a.w.Header(), a.route.store)}
 	if response.Body == nil {
 		stored.body = []byte{}
 	} else if int64(len(response.Body)) <= a.route.limit {

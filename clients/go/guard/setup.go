@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
@@ -68,6 +70,7 @@ func logSetupError(err error) {
 
 // Check returns an error unless the database responds and has the guard's SQL, in the version that this
 // package needs or a newer one. Call it at startup, after your migrations. It leaves no connection open.
+// It also logs a warning for each other problem of the installation, such as a missing grant or purge.
 func (g *Guard) Check(ctx context.Context) error {
 	if testmode.IsStandingIn() {
 		return nil
@@ -80,7 +83,25 @@ func (g *Guard) Check(ctx context.Context) error {
 		return fmt.Errorf("connect to the guard's database: %w", err)
 	}
 	defer func() { _ = conn.Hijack().Close(ctx) }()
-	return g.checkVersion(func(query statement) error { return sendPipeline(ctx, conn.Conn(), []statement{query}) })
+	err = g.checkVersion(func(query statement) error { return sendPipeline(ctx, conn.Conn(), []statement{query}) })
+	if err == nil {
+		g.logProblems(ctx, conn.Conn())
+	}
+	return err
+}
+
+func (g *Guard) logProblems(ctx context.Context, conn *pgx.Conn) {
+	ctx, cancel := context.WithTimeout(ctx, max(finishTimeout, g.limitClaim()))
+	defer cancel()
+	var code, severity, problem, remedy string
+	rows, _ := conn.Query(ctx, g.statements["check"], pgx.QueryExecModeExec) // ForEachRow returns the error.
+	_, err := pgx.ForEachRow(rows, []any{&code, &severity, &problem, &remedy}, func() error {
+		slog.WarnContext(ctx, "payonce: "+problem+" "+remedy, "code", code, "severity", severity)
+		return nil
+	})
+	if err != nil {
+		slog.WarnContext(ctx, "payonce: could not check the installation", "error", err)
+	}
 }
 
 func (g *Guard) checkVersion(run func(statement) error) error {

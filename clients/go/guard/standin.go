@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 )
 
 // standIn replaces claimKey while guardtest.StandIn is on. It gives the handler a fake claim, and begins the route's
@@ -15,13 +16,14 @@ import (
 // guard's SQL.
 func (a *attempt) standIn(ctx context.Context) *outcome {
 	s, claim := a.route, &a.claim
-	claim.DownstreamKey, a.request.key = formatUUID(newToken()), ""
+	claim.DownstreamKey, claim.FirstAttemptAt, a.request.key = formatUUID(newToken()), time.Now(), ""
 	if claim.Key != "" {
-		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", claim.scope, claim.Key))
+		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", claim.Scope, claim.Key))
 		claim.DownstreamKey = formatUUID(sum[:])
 	}
 	if given := FromContext(ctx); given != nil && given.attempt == nil && a.request.target == contract.RunTarget { // from guardtest.WithClaim
 		claim.Recovered, claim.DownstreamKey = given.Recovered, cmp.Or(given.DownstreamKey, claim.DownstreamKey)
+		claim.FirstAttemptAt = cmp.Or(given.FirstAttemptAt, claim.FirstAttemptAt)
 	}
 	if s.connect == nil || s.ownsPool && s.guard.unusable != nil {
 		return nil

@@ -37,7 +37,7 @@ func (a *Attempt) findTenant(ctx context.Context) bool {
 		slog.ErrorContext(ctx, "payonce: the tenant's schema is empty; does the guard run after the tenant is known?")
 		return false
 	}
-	if a.claim.Key != "" && !hasSeveralParts(a.claim.scope) {
+	if a.claim.Key != "" && !hasSeveralParts(a.claim.Scope) {
 		s.warned.Do(func() {
 			slog.WarnContext(ctx, "payonce: this route has tenants, but its scope has one part; unless user IDs are unique across tenants, use guard.Scope(tenant, user)")
 		})

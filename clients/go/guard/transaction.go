@@ -189,13 +189,18 @@ func (t *transaction) closeResults() {
 
 // commit runs the given statements and then commits. If a statement fails, nothing is committed.
 func (t *transaction) commit(ctx context.Context, last ...statement) error {
+	return t.sendUnsealed(ctx, false, append(last, statement{text: t.commands.commit})...)
+}
+
+// sendUnsealed is like send, but first removes the seal. It runs nothing if the handler has ended the transaction.
+func (t *transaction) sendUnsealed(ctx context.Context, staysOpen bool, batch ...statement) error {
 	if t.rolledBack || t.isUndone {
 		return pgx.ErrTxCommitRollback
 	}
 	if err := t.prepareFor(ctx, ""); err != nil {
 		return err
 	}
-	return t.send(ctx, false, slices.Concat([]statement{unseal}, last, []statement{{text: t.commands.commit}})...)
+	return t.send(ctx, staysOpen, append([]statement{unseal}, batch...)...)
 }
 
 // release rolls back any open transaction, and returns the connection to its pool. If the rollback fails, the

@@ -92,7 +92,7 @@ func (a *attempt) open(caller context.Context) *outcome {
 	if s.wait == 0 || !got.isConflict() {
 		return got
 	}
-	joined, leave := s.guard.waiters.admit(a.claim.scope, a.request.key)
+	joined, leave := s.guard.waiters.admit(a.claim.Scope, a.request.key)
 	if joined == nil {
 		return got
 	}

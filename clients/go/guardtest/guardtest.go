@@ -59,8 +59,8 @@ func standIn(report func(string)) (end func()) {
 }
 
 // WithClaim returns a context that carries the claim, for a test that calls a handler directly. You can also pass the
-// context to guard.Run while [StandIn] replaces the guard with a fake. guard.Run then copies the fields Recovered and
-// DownstreamKey from this claim to the job's claim.
+// context to guard.Run while [StandIn] replaces the guard with a fake. guard.Run then copies the fields Recovered,
+// FirstAttemptAt and DownstreamKey from this claim to the job's claim.
 func WithClaim(ctx context.Context, claim *guard.Claim) context.Context {
 	return context.WithValue(ctx, guard.ClaimKey, claim) //nolint:staticcheck // Gin's contexts need a string as the key
 }

@@ -24,12 +24,17 @@ func main() {
 
 func run(ctx context.Context, args []string) error {
 	schema := flag.String("schema", "guard", "schema of the guard")
+	role := flag.String("role", "", "an existing role that may call the guard, instead of payonce_app")
 	oneLine := flag.Bool("one-line", false, "print the SQL without inner semicolons, for tools that split at them")
 	databaseURL := flag.String("database-url", "", "default: $DATABASE_URL")
 	if len(args) == 0 || args[0] != "sql" && args[0] != "install" || flag.CommandLine.Parse(args[1:]) != nil || flag.NArg() > 0 {
-		return errors.New("usage: payonce-guard sql [--schema NAME] [--one-line] | install [--schema NAME] [--database-url URL]")
+		return errors.New("usage: payonce-guard sql [--schema NAME] [--role NAME] [--one-line]" +
+			" | install [--schema NAME] [--role NAME] [--database-url URL]")
 	}
 	script, err := guard.SQL(*schema)
+	if *role != "" {
+		script, err = guard.SQLForRole(*schema, *role)
+	}
 	if err != nil {
 		return err
 	}

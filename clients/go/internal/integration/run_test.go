@@ -49,11 +49,11 @@ func TestJobResults(t *testing.T) {
 		f.await(30, "SELECT extract(day FROM expires_at - created_at)::int FROM guard.idempotency_keys WHERE key = $1", f.key)
 	})
 	run(t, "not decodable", func(f *fixture) {
-		expectJob(f, guard.ErrResultNotStored, give[io.Reader](strings.NewReader("")))
+		expectJob(f, "&{ 0 -1} false", give[io.Reader](strings.NewReader("")))
 		expectJob(f, guard.ErrResultNotStored, give[any](nil))
 	})
 	run(t, "panic in the encoder", func(f *fixture) {
-		expectJob(f, guard.ErrResultNotStored, give(panicky{}))
+		expectJob(f, "{} false", give(panicky{}))
 		expectJob(f, guard.ErrResultNotStored, give(panicky{}))
 	})
 	run(t, "resolved as a failure", func(f *fixture) {
@@ -201,7 +201,7 @@ func TestStandInRunsEveryJob(t *testing.T) {
 	f.guard = must(guard.New(t.Context(), ""))
 	expectJob(f, "1 false", give(1), guard.Transaction())
 	expectJob(f, "map[A:2] false", give[any](struct{ A int }{2}))
-	expectJob(f, guard.ErrResultNotStored, give(func() {}))
+	expectJob(f, "{} false", give(panicky{}))
 	recovered, _, err := guard.Run(guardtest.WithClaim(t.Context(), &guard.Claim{Recovered: true}), f.guard, "jobs", f.key, nil,
 		func(_ context.Context, claim *guard.Claim) (bool, error) { return claim.Recovered, nil })
 	if !recovered {

@@ -108,3 +108,34 @@ func TestClaimTimeout(t *testing.T) {
 		t.Errorf("got %q and then %q", asleep, woken)
 	}
 }
+
+func TestInstallationForANamedRole(t *testing.T) {
+	f, schema := newFixture(t), newName()
+	for _, role := range []string{"", "a'b", "a$payonce$", "a\n", strings.Repeat("a", 64)} {
+		_, err := guard.SQLForRole(schema, role)
+		f.expectError(err, "invalid role")
+	}
+	f.administer(must(guard.SQLForRole(schema, appRole)))
+	if f.read("SELECT has_schema_privilege('payonce_app', $1, 'USAGE')::int", schema) != 0 {
+		t.Error("the default role has access")
+	}
+	f.useSchema(schema)
+	expectJob(f, "1 false", give(1))
+
+	log := f.captureLog()
+	f.administer("GRANT USAGE ON SCHEMA " + schema + " TO PUBLIC; GRANT ALL ON FUNCTION " + schema + ".claim TO PUBLIC")
+	f.check(f.guard.Check(t.Context()))
+	f.expectLog(log, 1, "open_to_public")
+}
+
+func TestPurgeDeletesOnlyExpiredKeys(t *testing.T) {
+	f, schema := newFixture(t), newName()
+	f.administer(must(guard.SQL(schema)))
+	f.useSchema(schema)
+	f.administer("SELECT " + schema + ".once('old', n::text) FROM generate_series(1, 1500) AS n")
+	f.administer("UPDATE "+schema+".idempotency_keys SET "+listShifts("$1"), 90*24*time.Hour)
+	expectJob(f, "1 false", give(1))
+	go f.guard.PurgeEvery(t.Context(), time.Hour)
+	f.await(1, "SELECT count(*) FROM "+schema+".idempotency_keys")
+	expectJob(f, "1 true", give(2))
+}

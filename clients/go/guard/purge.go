@@ -1,0 +1,40 @@
+package guard
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/payonce/payonce/clients/go/internal/testmode"
+)
+
+// Purge deletes the expired keys in short transactions, and returns their number. Several processes may run it at once.
+func (g *Guard) Purge(ctx context.Context) (deleted int, err error) {
+	for !testmode.IsStandingIn() {
+		var count int
+		if _, err = g.call(ctx, time.Minute, statement{text: g.statements["purge"], into: []any{&count}}); err != nil {
+			return deleted, fmt.Errorf("purge expired keys: %w", err)
+		}
+		if deleted += count; count == 0 {
+			break
+		}
+	}
+	return deleted, nil
+}
+
+// PurgeEvery calls Purge now and after each interval, until ctx ends. It logs any error. Run it in a goroutine.
+// It panics unless the interval is positive.
+func (g *Guard) PurgeEvery(ctx context.Context, interval time.Duration) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for ctx.Err() == nil {
+		if _, err := g.Purge(ctx); err != nil && ctx.Err() == nil {
+			slog.ErrorContext(ctx, "payonce: the purge failed", "error", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-ticker.C:
+		}
+	}
+}
