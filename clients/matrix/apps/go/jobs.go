@@ -13,7 +13,10 @@ import (
 )
 
 func init() {
-	features = append(features, func(s *shop) { http.HandleFunc("POST /jobs/{form}", s.serveJob) })
+	features = append(features, func(s *shop) {
+		http.HandleFunc("POST /jobs/{form}", s.serveJob)
+		http.HandleFunc("POST /checkout/jobs/{form}", s.serveCheckoutJob)
+	})
 }
 
 func (s *shop) serveJob(w http.ResponseWriter, r *http.Request) {
@@ -24,6 +27,16 @@ func (s *shop) serveJob(w http.ResponseWriter, r *http.Request) {
 		_, _, err = guard.Run(context.WithoutCancel(r.Context()), s.guard, "shop", o.ID, o.ID, work, s.forms[form]...)
 	}
 	respond(w, http.StatusOK, map[string]string{"outcome": nameOutcome(err)}, nil)
+}
+
+func (s *shop) serveCheckoutJob(w http.ResponseWriter, r *http.Request) {
+	var p purchase
+	value, err := "", json.NewDecoder(r.Body).Decode(&p)
+	if err == nil {
+		key, options := r.Header.Get("Idempotency-Key"), append(jobNote(p), s.forms[r.PathValue("form")]...)
+		value, _, err = guard.Run(context.WithoutCancel(r.Context()), s.guard, "shop", key, p.OrderID, p.checkOut, options...)
+	}
+	respond(w, http.StatusOK, map[string]string{"outcome": nameOutcome(err), "value": value}, nil)
 }
 
 func nameOutcome(err error) string {

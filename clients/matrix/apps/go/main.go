@@ -39,7 +39,7 @@ type order struct {
 	WriteFirst bool   `json:"write_first,omitempty"`
 }
 
-func callProvider(ctx context.Context, method string, query url.Values) (int, error) {
+func callProvider(ctx context.Context, method string, query url.Values, into any) (int, error) {
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+os.Getenv("PROVIDER")+"/charges?"+query.Encode(), nil)
 	if err != nil {
 		return 0, err
@@ -48,12 +48,15 @@ func callProvider(ctx context.Context, method string, query url.Values) (int, er
 	if err != nil {
 		return 0, err
 	}
-	return response.StatusCode, response.Body.Close()
+	if into != nil && response.StatusCode < http.StatusMultipleChoices {
+		err = json.NewDecoder(response.Body).Decode(into)
+	}
+	return response.StatusCode, errors.Join(err, response.Body.Close())
 }
 
 func charge(ctx context.Context, form string, claim *guard.Claim, o order) error {
 	if claim.Recovered && (form == "recovers" || form == "transaction-recovers") {
-		status, err := callProvider(ctx, http.MethodGet, url.Values{"order": {o.ID}})
+		status, err := callProvider(ctx, http.MethodGet, url.Values{"order": {o.ID}}, nil)
 		if err != nil || status == http.StatusOK {
 			return err
 		}
@@ -61,7 +64,7 @@ func charge(ctx context.Context, form string, claim *guard.Claim, o order) error
 			return fmt.Errorf("the look-up got status %d", status)
 		}
 	}
-	status, err := callProvider(ctx, http.MethodPost, url.Values{"order": {o.ID}, "key": {claim.DownstreamKey}})
+	status, err := callProvider(ctx, http.MethodPost, url.Values{"order": {o.ID}, "key": {claim.DownstreamKey}}, nil)
 	if err == nil && status != http.StatusCreated {
 		err = fmt.Errorf("the charge got status %d", status)
 	}
@@ -133,6 +136,9 @@ func (s *shop) addRoutes() {
 	}
 	for form, options := range s.forms {
 		http.Handle("POST /routes/"+form, s.guard.Middleware(findScope, options...)(s.serveOrder(form, guard.Of)))
+	}
+	for _, form := range []string{"transaction", "transaction-recovers"} {
+		http.Handle("POST /checkout/routes/"+form, s.guardCheckout(s.forms[form]))
 	}
 	http.Handle("POST /unguarded", s.serveOrder("default", func(r *http.Request) *guard.Claim {
 		return &guard.Claim{DownstreamKey: r.Header.Get("Idempotency-Key")}

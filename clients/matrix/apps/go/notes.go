@@ -1,0 +1,85 @@
+//go:build !format4 && !format5 && !format6
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+
+	"github.com/payonce/payonce/clients/go/guard"
+)
+
+func init() {
+	routeNote = []guard.Option{guard.Note(func(_ *http.Request, body []byte) any { return json.RawMessage(body) })}
+	jobNote = func(p purchase) []guard.Option { return []guard.Option{guard.JobNote(p)} }
+	findKey = func(claim *guard.Claim, p purchase) string { return p.chooseKey(claim.Reference, claim.DownstreamKey) }
+	features = append(features, (*shop).addReconciler)
+}
+
+func (p purchase) chooseKey(reference func(step string) string, downstreamKey string) string {
+	if p.UseReference {
+		return reference("charge")
+	}
+	return downstreamKey
+}
+
+// findings are the provider's charges for an order.
+type findings struct {
+	orderID  string
+	payments []payment
+}
+
+func lookUp(ctx context.Context, doubt *guard.Doubt) (findings, error) {
+	var p purchase
+	if err := json.Unmarshal(doubt.Note, &p); err != nil {
+		return findings{}, err
+	}
+	payments, err := listPayments(ctx, p.OrderID, p.chooseKey(doubt.Reference, doubt.DownstreamKey))
+	return findings{p.OrderID, payments}, err
+}
+
+func settle(ctx context.Context, doubt *guard.Doubt, found findings) (guard.Verdict, error) {
+	decide, result := guard.Paid, "refunded"
+	if len(found.payments) == 0 {
+		decide, result = guard.Unpaid, "unpaid"
+	}
+	for _, paid := range found.payments {
+		if paid.Status == "pending" {
+			return guard.Verdict{}, nil
+		}
+		recorded, err := recordPayment(ctx, doubt.Tx, paid, doubt.Response != nil)
+		if err != nil {
+			return guard.Verdict{}, err
+		}
+		if recorded == "ordered" {
+			result = recorded
+		}
+	}
+	if doubt.IsJob {
+		return decide(http.StatusOK, result), nil
+	}
+	return decide(describeResult(found.orderID, result)), nil
+}
+
+func (s *shop) addReconciler() {
+	reconciler := guard.Reconciler{Guard: s.guard, Database: guard.JoinPool(s.pool)}
+	http.HandleFunc("POST /reconcile", func(w http.ResponseWriter, r *http.Request) {
+		counts, err := guard.Reconcile(r.Context(), reconciler, lookUp, settle)
+		respond(w, http.StatusOK, counts, err)
+	})
+	http.HandleFunc("POST /webhook", func(w http.ResponseWriter, r *http.Request) {
+		var event struct {
+			Key    string
+			Charge payment
+		}
+		err := json.NewDecoder(r.Body).Decode(&event)
+		if err == nil {
+			err = guard.ConfirmPaid(r.Context(), reconciler, "shop", event.Key,
+				func(ctx context.Context, doubt *guard.Doubt) (guard.Verdict, error) {
+					return settle(ctx, doubt, findings{event.Charge.OrderID, []payment{event.Charge}})
+				})
+		}
+		respond(w, http.StatusNoContent, nil, err)
+	})
+}
