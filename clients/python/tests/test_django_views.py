@@ -1,16 +1,20 @@
 """Django views that are slow, call each other, or run behind the application's own middleware and backend."""
 
+import asyncio
 import io
+import threading
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from typing import Any
-from unittest.mock import patch
+from unittest.mock import AsyncMock, patch
 
+from django.core.handlers.asgi import ASGIHandler
 from django.db import connection, transaction
 from django.db.backends.postgresql.base import DatabaseWrapper
 from django.http import HttpRequest, HttpResponse
 from django.test import Client, RequestFactory, modify_settings
+from django.urls import clear_url_caches, path
 from payonce import Paid, Reconciled
 from payonce.django import get_claim
 from payonce.testing import stand_in
@@ -121,3 +125,51 @@ class FormTest(ViewCase):
         self.assertEqual((self.click()["Location"], count_writes(self.key)), ("/paid", 1))
         with transaction.atomic():  # as under ATOMIC_REQUESTS
             self.assertTrue(guard.confirm_paid_sync(connection, "shop", self.key, lambda tx, doubt: Paid(None)))
+
+
+class DisconnectTest(ViewCase):
+    def post_and_leave(self) -> None:
+        """Sends a request through ASGI. Its client leaves once the view has set self.entered."""
+
+        async def receive() -> dict[str, Any]:
+            if unread:
+                return unread.pop()
+            await asyncio.to_thread(self.entered.wait, 60)
+            return {"type": "http.disconnect"}
+
+        async def run() -> None:
+            scope = {"type": "http", "method": "POST", "path": "/", "headers": headers}
+            request = asyncio.create_task(ASGIHandler()(scope, receive, AsyncMock()))
+            while not (request.done() or any(task.cancelling() for task in asyncio.all_tasks())):  # noqa: ASYNC110
+                await asyncio.sleep(0)
+            for _ in range(20):  # the cancellation passes through one task in each turn of the loop
+                await asyncio.sleep(0)
+            self.cancelled.set()
+            await request
+
+        self.entered, self.cancelled = threading.Event(), threading.Event()
+        unread, headers = [{"type": "http.request"}], [(b"idempotency-key", self.key.encode())]
+        with modify_settings(MIDDLEWARE={"remove": "django.middleware.csrf.CsrfViewMiddleware"}):
+            asyncio.run(run())
+
+    def test_response_is_stored_after_its_client_has_left(self) -> None:
+        def pay(request: HttpRequest) -> HttpResponse:
+            self.entered.set()
+            return HttpResponse(self.cancelled.wait(60))
+
+        for is_transactional in (False, True):
+            self.key += "x"
+            self.serve(pay, transaction=is_transactional, fingerprint=lambda request: "any")
+            self.post_and_leave()
+            self.expect("200 replay", writes=1)
+
+    def test_asynchronous_view_is_still_cancelled(self) -> None:
+        async def poll(request: HttpRequest) -> None:
+            self.entered.set()
+            await asyncio.sleep(60)
+            finished.append(request)
+
+        finished, urlpatterns[:] = [], [path("", poll)]
+        clear_url_caches()
+        self.post_and_leave()
+        self.assertEqual((self.entered.is_set(), finished), (True, []))

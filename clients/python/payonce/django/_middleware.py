@@ -1,11 +1,13 @@
 """The middleware, which stores a guarded view's response, and the state that it shares with the view."""
 
+import asyncio
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 from weakref import WeakSet
 
+from asgiref.sync import AsyncToSync, async_to_sync, iscoroutinefunction
 from django.core import mail
 from django.core.signals import got_request_exception
 from django.db import connections
@@ -76,6 +78,22 @@ def get_claim(request: Any) -> Claim:
     return exchange.claim
 
 
+async def _outlast_client(get_response: Callable[[HttpRequest], Any], request: HttpRequest) -> Any:
+    """Awaits a response under ASGI, where Django cancels the request if its client leaves.
+
+    A synchronous view runs on regardless, so the cancellation would only lose the response to work that is done.
+    """
+    task = asyncio.ensure_future(get_response(request))
+    while not task.done():
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError:
+            is_synchronous = request.resolver_match and not iscoroutinefunction(request.resolver_match.func)
+            if not (is_synchronous or vars(request)["_payonce"].guard):
+                task.cancel()
+    return task.result()
+
+
 class Middleware:
     """Stores a guarded view's response after rendering and error handling. It goes last in MIDDLEWARE."""
 
@@ -100,7 +118,7 @@ class Middleware:
             with ExitStack() as watches:
                 for alias in self._atomic_aliases:
                     watches.enter_context(connections[alias].execute_wrapper(SnapshotWatch()))
-                response = self._get_response(request)
+                response = self._call_view(request)
             if exchange.answer:
                 return restore_answer(exchange.answer, exchange.request, response)
             if exchange.attempt:
@@ -118,6 +136,11 @@ class Middleware:
                 drive(exchange.attempt.finish(None))
             if exchange.guard and is_test:
                 exchange.guard.close()  # otherwise the test runner could not drop its database
+
+    def _call_view(self, request: HttpRequest) -> HttpResponseBase:
+        if isinstance(self._get_response, AsyncToSync):
+            return cast(HttpResponseBase, async_to_sync(_outlast_client)(self._get_response.awaitable, request))
+        return self._get_response(request)
 
     def process_exception(self, request: HttpRequest, exception: Exception) -> HttpResponseBase | None:
         """Handles errors raised after the view has returned: in rendering, outer decorators, or the commit of ATOMIC_REQUESTS."""
