@@ -11,17 +11,17 @@ __all__ = ["install_guard", "upgrade_guard"]
 Step = Callable[[], None]
 
 
-def install_guard(schema: str = "guard") -> tuple[Step, Step]:
+def install_guard(schema: str = "guard", *, role: str | None = None) -> tuple[Step, Step]:
     """Returns upgrade and downgrade for the first revision. The downgrade drops the schema, with every key."""
-    return _build_steps(sql(schema), build_uninstall(schema))
+    return _build_steps(sql(schema, role=role), build_uninstall(schema))
 
 
-def upgrade_guard(schema: str = "guard") -> tuple[Step, Step]:
+def upgrade_guard(schema: str = "guard", *, role: str | None = None) -> tuple[Step, Step]:
     """Returns upgrade and downgrade for a later revision.
 
     The downgrade does nothing, because older versions of this package also work with the newer SQL.
     """
-    return _build_steps(sql(schema), None)
+    return _build_steps(sql(schema, role=role), None)
 
 
 def _build_steps(forward: str, backward: str | None) -> tuple[Step, Step]:

@@ -70,6 +70,8 @@ class Guard(jobs.Guard):
             self._is_checked = True
             if problem := await database.find_problem():
                 log.error("%s", problem)
+            else:
+                await database.log_findings()
 
     def _serve(self, app: ASGIApp, threaded: list[re.Pattern[str]], scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
         """Handles one ASGI call. It is not async, because each extra coroutine layer costs time whenever the request resumes."""

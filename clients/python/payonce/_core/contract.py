@@ -24,6 +24,8 @@ _OWN_STATEMENTS = {
     "lock_doubt": f"SELECT * FROM guard.lock_doubt($1, $2, $3, {_SCHEMA} || $4::text)",
     "settle_doubt": f"SELECT * FROM guard.settle_doubt($1, $2, $3, $4, $5, $6, $7, {_SCHEMA} || $8::text)",
     "grant_reconciling": "SELECT guard.grant_access('the_role', 'reconciler')",
+    "check": "SELECT coalesce(pg_catalog.json_agg(ARRAY[severity, problem || ' ' || remedy])::text, '[]')"
+    " FROM guard.check_installation()",
     "surroundings": "SELECT coalesce(pg_catalog.current_schema()::text, ''), pg_catalog.current_setting('role'),"
     " pg_catalog.current_setting('transaction_isolation')",
     "first_schema": "SELECT coalesce((SELECT name FROM pg_catalog.unnest($1::text[]) WITH ORDINALITY AS path (name, place)"
@@ -31,9 +33,17 @@ _OWN_STATEMENTS = {
 }
 
 
-def sql(schema: str = "guard") -> str:
-    """Returns one statement that installs or upgrades the guard. It is safe to run again."""
-    return _rename_schema(files("payonce").joinpath("guard.sql").read_text("utf-8"), schema)
+def sql(schema: str = "guard", *, role: str | None = None) -> str:
+    """Returns one statement that installs or upgrades the guard. It is safe to run again.
+
+    role names an existing database role that may use the guard, in place of payonce_app.
+    """
+    script = _rename_schema(files("payonce").joinpath("guard.sql").read_text("utf-8"), schema)
+    if role is None:
+        return script
+    if not re.fullmatch(CONTRACT["role_pattern"], role):
+        raise ValueError(f"invalid role {role!r}: use 1 to 63 characters, without quotes, backslashes, % or $")
+    return script.replace(CONTRACT["role_marker"], f"'{role}'")
 
 
 def build_uninstall(schema: str) -> str:

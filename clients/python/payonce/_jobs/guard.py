@@ -43,8 +43,10 @@ class Guard(Runner):
         """Raises SetupError unless the database is PostgreSQL and has the SQL that this package needs.
 
         After guard.attach(app), the app makes this check at startup, but logs the error instead of raising it.
+        Other faults of the installation, such as keys that nothing purges, are logged as warnings.
         """
         await self._database.check()
+        await self._database.log_findings()
 
     async def close(self) -> None:
         """Closes the guard's own pools. After guard.attach(app), this happens automatically when the app shuts down."""

@@ -1,4 +1,4 @@
-"""The methods run and run_sync, which every Guard class inherits."""
+"""The methods that run jobs and purge keys, which every Guard class inherits."""
 
 import inspect
 from abc import ABC, abstractmethod
@@ -9,6 +9,7 @@ from typing import Any
 from .._claims.attempt import Options
 from .._claims.claim import Claim
 from .._claims.transaction import Transaction
+from .._core import switch
 from .._core.threads import drive
 from .._core.wait import Waiters
 from .._postgres.database import Database
@@ -108,3 +109,12 @@ class Runner(Reconciler, ABC):
             return drive(job.finish(value))
         finally:
             self._end_job(job)
+
+    async def purge(self) -> int:
+        """Deletes the expired keys, and returns their number. Call it regularly, unless pg_cron purges them."""
+        self._database.require_progress()
+        return 0 if switch.is_on else await self._database.purge()
+
+    def purge_sync(self) -> int:
+        """Like purge, for synchronous code."""
+        return drive(self.purge())

@@ -1,21 +1,25 @@
 """A database that the guard reaches on connections of its own."""
 
 import asyncio
+import json
 import os
 import re
 from contextlib import suppress
+from functools import partial
 from time import monotonic
 from typing import Any
 from weakref import WeakSet
 
 from .._core.contract import CONTRACT, get_statements, sql
-from .._core.errors import SetupError, is_sql_missing, log, require_postgresql
+from .._core.errors import SetupError, is_sql_missing, is_transient, log, require_postgresql
 from .._core.threads import T, Work, find_loop, get_background_loop, is_in_loop
 from .connect import Connector, build_connector
 from .deadline import CLAIM_TIMEOUT, FINISH_TIMEOUT, Deadline
 from .drivers import Link
 from .pool import LoopPool, Pool, SuppliedPool, ThreadPool
 from .statements import Call, Row, fetch
+
+_PURGE_TIMEOUT = 60.0
 
 
 class Database:
@@ -123,7 +127,7 @@ class Database:
     def require_progress(self) -> None:
         """Raises if a synchronous call would deadlock, because its thread is blocking the event loop that the call needs."""
         if self.supplied and not is_in_loop() and find_loop():
-            raise TypeError("run_sync would block the event loop of the guard's pool: await run")
+            raise TypeError("a _sync method would block the event loop of the guard's pool: await run or purge")
 
     def has_pools(self) -> bool:
         return bool(self._pools)
@@ -170,8 +174,8 @@ class Database:
         """Reports whether a test runner created the database with this name."""
         return False
 
-    async def install(self) -> None:
-        await self._fetch_alone(sql(self._schema))
+    async def install(self, role: str | None = None) -> None:
+        await self._fetch_alone(sql(self._schema, role=role))
         self._diagnosis = (float("-inf"), None)
 
     async def check(self) -> None:
@@ -187,6 +191,29 @@ class Database:
         if installed < needed:
             message = CONTRACT["messages"]["old_sql" if installed else "no_sql"]
             raise SetupError(message.format(installed=installed, needed=needed, schema=self._schema))
+
+    async def list_findings(self) -> list[list[str]]:
+        """Returns the severity and the text of each fault in the installation's grants, settings, indexes and purging."""
+        row = await asyncio.wait_for(self._fetch_alone(self.statements["check"]), self.claim_timeout)
+        return list(json.loads(row[0]))
+
+    async def log_findings(self) -> None:
+        try:
+            for _, text in await self.list_findings():
+                log.warning("%s", text)
+        except Exception as error:
+            report = log.info if is_transient(error) else log.warning
+            report("could not check the guard's installation: %s", error)
+
+    async def purge(self) -> int:
+        """Deletes expired keys, in batches that commit one by one, and returns their number."""
+        total, call = 0, (self.statements["purge"], ())
+        while True:
+            deadline = Deadline(_PURGE_TIMEOUT)
+            [deleted] = await deadline.repeat(partial(self.commit, call, deadline), tries=2)
+            if not deleted:
+                return total
+            total += deleted
 
     async def find_problem(self) -> SetupError | None:
         """Like check, but returns the SetupError, and only logs other errors. A SetupError is cached for FINISH_TIMEOUT seconds."""

@@ -62,6 +62,7 @@ class Guard(Runner):
         """Raises SetupError unless the database is PostgreSQL and has the SQL that this package needs. The middleware logs that error."""
         self._check_vendor()
         run_apart(self._database.check())
+        run_apart(self._database.log_findings())
 
     def _check_vendor(self) -> None:
         self._database.check_vendor()
@@ -85,6 +86,8 @@ class Guard(Runner):
         self._is_checked = True
         if problem := self._find_problem(may_connect=not is_under_test()):  # under test, do not connect: there may be no test database
             log.error("%s", problem)
+        elif not (switch.is_on or is_under_test()):
+            run_apart(self._database.log_findings())
         if self._has_constant_scope:
             self._warn_about_tenants()
 

@@ -13,8 +13,8 @@ __all__ = ["InstallGuard", "UpgradeGuard"]
 class UpgradeGuard(Operation):
     """Installs this package's SQL. Reversing the migration does nothing, because older package versions also work with the newer SQL."""
 
-    def __init__(self, schema: str = "guard") -> None:
-        self.schema = schema
+    def __init__(self, schema: str = "guard", *, role: str | None = None) -> None:
+        self.schema, self.role = schema, role
 
     def describe(self) -> str:
         return f"Install the idempotency guard in the schema {self.schema}"
@@ -23,7 +23,7 @@ class UpgradeGuard(Operation):
         """The guard has no models."""
 
     def database_forwards(self, app_label: str, schema_editor: Any, from_state: Any, to_state: Any) -> None:
-        _execute(app_label, schema_editor, sql(self.schema))
+        _execute(app_label, schema_editor, sql(self.schema, role=self.role))
 
     def database_backwards(self, app_label: str, schema_editor: Any, from_state: Any, to_state: Any) -> None:
         """Nothing is undone."""

@@ -1,0 +1,44 @@
+"""Installing for a role, checking an installation, and purging."""
+
+import subprocess
+import sys
+
+import payonce
+import psycopg
+from support import URL, AppTest, admin, create_database, create_role, pass_time, with_driver
+
+
+def run_command(url: str, *arguments: str) -> subprocess.CompletedProcess[str]:
+    command = [sys.executable, "-m", "payonce", *arguments, "--database-url", url]
+    return subprocess.run(command, capture_output=True, text=True)
+
+
+class UpkeepTest(AppTest):
+    async def test_expired_keys_are_reported_and_purged(self) -> None:
+        def expire_keys() -> None:
+            admin.execute("DELETE FROM guard.idempotency_keys")
+            admin.execute("SELECT guard.once('old', n::text) FROM generate_series(1, 1001) AS n")
+            pass_time("90 days")
+            admin.execute("SELECT guard.once('new', '1')")
+
+        expire_keys()
+        [problem] = admin.execute("SELECT problem FROM guard.check_installation() WHERE code = 'not_purged'").fetchone()
+        self.start(with_driver("asyncpg"))
+        for check in (self.start_app, self.guard.check):
+            with self.assertLogs("payonce") as logs:
+                await check()
+            self.assertIn("WARNING:payonce:" + problem, "".join(logs.output))
+        self.assertEqual([await self.guard.purge(), self.guard.purge_sync()], [1001, 0])
+        expire_keys()
+        self.assertEqual(run_command(URL, "purge").stdout, "expired keys deleted: 1001\n")
+
+    def test_own_role_and_open_grants(self) -> None:
+        with create_role() as role, create_database() as url, psycopg.connect(url, autocommit=True) as owner:
+            self.assertEqual(run_command(url, "install", "--role", role).returncode, 0)
+            query = "SELECT has_function_privilege(%s, 'guard.renew_request'::regproc, 'EXECUTE')"
+            self.assertEqual([owner.execute(query, [name]).fetchone()[0] for name in (role, "payonce_app")], [True, False])
+            owner.execute("GRANT USAGE ON SCHEMA guard TO PUBLIC; GRANT ALL ON ALL FUNCTIONS IN SCHEMA guard TO PUBLIC")
+            result = run_command(url, "check")
+        self.assertEqual((result.returncode, "error: " in result.stderr), (1, True))
+        for name in ("", "a'b", "a\n", "$payonce$", "a" * 64):
+            self.assertRaisesRegex(ValueError, "invalid role", payonce.sql, role=name)
