@@ -96,6 +96,9 @@ func TestReleasedPython(t *testing.T) {
 	t.Run("format 5", func(t *testing.T) {
 		checkReleasedPython(t, "3eff043c", "format5", "/tenant", "/durable", "/snapshot", "/pool", "/own", "/django/orders")
 	})
+	t.Run("format 6", func(t *testing.T) {
+		checkReleasedPython(t, "226500bc", "format6", "/wait", "/job", "/async-job", "/django/orders", "/django/job")
+	})
 }
 
 func checkReleasedPython(t *testing.T, commit, module string, paths ...string) {
