@@ -1,5 +1,6 @@
 """Keeps all access to other libraries' private members in one place. Each function explains why the public API is not enough."""
 
+import inspect
 from collections.abc import Callable
 from functools import cache
 from importlib import import_module
@@ -70,6 +71,11 @@ def get_asyncpg_proxy_class() -> Any:
     return import_module("asyncpg.connection")._ConnectionProxy
 
 
+def swap_asyncpg_class(connection: Any, subclass: type) -> None:
+    """Changes an open asyncpg connection's class. It has slots, so its methods cannot be wrapped one by one."""
+    connection.__class__ = subclass
+
+
 def bind_asyncpg_pool(pool: Any, loop: object) -> None:
     """Moves an asyncpg pool to the given event loop, by setting the private Pool._loop.
 
@@ -93,3 +99,11 @@ def unwrap_rest_request(request: Any) -> Any:
     Middleware sees only the Django request.
     """
     return getattr(request, "_request", request)
+
+
+def unwrap_api_view(method: Any) -> Any:
+    """Returns the function behind a method that REST framework's @api_view made, or None. Only a closure holds it."""
+    handler = inspect.unwrap(method.__func__)
+    if getattr(handler, "__module__", "") != "rest_framework.decorators":
+        return None
+    return inspect.getclosurevars(handler).nonlocals.get("func")

@@ -7,6 +7,7 @@ import re
 from importlib import import_module
 from typing import Any
 
+from .._core.private import swap_asyncpg_class
 from .._postgres.drivers import Link
 
 _COMMIT = re.compile(
@@ -58,7 +59,7 @@ def _install_counter(raw: Any) -> list[int]:
         if hasattr(raw, "cursor_factory"):
             raw.cursor_factory = _count_statements(raw.cursor_factory or import_module("psycopg2.extensions").cursor, counter)
         elif type(raw).__module__.startswith("asyncpg."):
-            raw.__class__ = _count_statements(type(raw), counter)
+            swap_asyncpg_class(raw, _count_statements(type(raw), counter))
     return counter
 
 

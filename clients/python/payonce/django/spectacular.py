@@ -9,6 +9,7 @@ from drf_spectacular.plumbing import ComponentRegistry, ResolvedComponent
 from .._claims.attempt import Options
 from .._claims.openapi import PROBLEM_NAME, build_problem_schema, describe_operation
 from .._core.http import SAFE_METHODS
+from .._core.private import unwrap_api_view
 
 __all__ = ["AutoSchema"]
 
@@ -30,8 +31,4 @@ def _find_options(method: Any) -> Options | None:
     options: Options | None = getattr(method, "_payonce_options", None)
     if options or not inspect.ismethod(method):
         return options
-    handler = inspect.unwrap(method.__func__)
-    if getattr(handler, "__module__", "") != "rest_framework.decorators":
-        return None
-    # @api_view keeps the decorated function only in a closure.
-    return getattr(inspect.getclosurevars(handler).nonlocals.get("func"), "_payonce_options", None)
+    return getattr(unwrap_api_view(method), "_payonce_options", None)
