@@ -172,10 +172,14 @@ func TestNodeJobRecipe(t *testing.T) {
 			async send (amount, key) { sent.push({ amount, key }); throw new Error('lost') }
 		}
 		`+p.readBlock(nodeDocs+"jobs.md", "guard.run(")+`
-		for (const amount of [5, 5, 5, 6]) console.log(await pay({ id: 'p1', amount }).then((r) => r.value.amount + ' ' + r.replayed, (error) => error.name))
+		const report = (amount) => pay({ id: 'p1', amount }).then((r) => r.value.amount + ' ' + r.replayed, (e) => e.name)
+		console.log(await report(5), await report(5))
+		await guard.once({ scope: 'test', key: '1' }, (tx) => tx.query('UPDATE guard.idempotency_keys SET due_at = now()'))
+		await reconcile()
+		console.log(await report(5), await report(6))
 		console.log(sent.length)`)
 	p.run(`rm node_modules/express* node_modules/@nestjs; npx --no payonce-guard install`)
-	require.Equal(t, "Error\n5 false\n5 true\nMismatchError\n1", p.run(`node worker.mjs`))
+	require.Equal(t, "Error InDoubtError\n5 true MismatchError\n1", p.run(`node worker.mjs`))
 }
 
 func TestNodeBrowserRecipes(t *testing.T) {

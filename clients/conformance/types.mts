@@ -2,8 +2,8 @@
 import { drizzle } from 'drizzle-orm/node-postgres'
 import express from 'express'
 import knex, { type Knex } from 'knex'
-import { type Claim, Guard, InProgressError, once, outsideTransaction } from 'payonce'
-import { createClaim, reset, useStandIn } from 'payonce/testing'
+import { type Claim, Guard, InProgressError, Verdict, once, outsideTransaction } from 'payonce'
+import { createClaim, createDoubt, reset, useStandIn } from 'payonce/testing'
 import pg from 'pg'
 import { DataSource, type EntityManager } from 'typeorm'
 
@@ -43,6 +43,16 @@ export const stored: { id: string, at: string } = paid.value
 export const nothing: null = (await guard.run('jobs', '1', null, async (claim: Claim<Knex.Transaction>) => { await claim.tx('orders').del() }, { transaction: builder })).value
 export const findDelay = (error: unknown) => error instanceof InProgressError ? error.retryAfter : 0
 
+guard.express({ scope: 'shop', note: (req: LoggedIn) => ({ user: req.user.id }) })
+await guard.reconcile(builder, async (doubt) => [doubt.reference('charge')], async (tx: Knex.Transaction, doubt, ids) => {
+  await tx('orders').insert({ user: doubt.note.user, charge: ids[0].toLowerCase() })
+  return Verdict.paid({ status: 201 })
+})
+await guard.confirmPaid(pool, 'shop', '1', (tx) => tx.query('SELECT').then(() => Verdict.paid({ value: 1 })))
+export const amount: number = createDoubt({ note: { amount: 5 } }).note.amount
+
+// @ts-expect-error settle must return a verdict
+await guard.reconcile(pool, () => {}, () => {})
 // @ts-expect-error there is no such comparison
 guard.express({ scope: 'shop', fingerprint: 'xml' })
 // @ts-expect-error scope is required

@@ -7,7 +7,8 @@
 /**
  * @typedef {{ database: Database, layer?: Layer, durableClaim: boolean, ambient: boolean, legacy: boolean, recovers: boolean, classify?: Classify,
  *   lease: number, ttl: number, limit: number, wait: number, store: string[] }} Settings
- * @typedef {{ scope: unknown, key: string, target: string, hash: Buffer, previousHash: Buffer | null }} Identity
+ * @typedef {{ scope: unknown, key: string, target: string, hash: Buffer, previousHash: Buffer | null,
+ *   note?: string }} Identity
  * @typedef {{ status: number, headers: Map<string, unknown>, body: Buffer | null }} Reply body is null if it could not be encoded.
  * @typedef {{ status: number, headers: Record<string, string>, body: Buffer | null, result: Result | 'by_status' }} Ending
  * @typedef {[status: number, headers: string, body: Buffer | null, result: Ending['result']]} Stored An Ending as SQL arguments.
@@ -21,6 +22,7 @@
  * @typedef {object} KeyClaim
  * @property {Caller} caller
  * @property {string} downstreamKey
+ * @property {Date} firstAttemptAt
  * @property {boolean} recovered
  * @property {() => Promise<Row | null>} take Claims the key, or returns what to send instead.
  * @property {(response: Stored, state: string) => Step} bindClose
@@ -38,12 +40,15 @@ const { describeOutcome } = require('./database')
 const { holdOpen } = require('./drain')
 const { LeaseLostError } = require('./errors')
 const { queryInTransaction } = require('./layers/once')
+const { bindReference, logDoubt } = require('./note')
+const { formatScope } = require('./scope')
 const { SetupError, testing } = require('./setup')
 const { explainFailure } = require('./version')
 
 const LEASES = 10 // a handler may run for this many lease lengths
 const RESULTS = ['success', 'failure', 'no_effect', 'unknown']
 const UNUSED = "a handler succeeded without using the route's transaction; if it wrote rows elsewhere, they did not commit with its response"
+const FAILED_ELSEWHERE = "a handler failed without using the guard's transaction. It may have written elsewhere"
 const NO_TRANSACTION = { query () { throw new Error('claim.tx needs the route option transaction') } }
 
 /** @type {(status: number) => boolean} */
@@ -69,7 +74,7 @@ class Attempt {
    */
   waitedForItself = false
   #settings
-  #key
+  #name
   #identity
   /** @type {Session | undefined} */
   #session
@@ -88,10 +93,13 @@ class Attempt {
   /** Lets the application's database client close. */
   #allowClose = () => {}
 
-  /** @param {Settings} settings @param {Identity | null} identity Null if the key is optional and absent. */
-  constructor (settings, identity, key = identity?.key ?? '') {
+  /**
+   * @param {Settings} settings @param {Identity | null} identity Null if the key is optional and absent.
+   * @param {{ scope: unknown, key: string }} name What the handler's claim shows.
+   */
+  constructor (settings, identity, name = identity ?? { scope: '', key: '' }) {
     this.#settings = settings
-    this.#key = key
+    this.#name = name
     this.#identity = identity
   }
 
@@ -117,7 +125,7 @@ class Attempt {
     try {
       if (layer?.drains) this.#allowClose = holdOpen(layer.drains, lifetime)
       const session = this.#session = await layer?.open(database.claimTimeout)
-      const claim = identity && (session?.isNested && !durableClaim && !recovers
+      const claim = identity && (session?.isNested && !durableClaim && !recovers && !identity.note
         ? new LockClaim(this.#settings, identity, session)
         : new RowClaim(this.#settings, identity, session))
       const refusal = await claim?.take()
@@ -151,9 +159,13 @@ class Attempt {
         this.#extending ??= this.#claim?.extend?.().then(() => { this.#extending = undefined })
       }
     }, lease * 1000 / 3).unref()
+    const { downstreamKey, firstAttemptAt } = this.#claim ?? { downstreamKey: randomUUID(), firstAttemptAt: new Date() }
     return {
-      key: this.#key,
-      downstreamKey: this.#claim?.downstreamKey ?? randomUUID(),
+      scope: formatScope(this.#name.scope) ?? '',
+      key: this.#name.key,
+      downstreamKey,
+      reference: bindReference(downstreamKey),
+      firstAttemptAt,
       recovered: this.#claim?.recovered ?? false,
       tx: this.transaction?.tx ?? NO_TRANSACTION,
       release: () => { this.#declared ??= 'no_effect' },
@@ -222,13 +234,21 @@ class Attempt {
     // COMMIT reported an error), #store stores the response separately. That is safe even if the COMMIT did succeed. #store then finds the
     // response already stored, and only waits until the synchronous standby, if any, has it too.
     const row = (transaction && await this.#endTransaction(transaction, stored, succeeded)) ?? await this.#store(stored, this.#state, succeeded)
-    if (transaction && !transaction.used && row.outcome === 'abandoned') {
-      console.warn("payonce: a handler failed without using the guard's transaction. It may have written elsewhere, so its key is in doubt")
-    }
+    this.#logIfInDoubt(row.outcome)
     if (transaction && !transaction.used && succeeded) transaction.warn(UNUSED)
     transaction?.settle(row.outcome === 'completed')
     if (this.waitedForItself) return describeOutcome('unconfirmed')
     return ['completed', 'released', 'abandoned'].includes(row.outcome) ? null : { cause: this.#failure, ...row }
+  }
+
+  /** @param {string} outcome How the attempt ended. */
+  #logIfInDoubt (outcome) {
+    if (!this.#claim) return
+    const { downstreamKey, firstAttemptAt } = this.#claim
+    const log = (/** @type {string} */ reason) => logDoubt({ ...this.#name, downstreamKey, firstAttemptAt }, reason)
+    if (outcome === 'abandoned') log(this.transaction?.used === false ? FAILED_ELSEWHERE : 'an attempt did not finish')
+    if (outcome === 'unconfirmed') log("the database did not confirm an attempt's result")
+    if (outcome === 'failed' && (this.#settings.recovers || this.#identity?.note)) log('an attempt did not commit')
   }
 
   /**

@@ -5,7 +5,9 @@
 /** @typedef {keyof typeof contract.statements} Name */
 /**
  * @typedef {{ outcome: string, status: number, headers: string, body: Buffer,
- *   fence: string, ticket: string, schema?: string, name: string, recovered: boolean, downstream_key: string, check_first: boolean, cause?: unknown }} Row
+ *   fence: string, ticket: string, schema?: string, name: string, recovered: boolean, downstream_key: string, check_first: boolean,
+ *   first_attempt_at: number, in_doubt: boolean, scope: string, key: string, note?: string, version: number,
+ *   cause?: unknown }} Row
  */
 
 const { nameStatement } = require('./batch')
@@ -32,6 +34,16 @@ class Database {
   bind (name, values) {
     const statement = this.statements[name]
     return { name: statement.name, text: statement.text, values }
+  }
+
+  /**
+   * Like bind, for a function whose last parameter defaults to current_schema().
+   * @param {Name} name @param {unknown[]} values @param {string} [schema] The schema that an ORM uses instead.
+   */
+  bindInSchema (name, values, schema) {
+    if (schema === undefined) return this.bind(name, values)
+    const text = `${this.statements[name].text.slice(0, -1)}, $${values.length + 1})`
+    return { ...nameStatement(text), values: [...values, schema] }
   }
 
   /**

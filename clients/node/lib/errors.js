@@ -1,5 +1,9 @@
 'use strict'
 // The public error classes; types.d.ts documents them.
+/** @typedef {{ downstreamKey: string, firstAttemptAt: Date }} Trace */
+
+/** @type {(trace?: Trace) => string} */
+const cite = (trace) => trace?.downstreamKey ? ` (downstream key ${trace.downstreamKey})` : ''
 
 class LeaseLostError extends Error {}
 
@@ -30,16 +34,23 @@ class UnavailableError extends RunError {
 class InDoubtError extends RunError {
   name = 'InDoubtError'
 
-  constructor () {
-    super('an attempt with this key did not finish, and may have done the work; check before you repeat it')
+  /** @param {Trace} [trace] */
+  constructor (trace) {
+    super(`an attempt with this key did not finish, and may have done the work; check before you repeat it${cite(trace)}`)
+    this.downstreamKey = trace?.downstreamKey
+    this.firstAttemptAt = trace?.firstAttemptAt
   }
 }
 
 class MismatchError extends RunError {
   name = 'MismatchError'
 
-  constructor (message = 'this key was used with other arguments') {
-    super(message)
+  /** @param {Trace} [trace] Given if the key is in doubt. */
+  constructor (message = 'this key was used with other arguments', trace = undefined) {
+    super(trace?.downstreamKey ? `${message}, and that attempt may have done the work${cite(trace)}` : message)
+    this.inDoubt = Boolean(trace?.downstreamKey)
+    this.downstreamKey = trace?.downstreamKey
+    this.firstAttemptAt = trace?.firstAttemptAt
   }
 }
 

@@ -12,6 +12,7 @@ const { runJob } = require('./job')
 const { delayClosing, findOtherDatabase, followSettings } = require('./layers')
 const { createLayer } = require('./layers/pg')
 const { OwnPool, adoptPool, namesDatabase } = require('./pool')
+const { confirmPaid, reconcile } = require('./reconcile')
 const { Route } = require('./route')
 const { SetupError, createWarner, refuse, refuseDatabase, testing } = require('./setup')
 const { once, sql } = require('./sql')
@@ -43,6 +44,13 @@ async function readOwnSettings ({ pool, settingsFrom, ...config }) {
   const settings = settingsFrom && await followSettings(settingsFrom)()
   return { ...settings, password: settings?.password, ...config }
 }
+
+/**
+ * Runs work outside the caller's transaction. Otherwise a rollback by the caller would undo the work's writes, while
+ * its result, which commits separately, would stay stored.
+ * @type {<T>(work: () => T) => T}
+ */
+const runApart = (work) => testing.standIn || isInTestTransaction() ? work() : leaveTransaction(work)
 
 /** @implements {api.Guard} */
 class Guard {
@@ -98,9 +106,17 @@ class Guard {
   /** @type {api.Guard['run']} */
   run (scope, key, args, work, options) {
     const run = () => runJob(this.#base, (message) => this.#warnOnce(message, 'run: '), scope, key, args, /** @type {(claim: api.Claim<any>) => unknown} */ (work), options)
-    // Run the job outside the caller's transaction. Otherwise a rollback by the caller would undo the job's writes, while the job's
-    // result, which commits separately, would stay stored.
-    return testing.standIn || isInTestTransaction() ? run() : leaveTransaction(run)
+    return runApart(run)
+  }
+
+  /** @type {api.Guard['reconcile']} */
+  reconcile (client, lookUp, settle, options) {
+    return runApart(() => reconcile(this.#base, client, lookUp, settle, options))
+  }
+
+  /** @type {api.Guard['confirmPaid']} */
+  confirmPaid (client, scope, key, settle, options) {
+    return runApart(() => confirmPaid(this.#base, client, scope, key, settle, options))
   }
 
   /** @type {api.Guard['once']} */

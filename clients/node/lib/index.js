@@ -10,6 +10,7 @@ const { adoptPool } = require('./pool')
 const { Route } = require('./route')
 const { once, sql } = require('./sql')
 const { leaveTransaction: outsideTransaction } = require('./transaction')
+const { Verdict } = require('./verdict')
 
 /** @type {typeof api.idempotencyGuard} */
 function idempotencyGuard (options) {
@@ -17,5 +18,6 @@ function idempotencyGuard (options) {
 }
 
 module.exports = {
-  Guard, InDoubtError, InProgressError, LeaseLostError, MismatchError, ResultNotStoredError, RunError, UnavailableError, idempotencyGuard, once, outsideTransaction, sql
+  Guard, InDoubtError, InProgressError, LeaseLostError, MismatchError, ResultNotStoredError, RunError, UnavailableError,
+  Verdict, idempotencyGuard, once, outsideTransaction, sql
 }

@@ -5,7 +5,7 @@
 /** @import { Base } from './route' */
 /** @import { Claim, RunOptions } from './types' */
 /**
- * How the job's function ended. error is what the function threw or, if it returned, why its value could not be encoded.
+ * How the job's function ended. error is what the function threw.
  * @typedef {{ reply: Reply, value?: unknown, error?: unknown }} Ended
  */
 
@@ -15,6 +15,7 @@ const { InDoubtError, InProgressError, MismatchError, ResultNotStoredError, Unav
 const { hash } = require('./fingerprint')
 const { serializeArguments, serializeResult } = require('./json')
 const { isChooser, joinOption } = require('./layers')
+const { describeKey, readTrace, serializeNote } = require('./note')
 const { readRunOptions } = require('./options')
 const { formatScope } = require('./scope')
 const { testing } = require('./setup')
@@ -46,8 +47,8 @@ async function callFunction (work) {
   }
   try {
     return { reply: createReply(RETURNED, Buffer.from(serializeResult(value))), value }
-  } catch (error) {
-    return { reply: createReply(RETURNED, null), value, error }
+  } catch {
+    return { reply: createReply(RETURNED, null), value }
   }
 }
 
@@ -66,8 +67,8 @@ function readOutcome (row, lease) {
         throw new ResultNotStoredError() // omit the cause, because the message of a JSON error quotes the result
       }
     case 'conflict': throw new InProgressError(lease)
-    case 'in_doubt': throw new InDoubtError()
-    case 'mismatch': throw new MismatchError()
+    case 'in_doubt': throw new InDoubtError(row.in_doubt ? readTrace(row) : undefined)
+    case 'mismatch': throw new MismatchError(undefined, row.in_doubt ? readTrace(row) : undefined)
     case 'other_schema': throw new MismatchError(contract.messages.other_schema)
     default: throw new UnavailableError(contract.problems.unavailable.retry_after, { cause: row.cause })
   }
@@ -81,13 +82,14 @@ async function runJob (base, warn, scope, key, args, work, given) {
   const identity = identify(scope, key, args)
   // Reject generator functions: calling one runs none of its code, yet the key would be marked as done.
   if (typeof work !== 'function' || /Generator/.test(Object.prototype.toString.call(work))) throw new TypeError('run needs a function that does the work')
-  const { transaction: client, signal, ...options } = readRunOptions(given)
+  const { transaction: client, signal, note, ...options } = readRunOptions(given)
+  if (note !== undefined) identity.note = serializeNote(note)
   if (isChooser(client)) throw new TypeError('transaction must be true or a client, because a job has no request to choose one by')
   const { standIn } = testing
   const layer = standIn ? standIn.join(client) : joinOption(client, base.ownLayer)
   signal?.throwIfAborted()
 
-  const attempt = new Attempt({ ...options, ...base, layer }, standIn ? null : identity, identity.key)
+  const attempt = new Attempt({ ...options, ...base, layer }, standIn ? null : identity, identity)
   const refusal = await attempt.begin(signal)
   if (signal?.aborted) {
     if (!refusal) await attempt.cancel()
@@ -98,9 +100,11 @@ async function runJob (base, warn, scope, key, args, work, given) {
 
   const { transaction } = attempt
   if (transaction) transaction.warn = warn
+  let giveUp = () => {}
+  const started = attempt.start(() => transaction && giveUp())
   /** @type {Ended} */
   const { reply, value, error } = await new Promise((resolve) => {
-    const started = attempt.start(() => transaction && resolve({ reply: createReply(STILL_RUNNING) }))
+    giveUp = () => resolve({ reply: createReply(STILL_RUNNING) })
     const claim = standIn && !layer ? { ...started, tx: standIn.createClaim(identity.key, client).tx } : started
     const call = () => callFunction(() => work(claim))
     ;(transaction && options.ambient ? transaction.enter(call) : call()).then(resolve)
@@ -109,12 +113,16 @@ async function runJob (base, warn, scope, key, args, work, given) {
   const { declared } = attempt
   const replacement = await attempt.finish(reply, reply.status !== RETURNED)
 
-  if (reply.status === THREW) throw error
-  if (replacement?.outcome !== 'replay' && declared === 'unknown') throw new InDoubtError()
+  // A verdict may have come first. Its result then replaces the function's error, which is usually from claim.hold.
+  if (reply.status === THREW && !(identity.note && replacement?.outcome === 'replay')) throw error
+  if (replacement?.outcome !== 'replay' && declared === 'unknown') throw new InDoubtError(started)
   if (replacement) return readOutcome(replacement, options.lease)
   if (reply.status === STILL_RUNNING) throw new InProgressError(options.lease)
-  if (!declared && (!reply.body || reply.body.length > options.limit)) throw new ResultNotStoredError(undefined, error ? { cause: error } : undefined)
+  if (!declared && (!reply.body || reply.body.length > options.limit)) {
+    const problem = reply.body ? 'is too large' : 'is not JSON'
+    console.error(`payonce: a job's result ${problem}, so later calls get ResultNotStoredError: ${describeKey(started)}`)
+  }
   return { value: reply.body ? JSON.parse(reply.body.toString()) : value, replayed: false }
 }
 
-module.exports = { runJob }
+module.exports = { identify, runJob }

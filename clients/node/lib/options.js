@@ -31,12 +31,13 @@ function checkRanges ({ lease, ttl, limit, wait }) {
 /** @param {Options} options @param {boolean} legacy */
 function readOptions (options, legacy) {
   const {
-    scope, transaction, key, optional, classify, durableClaim, recovers, ambient = true,
+    scope, transaction, key, optional, classify, note, durableClaim, recovers, ambient = true,
     fingerprint = 'raw', lease = LEASE, ttl = 86400, limit = LIMIT, wait = 0, store = [], ...others
   } = options ?? {}
   if (typeof scope !== 'function' && readScope(scope, legacy) === undefined) throw new TypeError("scope is required: it keeps one caller's responses from another")
   checkRanges({ lease, ttl, limit, wait })
   if ([key, classify].some((option) => option !== undefined && typeof option !== 'function')) throw new TypeError('key and classify must be functions')
+  if (note !== undefined && typeof note !== 'function') throw new TypeError('note must be a function of the request')
   if (fingerprint !== 'raw' && fingerprint !== 'json' && typeof fingerprint !== 'function') throw new TypeError("fingerprint must be 'raw', 'json' or a function")
   // Unknown options only cause a warning, because rejecting them would break existing programs that pass them.
   const ignored = Object.keys(others).filter((name) => !legacy || !['pool', 'schema'].includes(name))
@@ -51,6 +52,7 @@ function readOptions (options, legacy) {
     durableClaim: Boolean(durableClaim),
     recovers: Boolean(recovers),
     classify,
+    note,
     lease,
     ttl,
     limit,
@@ -62,14 +64,14 @@ function readOptions (options, legacy) {
 /** @param {RunOptions} options */
 function readRunOptions (options = {}) {
   if (typeof options !== 'object' || options === null) throw new TypeError('the options of run must be an object')
-  const { transaction, signal, ambient = true, durableClaim = false, recovers = false, lease = LEASE, ttl = JOB_TTL, limit = LIMIT, wait = 0, ...others } = options
+  const { transaction, signal, note, ambient = true, durableClaim = false, recovers = false, lease = LEASE, ttl = JOB_TTL, limit = LIMIT, wait = 0, ...others } = options
   if (Object.keys(others).length > 0) throw new TypeError(`run has no option ${Object.keys(others).join(', ')}`)
   if ([ambient, durableClaim, recovers].some((flag) => typeof flag !== 'boolean')) throw new TypeError('ambient, durableClaim and recovers must be true or false')
   if ([lease, ttl, limit].some((size) => typeof size !== 'number')) throw new TypeError('lease, ttl and limit must be numbers')
   if (transaction && transaction !== true && Object(transaction) !== transaction) throw new TypeError('transaction must be true or a client')
   if (signal !== undefined && typeof signal?.throwIfAborted !== 'function') throw new TypeError('signal must be an AbortSignal')
   checkRanges({ lease, ttl, limit, wait })
-  return { transaction, signal, ambient, durableClaim, recovers, lease, ttl, limit, wait, store: [] }
+  return { transaction, signal, note, ambient, durableClaim, recovers, lease, ttl, limit, wait, store: [] }
 }
 
 module.exports = { JOB_TTL, readOptions, readRunOptions, readScope }

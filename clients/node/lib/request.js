@@ -39,7 +39,7 @@ function readHeaderKey (req) {
 }
 
 /**
- * Calls the route's `key` or `fingerprint` function. Throws if that function reads req.body before a body parser has run. Otherwise a
+ * Calls the route's `key`, `note` or `fingerprint` function. Throws if that function reads req.body before a body parser has run. Otherwise a
  * key such as `req.body?.id` would be undefined, and a route with an optional key would silently run unguarded.
  * @type {<T>(req: Request, name: string, find: (req: Request) => T) => Promise<Awaited<T>>}
  */
@@ -112,7 +112,7 @@ function serializeParsedBody (req) {
   for (const body of [req.rawBody, req.body]) {
     if (Buffer.isBuffer(body) || typeof body === 'string') return Buffer.from(body)
   }
-  if (req.body === undefined || req.is('multipart')) {
+  if (req.body === undefined || /^multipart\//i.test(req.headers['content-type'] ?? '')) {
     throw new Error('the body has been read and req.body does not hold all of it: put the guard before the upload parser')
   }
   return Buffer.from(JSON.stringify(req.body, (_, value) => typeof value === 'bigint' ? `${value}n` : value))

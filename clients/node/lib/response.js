@@ -3,20 +3,34 @@
 /** @import { Response } from 'express' */
 /** @import { Row } from './database' */
 
+const { pipeline } = require('node:stream')
 const zlib = require('node:zlib')
 const contract = require('./contract.json')
 
-const DECODERS = new Map([['gzip', zlib.unzipSync], ['deflate', zlib.unzipSync], ['br', zlib.brotliDecompressSync]])
+const DECODERS = new Map([['gzip', zlib.createUnzip], ['deflate', zlib.createUnzip], ['br', zlib.createBrotliDecompress]])
 const NEXT_COOKIE = /, (?=[^ ;,=]+=)/ // matches the comma between cookies, but not the one in Expires=Wed, 21 Oct
+
+/**
+ * Whether a browser will show the response as a page. Browsers send Sec-Fetch-Mode only to secure origins.
+ * @type {(headers: import('node:http').IncomingHttpHeaders) => boolean}
+ */
+const isNavigation = ({ 'sec-fetch-mode': mode, accept = '' }) =>
+  mode ? mode === 'navigate' : accept.startsWith('text/html') && accept.includes('application/xhtml+xml')
+
+/** @type {(name: string, code: string) => string} */
+const renderPage = (name, code) => contract.problem_page
+  .replace('{text}', Reflect.get(contract.page_texts, name) ?? contract.page_texts.default).replace('{code}', code)
 
 /** @type {(res: Response, name: string) => void} */
 function sendProblem (res, name) {
   const { retry_after: seconds, ...problem } = contract.problems[/** @type {keyof typeof contract.problems} */ (name)]
   if (seconds) res.setHeader('Retry-After', seconds)
   res.statusCode = problem.status
-  res.setHeader('Content-Type', 'application/problem+json')
+  const isPage = isNavigation(res.req.headers)
+  res.setHeader('Content-Type', isPage ? 'text/html; charset=utf-8' : 'application/problem+json')
   res.setHeader('Cache-Control', 'no-store')
-  res.end(JSON.stringify({ type: contract.problem_base + problem.code, ...problem }))
+  const type = contract.problem_base + problem.code
+  res.end(isPage ? renderPage(name, problem.code) : JSON.stringify({ type, ...problem }))
 }
 
 /**
@@ -35,15 +49,12 @@ function sendOutcome (res, row) {
   if (res.headersSent) return // for example, a timeout middleware has already responded
   if (typeof row === 'string') return sendProblem(res, row)
   if (row.outcome === 'other_schema') console.error(`payonce: ${contract.messages.other_schema}`)
+  if (row.outcome === 'mismatch' && row.in_doubt) return sendProblem(res, 'mismatch_in_doubt')
   if (row.outcome !== 'replay') return sendProblem(res, row.outcome)
   /** @type {Record<string, string>} */
   const headers = JSON.parse(row.headers)
-  const decode = DECODERS.get(headers['Content-Encoding'])
-  let body = row.body
-  if (decode && body.length > 0 && !res.req.acceptsEncodings(headers['Content-Encoding'])) {
-    body = decode(body)
-    delete headers['Content-Encoding']
-  }
+  const [{ body }, encoding] = [row, headers['Content-Encoding']]
+  const decoder = encoding && body.length > 0 && !res.req.acceptsEncodings?.(encoding) && DECODERS.get(encoding)?.()
   for (const [name, value] of Object.entries(headers)) {
     if (/^set-cookie$/i.test(name)) res.setHeader(name, mergeCookies(res, value))
     else if (/^content-length$/i.test(name)) res.setHeader(name, body.length)
@@ -51,7 +62,11 @@ function sendOutcome (res, row) {
   }
   res.statusCode = row.status
   res.setHeader('Idempotency-Replayed', 'true')
-  res.end(body)
+  if (!decoder) return void res.end(body)
+  // The body is decoded as a stream, because it may grow by any factor. After an error, pipeline closes the connection.
+  for (const name of ['Content-Encoding', 'Content-Length']) res.removeHeader(name)
+  res.writeHead(row.status)
+  pipeline(decoder.end(body), res, () => {})
 }
 
 module.exports = { sendOutcome }

@@ -17,10 +17,11 @@ const { Attempt } = require('./attempt')
 const { Capture } = require('./capture')
 const { hashBody } = require('./fingerprint')
 const { isChooser, joinClient, joinOption } = require('./layers')
+const { serializeNote } = require('./note')
 const { readOptions, readScope } = require('./options')
-const { findKey, readBody, readHeaderKey } = require('./request')
+const { callOption, findKey, readBody, readHeaderKey } = require('./request')
 const { sendOutcome } = require('./response')
-const { hasOnePart, isScopeMissing } = require('./scope')
+const { formatScope, hasOnePart, isScopeMissing } = require('./scope')
 const { STAND_IN_HINT, createWarner, testing } = require('./setup')
 
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS', 'TRACE']
@@ -45,6 +46,9 @@ function watchClient (res) {
   res.once('close', () => controller.abort())
   return controller.signal
 }
+
+/** @type {(req: Request, note: (req: Request) => unknown) => Promise<string>} */
+const readNote = async (req, note) => serializeNote(await callOption(req, 'note', note))
 
 class Route {
   #base
@@ -109,22 +113,27 @@ class Route {
     if (typeof body === 'string') return sendOutcome(res, body)
     const [hash, previousHash] = await hashBody(req, body, fingerprint)
     const target = `${req.method} ${req.originalUrl.replace(/^([^?]*)\?$/, '$1')}`
-    const attempt = new Attempt(await this.#findSettings(req), { scope, key, target, hash, previousHash })
+    const note = this.#options.note && await readNote(req, this.#options.note)
+    const attempt = new Attempt(await this.#findSettings(req), { scope, key, target, hash, previousHash, note })
     await this.#run(attempt, req, res, handler)
     if ((this.#choose || attempt.transaction?.setsSearchPath) && hasOnePart(found)) this.#warnOnce(TENANTS)
   }
 
   /**
-   * Runs the handler without a claim in the database. Tests often skip authentication, so an invalid scope causes only a warning.
+   * Runs the handler without a claim in the database. Tests often skip authentication, so an invalid scope or note causes only a warning.
    * @param {StandIn} standIn @param {Request} req @param {Response} res @param {Handler} handler
    */
   async #handleInTest (standIn, req, res, handler) {
-    if (req.headers) await this.#checkScope(req)
+    const scope = req.headers && await this.#checkScope(req)
+    if (req.headers && this.#options.note) {
+      await readNote(req, this.#options.note)
+        .catch((error) => this.#warnOnce(`without the stand-in, this request would fail because of its note: ${error}`))
+    }
     const client = this.#choose ? await this.#choose(req) : this.#options.transaction
     const { key } = req.headers ? await this.#findKey(req) : { key: undefined }
-    const claim = standIn.createClaim(key ?? (this.#options.optional ? '' : undefined), client)
+    const claim = standIn.createClaim(key ?? (this.#options.optional ? '' : undefined), client, scope)
     const layer = standIn.join(client)
-    if (layer) return this.#run(new Attempt({ ...this.#options, ...this.#base, layer }, null, claim.key), req, res, handler)
+    if (layer) return this.#run(new Attempt({ ...this.#options, ...this.#base, layer }, null, claim), req, res, handler)
     req.claim = claim
     handler.run()
   }
@@ -133,7 +142,9 @@ class Route {
   async #checkScope (req) {
     const { scope } = this.#options
     try {
-      if (readScope(typeof scope === 'function' ? await scope(req) : scope, this.#base.legacy) === undefined) throw new Error('it identifies nobody')
+      const found = readScope(typeof scope === 'function' ? await scope(req) : scope, this.#base.legacy)
+      if (found === undefined) throw new Error('it identifies nobody')
+      return formatScope(found)
     } catch (error) {
       this.#warnOnce(`without the stand-in, this request would fail because of its scope: ${error}`)
     }

@@ -1,4 +1,4 @@
-import type { Claim, Guard } from './types'
+import type { Claim, Doubt, Guard } from './types'
 
 /**
  * Replaces the guard with a stand-in that needs none of the guard's SQL. Every request then runs its handler, with or without a key, and
@@ -12,6 +12,8 @@ import type { Claim, Guard } from './types'
 export function useStandIn (options?: { tx?: unknown }): () => void
 /** Returns a claim for calling a handler directly. */
 export function createClaim<Tx = Claim['tx']> (values?: Partial<Claim<Tx>>): Claim<Tx>
+/** Returns a doubt for calling a reconciler's functions directly. */
+export function createDoubt<Note> (values: Partial<Doubt<Note>> & { note: Note }): Doubt<Note>
 /**
  * Cleans up after a test: deletes idempotency keys, and closes the guard's connections. The guard must connect as the owner of its schema.
  * - In a test database, it deletes every key. A test database is the one that you name in `database`. If you name none, it is any database

@@ -9,15 +9,21 @@ const { isFixture } = require('./layers/fixture')
 const { isPool } = require('./layers/pg')
 const { joinPortably } = require('./layers/portable')
 const { isDataSource } = require('./layers/typeorm')
+const { bindReference } = require('./note')
 const { reset } = require('./reset')
 const { testing } = require('./setup')
 
 const NO_TX = { query () { throw new Error('this stand-in claim has no transaction; pass tx to useStandIn or createClaim') } }
 
+const inventKey = (/** @type {string} */ downstreamKey = randomUUID()) =>
+  ({ scope: 'test', key: randomUUID(), downstreamKey, reference: bindReference(downstreamKey), firstAttemptAt: new Date() })
+
+/** @type {typeof api.createDoubt} */
+const createDoubt = (values) => ({ ...inventKey(values.downstreamKey), response: null, ...values })
+
 /** @type {typeof api.createClaim} */
 const createClaim = (values) => /** @type {any} */ ({
-  key: randomUUID(),
-  downstreamKey: randomUUID(),
+  ...inventKey(values?.downstreamKey),
   recovered: false,
   tx: NO_TX,
   release () {},
@@ -55,9 +61,9 @@ class StandIn {
   }
 
   /** @param {string} [key] @param {any} [client] The route's client. For a mocked DataSource, its manager becomes claim.tx. */
-  createClaim (key = randomUUID(), client = undefined) {
+  createClaim (key = randomUUID(), client = undefined, scope = 'test') {
     const mock = Object(client) === client ? (typeof client.manager === 'object' && client.manager) || client : NO_TX
-    return createClaim({ key, tx: this.#tx ?? mock })
+    return createClaim({ scope, key, tx: this.#tx ?? mock })
   }
 }
 
@@ -82,4 +88,4 @@ function useStandIn ({ tx } = {}) {
   }
 }
 
-module.exports = { StandIn, createClaim, reset, useStandIn }
+module.exports = { StandIn, createClaim, createDoubt, reset, useStandIn }

@@ -13,6 +13,7 @@
  * @property {Caller['call']} call
  * @property {() => Promise<void>} start Called after the key is claimed.
  * @property {(text: string) => Promise<unknown>} execute Runs a command after the handler's earlier statements.
+ * @property {(call: Step) => Promise<Row>} query Runs one of the guard's calls inside the transaction.
  * @property {(savepoint: string | null) => Promise<unknown>} rollBackTo Without a savepoint, undoes everything.
  * @property {(keep: boolean, call?: Step) => Promise<Row | null>} end Commits or undoes the handler's rows, and frees the connection.
  *   It also runs `call`, which stores the response, and returns that call's row if the commit is confirmed.

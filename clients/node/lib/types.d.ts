@@ -52,10 +52,19 @@ export interface Register {}
 
 /** A handler's view of its idempotency key. */
 export interface Claim<Tx = Register extends { tx: infer Registered } ? Registered : Client> {
+  /** The scope as it is stored. Send it and the key to a provider as metadata, for `Guard.confirmPaid`. */
+  readonly scope: string
   /** Empty if the key is optional and the request has none. */
   readonly key: string
   /** A UUID to send to a provider as its idempotency key. It is the same for every attempt at this request. */
   readonly downstreamKey: string
+  /**
+   * Returns 20 capital letters and digits that identify one provider call, and are the same for every attempt.
+   * Give each call its own step. A call that already sends `downstreamKey` must keep it.
+   */
+  reference (step: string): string
+  /** When the first attempt at this request began. */
+  readonly firstAttemptAt: Date
   /** True if an earlier attempt may have done the work. Check whether it did before you repeat the work. */
   readonly recovered: boolean
   /** The data layer's own transaction object, on a route with `transaction`. The guard commits it. */
@@ -93,6 +102,12 @@ export interface RouteOptions {
   fingerprint?: Fingerprint
   /** Finds the key in the request. Default: the Idempotency-Key header. */
   key?: KeyFunction
+  /**
+   * Says what the key is for, in a JSON object of at most 2048 bytes. Unless its first attempt succeeds or calls
+   * `release`, the key is kept until `Guard.reconcile` settles it. A retry then runs only with `recovers`, and only
+   * within 23 hours. A note implies `durableClaim`.
+   */
+  note?: RequestFunction<object>
   /** Runs a request without a key unguarded instead of rejecting it. */
   optional?: boolean
   /**
@@ -125,6 +140,8 @@ export interface RouteOptions {
 export interface RunOptions extends Pick<RouteOptions, 'ambient' | 'recovers' | 'durableClaim' | 'lease' | 'wait'> {
   /** Commits the function's writes together with its result. If the function throws, they roll back, and a retry runs it again. */
   transaction?: boolean | DataLayer
+  /** Like a route's note, but a value. */
+  note?: object
   /** Seconds that a result is replayed. Default 30 days. */
   ttl?: number
   /** The maximum size of a stored result, in bytes. Default 1 MiB. */
@@ -135,8 +152,46 @@ export interface RunOptions extends Pick<RouteOptions, 'ambient' | 'recovers' | 
 /** The type of a value after a round trip through JSON. A Date, for example, becomes a string. */
 export type Json<T> = unknown extends T ? T : T extends void ? null : JsonMember<T>
 type JsonMember<T> = T extends { toJSON (): infer Written } ? Written : T extends object ? { [Name in keyof T]: JsonMember<T[Name]> } : T
-/** The first call and a replay get the same value, decoded from the stored JSON. */
+/**
+ * The first call and a replay get the same value, decoded from the stored JSON. A value that is not JSON is returned
+ * unchanged, and only to the call that ran the function.
+ */
 export interface RunResult<T> { value: Json<T>, replayed: boolean }
+
+// eslint-disable-next-line @typescript-eslint/no-explicit-any
+type AnyNote = any
+/** A key with a note, whose attempts may have charged. */
+export interface Doubt<Note = AnyNote>
+  extends Pick<Claim, 'scope' | 'key' | 'downstreamKey' | 'reference' | 'firstAttemptAt'> {
+  readonly note: Note
+  /** In `settle`, the stored response, which the client may have seen. A verdict never replaces it. */
+  readonly response: { status: number, headers: Record<string, string>, body: Buffer } | null
+}
+/** What a retry gets: a route's response, whose body is a JSON value or a Buffer, or a job's value. */
+export type VerdictResponse = { status: number, body?: unknown, headers?: Record<string, string> } | { value: unknown }
+export class Verdict {
+  private constructor ()
+  readonly kind: 'paid' | 'unpaid' | 'unknown'
+  /** The provider has a charge, and `settle` has recorded it. Pass a success only if the order is fulfilled. */
+  static paid (response: VerdictResponse): Verdict
+  /**
+   * The provider has no charge. Pass a decline. This counts as unknown until ten leases and an hour after the last
+   * attempt began, unless `closed` says that the reference can never be paid.
+   */
+  static unpaid (response: VerdictResponse, options?: { closed?: boolean }): Verdict
+  /** Rolls back the writes of `settle`. The key is examined again later. */
+  static unknown (): Verdict
+}
+export interface ReconcileOptions extends Pick<RouteOptions, 'ambient'> {
+  /** Examines only keys whose note contains this object, such as `{ kind: 'purchase' }`. */
+  match?: object
+  /** The most keys of one pass. Default 1000. */
+  limit?: number
+  /** Ends the pass after its current key. */
+  signal?: AbortSignal
+}
+/** A key is stale if it was claimed or settled during its look-up, and failed after an exception. */
+export interface ReconcileCounts { paid: number, unpaid: number, unknown: number, stale: number, failed: number }
 
 /**
  * By default, the guard creates its own pools from these pg settings, and `max` is 10 for each. To supply a pool instead, pass it as
@@ -172,6 +227,29 @@ export class Guard {
    */
   run<T, Tx = Claim['tx']> (scope: Scope, key: string, args: unknown, work: (claim: Claim<Tx>) => T, options?: RunOptions): Promise<RunResult<Awaited<T>>>
   /**
+   * Makes one pass over the keys with a note that are due. `lookUp` asks the provider, outside any transaction.
+   * `settle` writes rows in a transaction of `client` that has locked the key, and that commits only if the verdict
+   * is accepted. An exception for one key is logged, and the pass goes on. `true` stands for the guard's own pool.
+   */
+  reconcile<Found, Tx = Claim['tx'], Note = AnyNote> (
+    client: DataLayer | true,
+    lookUp: (doubt: Doubt<Note>) => Found,
+    settle: (tx: Tx, doubt: Doubt<Note>, found: Awaited<Found>) => Verdict | Promise<Verdict>,
+    options?: ReconcileOptions
+  ): Promise<ReconcileCounts>
+  /**
+   * Settles one key for a provider's webhook, and returns whether the transaction committed. `settle` returns the
+   * verdict paid or unknown. It also runs if the key needs no verdict; the note is then null. If the key is not
+   * stored at all, the downstream key is empty and the first attempt's time is 0.
+   */
+  confirmPaid<Tx = Claim['tx'], Note = AnyNote> (
+    client: DataLayer | true,
+    scope: Scope,
+    key: string,
+    settle: (tx: Tx, doubt: Doubt<Note | null>) => Verdict | Promise<Verdict>,
+    options?: Pick<RouteOptions, 'ambient'>
+  ): Promise<boolean>
+  /**
    * Runs work in a new transaction unless the key was seen before. Returns whether it ran. It covers only writes to this database; for
    * other work, use `run`.
    */
@@ -206,13 +284,23 @@ export class UnavailableError extends RunError {
 }
 /**
  * The work may or may not have been done. Stop retrying the job, and alert an operator. Either this attempt called `claim.abandon()`, or an
- * earlier attempt did not finish and the option `recovers` is off.
+ * earlier attempt did not finish and the option `recovers` is off. A job with a note also gets this error after 23 hours,
+ * and can be retried until its reconciler has stored a result.
  */
-export class InDoubtError extends RunError {}
+export class InDoubtError extends RunError {
+  readonly downstreamKey?: string
+  readonly firstAttemptAt?: Date
+}
 /** The key was used with other arguments, or under another schema. A retry cannot succeed. */
-export class MismatchError extends RunError {}
+export class MismatchError extends RunError {
+  /** If true, the attempt with the other arguments may have done the work, and the next two fields describe it. */
+  readonly inDoubt: boolean
+  readonly downstreamKey?: string
+  readonly firstAttemptAt?: Date
+}
 /**
- * The work is done, so acknowledge the job to its queue. There is no result to return: it was too large or was not JSON, or an operator
+ * An earlier call ran the work, so acknowledge the job to its queue, and alert an operator.
+ * There is no result to return: it was too large or was not JSON, or an operator
  * resolved the key without a result.
  */
 export class ResultNotStoredError extends RunError {}

@@ -21,6 +21,11 @@ async function checkVersion (database, source) {
     if (!isSqlMissing(error)) throw error
     return { version: 0 }
   })
+  requireVersion(database, installed)
+}
+
+/** @type {(database: Database, installed: number) => void} */
+function requireVersion (database, installed) {
   const needed = contract.guard_version
   if (installed < needed) throw describeSetup(installed ? 'old_sql' : 'no_sql', { installed, needed, schema: database.schema })
 }
@@ -38,4 +43,4 @@ async function explainFailure (error, database, source = database.source) {
   return checkVersion(database, source).then(() => error, (cause) => cause instanceof SetupError ? cause : error)
 }
 
-module.exports = { checkVersion, explainFailure }
+module.exports = { checkVersion, explainFailure, requireVersion }

@@ -144,11 +144,11 @@ test('hold works in a separate transaction above READ COMMITTED', async (t) => {
   assert.deepEqual([await send(key), await countRows(key)], ['201', 1])
 })
 
-test("in a test's transaction, durableClaim and recovers still commit the claim", async (t) => {
+test("in a test's transaction, durableClaim, recovers and note still commit the claim", async (t) => {
   setEnvironment(t, { NODE_ENV: 'test' })
   const pool = layers.pg.open(1, { connectionString, idleTimeoutMillis: 0 })
   t.after(() => pool.end())
-  for (const options of [{ durableClaim: true }, { recovers: true }]) {
+  for (const options of [{ durableClaim: true }, { recovers: true }, { note: () => ({}) }]) {
     const key = createKey()
     await pool.query('BEGIN')
     const send = await serve(t, guard.express({ scope, transaction: pool, ...options }), (req, res) => layers.pg.insert(pool, key).then(() => res.sendStatus(201)))

@@ -70,10 +70,13 @@ test('bad input is refused before anything is claimed', async () => {
   assert.throws(() => guard.express({ scope: 'shop', wait: '5s' }), RangeError)
 })
 
-test('a result that JSON would lose, or that cannot be read, is reported as done', async () => {
+test('a result that JSON would lose, or that cannot be read, reaches only its first caller', async (t) => {
+  const count = captureLog(t)
   for (const result of [NaN, { ids: new Set([1]) }, 1n, never, 'x'.repeat(99)]) {
     const key = createKey()
-    for (const work of [() => result, never]) await assert.rejects(guard.run('jobs', key, null, work, { limit: 100 }), { name: 'ResultNotStoredError', message: /too large/ })
+    const first = await guard.run('jobs', key, null, () => result, { limit: 100 })
+    assert.deepEqual([first, count(new RegExp(`ResultNotStoredError.*${key}`))], [{ value: result, replayed: false }, 1])
+    await assert.rejects(guard.run('jobs', key, null, never, { limit: 100 }), { name: 'ResultNotStoredError', message: /too large/ })
   }
   const key = createKey()
   await guard.run('jobs', key, null, () => 'x'.repeat(98), { limit: 100 })
@@ -164,7 +167,7 @@ test('the stand-in checks the input, decodes the result and needs no database', 
   const work = (claim) => [claim.key, claim.tx === tx, new Date(0)]
   for (let i = 0; i < 2; i++) assert.deepEqual(await offline.run('jobs', 'a', null, work, { transaction: {} }), { value: ['a', true, new Date(0).toJSON()], replayed: false })
   await assert.rejects(offline.run('jobs', 'a', NaN, never), TypeError)
-  await assert.rejects(offline.run('jobs', 'a', null, () => new Map()), ResultNotStoredError)
+  assert.deepEqual((await offline.run('jobs', 'a', null, () => new Map())).value, new Map())
   await assert.rejects(offline.run('jobs', 'a', null, (claim) => claim.abandon()), InDoubtError)
 })
 

@@ -20,6 +20,11 @@ after(() => guard.close())
 
 const countRows = async (order) => (await admin.query('SELECT FROM purchases WHERE order_id = $1', [order])).rowCount
 const countKeys = async (key) => (await admin.query('SELECT FROM guard.idempotency_keys WHERE key = $1', [key])).rowCount
+const TIMES = ['locked_at', 'lease_until', 'created_at', 'completed_at', 'expires_at', 'deadline', 'due_at']
+const SHIFT = TIMES.map((column) => `${column} = ${column} - $2::interval`).join(', ')
+/** Lets an interval pass for the keys that begin with `prefix`. */
+const passTime = (prefix, interval) =>
+  admin.query(`UPDATE guard.idempotency_keys SET ${SHIFT} WHERE starts_with(key, $1)`, [prefix, interval])
 const createName = (prefix) => `${prefix}_${randomUUID().slice(0, 8)}`
 
 function setEnvironment (t, variables) {
@@ -74,7 +79,8 @@ async function serve (t, ...handlers) {
   const server = app.listen(0, '127.0.0.1')
   t.after(() => server.close().closeAllConnections())
   await once(server, 'listening')
-  return createSender(`http://127.0.0.1:${server.address().port}`)
+  const url = `http://127.0.0.1:${server.address().port}`
+  return Object.assign(createSender(url), { url })
 }
 
 /** Runs Node.js until the test ends, and returns the URL of the port that the program prints. */
@@ -86,5 +92,5 @@ async function startProgram (t, args, cwd = __dirname) {
 
 module.exports = {
   admin, captureLog, connectionString, countKeys, countRows, createGate, createKey: randomUUID, createName, createSender, guard, modules,
-  serve, setEnvironment, startProgram, waitUntil
+  passTime, serve, setEnvironment, startProgram, waitUntil
 }

@@ -4,14 +4,13 @@
 const express = require('express')
 const { Guard } = require('payonce')
 const { Pool } = require('pg')
+const { addCheckout } = require('./checkout')
+const { callProvider, reportJob } = require('./shop')
 
-const { DATABASE_URL: connectionString, FORMAT, POOL_SIZE, PORT, PROVIDER } = process.env
+const { DATABASE_URL: connectionString, FORMAT, POOL_SIZE, PORT } = process.env
 const INSERT = 'INSERT INTO orders (order_id) VALUES ($1)'
 const INSERT_ONCE = `INSERT INTO orders (order_id)
   SELECT $1::text WHERE NOT EXISTS (SELECT FROM orders WHERE order_id = $1)`
-const OUTCOMES = {
-  InProgressError: 'in_progress', UnavailableError: 'unavailable', InDoubtError: 'in_doubt', MismatchError: 'mismatch'
-}
 
 const pool = new Pool({ connectionString, max: Number(POOL_SIZE), connectionTimeoutMillis: 2000 })
 pool.on('error', (error) => console.warn(error.message))
@@ -23,20 +22,12 @@ const forms = {
   'transaction-recovers': { transaction: pool, recovers: true }
 }
 
-/** @type {(method: string, query: Record<string, string>, expected: number[]) => Promise<number>} */
-async function callProvider (method, query, expected) {
-  const response = await fetch(`http://${PROVIDER}/charges?${new URLSearchParams(query)}`, { method })
-  await response.arrayBuffer()
-  if (!expected.includes(response.status)) throw new Error(`the provider responded ${response.status}`)
-  return response.status
-}
-
 /** @param {string} form @param {import('payonce').Claim} claim @param {{ order_id: string, write_first: boolean }} body */
 async function buy (form, claim, { order_id: order, write_first: writeFirst }) {
   const write = () => pool.query(form === 'recovers' ? INSERT_ONCE : INSERT, [order])
   if (writeFirst) await write()
-  const isCharged = forms[form].recovers && claim.recovered && await callProvider('GET', { order }, [200, 404]) === 200
-  if (!isCharged) await callProvider('POST', { order, key: claim.downstreamKey }, [201])
+  const isCharged = forms[form].recovers && claim.recovered && (await callProvider('GET', { order })).status === 200
+  if (!isCharged) await callProvider('POST', { order, key: claim.downstreamKey })
   if (!writeFirst) await write()
   return order
 }
@@ -53,9 +44,10 @@ for (const form of Object.keys(forms)) {
   if (Number(FORMAT) < 6) continue
   app.post(`/jobs/${form}`, async ({ body }, res) => {
     const job = guard.run('shop', body.order_id, body.order_id, (claim) => buy(form, claim, body), options)
-    res.json({ outcome: await job.then(() => 'done', (error) => OUTCOMES[error.name] ?? 'error') })
+    res.json({ outcome: (await reportJob(job)).outcome })
   })
 }
+addCheckout(app, guard, pool)
 app.post('/occupy', async (req, res) => {
   await pool.query('SELECT pg_advisory_xact_lock_shared(1)')
   res.sendStatus(204)

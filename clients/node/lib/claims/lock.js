@@ -3,9 +3,12 @@
 /** @import { Identity, KeyClaim, Settings, Stored } from '../attempt' */
 /** @import { Session } from '../transaction' */
 
+const { requireVersion } = require('../version')
+
 /** @implements {KeyClaim} */
 class LockClaim {
   downstreamKey = ''
+  firstAttemptAt = new Date()
   recovered = false
   #settings
   #identity
@@ -24,6 +27,7 @@ class LockClaim {
     const { database, layer, lease, ttl } = this.#settings
     const { scope, key, target, hash, previousHash } = this.#identity
     const [values, schema] = [[scope, key, target, hash, previousHash, lease, ttl], layer?.findSchema?.()]
+    requireVersion(database, (await this.#session.call(database.bind('version', []))).version)
     const row = await this.#session.call(schema ? database.bind('enter_in_schema', [...values, schema]) : database.bind('enter', values))
     if (row.outcome !== 'claimed') return row
     this.downstreamKey = row.downstream_key

@@ -6,6 +6,7 @@
 
 const { randomUUID } = require('node:crypto')
 const { isKeyLocked, isTransient } = require('../connection')
+const { logDoubt, readTrace } = require('../note')
 const { sendRenewal } = require('../renewal')
 const { testing } = require('../setup')
 
@@ -15,6 +16,7 @@ const DENIED = '42501'
 /** @implements {KeyClaim} */
 class RowClaim {
   downstreamKey = ''
+  firstAttemptAt = new Date()
   recovered = false
   /** @type {Caller} */
   caller
@@ -47,25 +49,30 @@ class RowClaim {
       this.caller = this.#settings.database
       return this.#open()
     })
+    if (row.in_doubt || (row.outcome === 'claimed' && row.recovered)) {
+      logDoubt({ ...this.#identity, ...readTrace(row) }, 'an earlier attempt did not finish')
+    }
     if (row.outcome !== 'claimed') return row
     this.#row = row
     testing.claimed?.addClaim(this.#identity.scope, this.#identity.key, row.fence, row.recovered)
     this.#schema ??= row.schema ?? null
-    this.downstreamKey = row.downstream_key
+    Object.assign(this, readTrace(row))
     this.recovered = row.check_first
     return null
   }
 
   async #open () {
     const { database, layer, recovers, lease, ttl } = this.#settings
-    const { scope, key, target, hash, previousHash } = this.#identity
+    const { scope, key, target, hash, previousHash, note = null } = this.#identity
     const { caller } = this
     if (caller === database) this.#schema ??= (await this.#session?.call(database.bind('current_schema', []), database.claimTimeout))?.name ?? null
     const token = Buffer.from(randomUUID().replaceAll('-', ''), 'hex')
     const values = [scope, key, target, hash, previousHash, token, recovers, Boolean(layer), lease, ttl]
     let unanswered = 0
     try {
-      const open = this.#schema === undefined ? database.bind('open_here', values) : database.bind('open_request', [...values, this.#schema])
+      const open = this.#schema === undefined
+        ? database.bind('claim_here', [...values, note])
+        : database.bind('claim', [...values, this.#schema, note])
       const row = await caller.call(open, undefined, () => { unanswered++ })
       unanswered = row.outcome === 'conflict' ? unanswered - 1 : 0
       return row

@@ -271,6 +271,11 @@ class PgSession {
     return level === 'serializable' || (level === 'repeatable read' && !LOWER_LEVEL.exec(text)?.[1])
   }
 
+  /** @param {Step} call */
+  query (call) {
+    return this.send(call.text, () => this.#getConnection().run([call]))
+  }
+
   /** @param {string} text */
   execute (text) {
     return this.send(text, (client) => client.query(text))

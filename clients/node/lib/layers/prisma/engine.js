@@ -49,11 +49,11 @@ class PrismaSession {
    */
   async call (call, timeout = 0) {
     await this.hold(timeout + FINISH_TIMEOUT)
-    return this.#query(call).finally(() => this.end(false))
+    return this.query(call).finally(() => this.end(false))
   }
 
   /** @param {Step} call */
-  async #query ({ text, values = [] }) {
+  async query ({ text, values = [] }) {
     return (await this.#client.$queryRawUnsafe(text, ...values))[0]
   }
 
@@ -90,7 +90,7 @@ class PrismaSession {
     let commit = false
     try {
       if (keep && this.#sealed) await this.execute(contract.statements.unseal)
-      if (keep) await this.#query(call ?? { name: '', text: 'SELECT 1' }) // this throws if the transaction is aborted
+      if (keep) await this.query(call ?? { name: '', text: 'SELECT 1' }) // this throws if the transaction is aborted
       commit = keep
       return null
     } finally {

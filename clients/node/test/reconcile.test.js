@@ -1,0 +1,181 @@
+'use strict'
+// Tests notes, reconcile and confirmPaid.
+
+const assert = require('node:assert/strict')
+const { describe, test } = require('node:test')
+const { json } = require('express')
+const { Guard, InDoubtError, Verdict } = require('..')
+const { createClaim, createDoubt, useStandIn } = require('../lib/testing')
+const { layers, openTypeOrm, subclassedPrisma } = require('./layers')
+const {
+  admin, captureLog, connectionString, countKeys, countRows, createGate, createKey, createName, passTime, serve
+} = require('./support')
+
+const guard = new Guard({ connectionString, claimTimeout: 60 })
+const NONE = { paid: 0, unpaid: 0, unknown: 0, stale: 0, failed: 0 }
+const never = () => assert.fail('the function ran')
+const fail = () => { throw new Error('expected') }
+const ignore = () => {}
+const pay = () => Verdict.paid({ value: 'paid' })
+const run = (key, work, options) => guard.run('jobs', key, null, work, { note: { key }, ...options })
+const reconcile = (db, key, settle, lookUp = ignore) => guard.reconcile(db, lookUp, settle, { match: { key } })
+
+async function createDueKey (options) {
+  const key = createKey()
+  await assert.rejects(run(key, fail, options), /expected/)
+  await passTime(key, '2 minutes')
+  return key
+}
+
+async function connect (t, { open, close }, max, settings) {
+  const db = open(max, settings)
+  t.after(() => close(db))
+  await db.ready
+  return db
+}
+
+function testLayer (layer) {
+  const { insert, raw, transact } = layer
+
+  test("settle's rows commit only with an accepted verdict", async (t) => {
+    captureLog(t)
+    const db = await connect(t, layer, 1)
+    const key = await createDueKey({ transaction: db })
+    const lock = () => admin.query('SELECT FROM guard.idempotency_keys WHERE key = $1 FOR UPDATE NOWAIT', [key])
+    for (const [end, outcome, rows] of [
+      [() => Verdict.unpaid({ value: null }), 'unknown', 0], [Verdict.unknown, 'unknown', 0], [fail, 'failed', 0],
+      [ignore, 'failed', 0], [() => raw(db, 'SELECT 1 / 0').catch(pay), 'failed', 0], [pay, 'paid', 2]
+    ]) {
+      await assert.rejects(run(key, never, { transaction: db }), InDoubtError)
+      const counts = await reconcile(db, key, async (tx, doubt, found) => {
+        await transact(db, (own) => insert(own, key).then(fail)).catch(ignore)
+        await assert.rejects(lock(), { code: '55P03' })
+        return insert(tx, doubt.note.key).then(() => insert(db, found)).then(end)
+      }, (doubt) => raw(db, 'SELECT 1').then(lock).then(() => doubt.key))
+      assert.deepEqual([counts, await countRows(key)], [{ ...NONE, [outcome]: 1 }, rows])
+      await passTime(key, '1 hour')
+    }
+    assert.deepEqual(await run(key, never, { transaction: db }), { value: 'paid', replayed: true })
+  })
+
+  test("a webhook that overtakes the handler makes the only order, and the buyer gets the webhook's response", async (t) => {
+    captureLog(t)
+    const db = await connect(t, layer, 2)
+    for (const holds of [true, false]) {
+      const [key, charged, confirmed] = [createKey(), createGate(), createGate()]
+      t.after(confirmed.open)
+      const guarded = guard.express({ scope: ['acme', 7], transaction: db, note: (req) => req.body })
+      const send = await serve(t, json(), guarded, async ({ claim }, res) => {
+        await (charged.open(claim) ?? confirmed)
+        if (holds) await claim.hold(claim.tx)
+        await insert(db, key).then(() => res.sendStatus(200))
+      })
+      const [response, claim] = [send(key, { body: { amount: 5 } }), await charged]
+      const settle = async (tx, doubt) => {
+        assert.deepEqual([doubt.reference('a'), doubt.key], [claim.reference('a'), key])
+        if (doubt.response) assert.equal(String(doubt.response.body), '{"amount":5}')
+        else await insert(tx, key)
+        return Verdict.paid({ status: 201, body: doubt.note, headers: { Location: '/1' } })
+      }
+      for (const scope of [claim.scope, ['acme', 7]]) assert.equal(await guard.confirmPaid(db, scope, key, settle), true)
+      confirmed.open()
+      assert.deepEqual([await response, send.last.headers.get('Location'), await countRows(key)], ['201 replay', '/1', 1])
+    }
+  })
+}
+
+for (const [name, layer] of Object.entries({ ...layers, subclassedPrisma })) describe(name, () => testLayer(layer))
+
+test('a job that a webhook overtakes returns the verdict, and a webhook for no key still commits', async () => {
+  const [key, other] = [createKey(), createKey()]
+  const work = ({ hold, tx }) => guard.confirmPaid(true, 'jobs', key, pay).then(() => hold(tx))
+  assert.deepEqual(await run(key, work, { transaction: true }), { value: 'paid', replayed: true })
+  const confirm = (end) => guard.confirmPaid(true, 'jobs', other, (tx) => layers.pg.insert(tx, other).then(end))
+  await assert.rejects(confirm(() => Verdict.unpaid({ value: null })), /only reconcile/)
+  assert.deepEqual([await confirm(Verdict.unknown), await confirm(pay), await countRows(other)], [false, true, 1])
+})
+
+test('a retry during the look-up makes it stale, and a closed reference needs no wait', async (t) => {
+  captureLog(t)
+  const key = await createDueKey()
+  const counts = await reconcile(true, key, never, () => run(key, fail, { recovers: true }).catch(ignore))
+  assert.deepEqual(counts, { ...NONE, stale: 1 })
+  await passTime(key, '5 minutes')
+  await reconcile(true, key, () => Verdict.unpaid({ value: 'closed' }, { closed: true }))
+  assert.equal((await run(key, never)).value, 'closed')
+})
+
+test('500 harmless doubts and 5 charged ones are settled beside a key that fails', async (t) => {
+  const [count, prefix] = [captureLog(t), createKey()]
+  for (let i = 0; i < 506; i++) await run(`${prefix}-${i}`, fail, { note: { prefix, i } }).catch(ignore)
+  await passTime(prefix, '2 hours')
+  const settle = (tx, doubt, isCharged) =>
+    isCharged ? layers.pg.insert(tx, prefix).then(pay) : Verdict.unpaid({ value: null })
+  const pass = (options) =>
+    guard.reconcile(true, ({ note }) => note.i === 1 ? fail() : note.i > 500, settle, { match: { prefix }, ...options })
+  assert.deepEqual(await pass({ signal: AbortSignal.abort() }), NONE)
+  assert.deepEqual(await pass({ limit: 1 }), { ...NONE, unpaid: 1 })
+  assert.deepEqual(await pass(), { ...NONE, paid: 5, unpaid: 499, failed: 1 })
+  assert.deepEqual([await countRows(prefix), count(/is in doubt/), count(/could not reconcile/)], [5, 506, 1])
+})
+
+test("one tenant cannot settle another's key, and a role needs the grant", async (t) => {
+  captureLog(t)
+  const [schema, username] = [createName('acme'), createName('shop')]
+  const db = await connect(t, { ...layers.typeorm, open: () => openTypeOrm({ url: connectionString, schema }) })
+  const key = await createDueKey({ transaction: db })
+  assert.deepEqual(await reconcile(true, key, never), NONE)
+  await assert.rejects(guard.confirmPaid(true, 'jobs', key, never), /another database schema/)
+  assert.equal((await reconcile(db, key, pay)).paid, 1)
+
+  await admin.query(`CREATE ROLE ${username} LOGIN PASSWORD 'secret' IN ROLE payonce_app`)
+  const { href } = Object.assign(new URL(connectionString), { username, password: 'secret' })
+  const [limited, due] = [await connect(t, layers.pg, 1, { connectionString: href }), await createDueKey()]
+  await assert.rejects(guard.confirmPaid(limited, 'jobs', due, never), /grant_access/)
+  const { message } = await reconcile(limited, due, never).then(never, (error) => error)
+  await admin.query(/SELECT.*/.exec(message)[0].replace('your_role', username))
+  assert.equal((await reconcile(limited, due, pay)).paid, 1)
+})
+
+test("a doubt is logged once, and errors and retries have the first attempt's key and time", async (t) => {
+  const [count, key] = [captureLog(t), createKey()]
+  let first
+  await assert.rejects(run(key, (claim) => fail(first = claim), { note: { card: 'private' } }), /expected/)
+  const { downstreamKey } = first
+  await assert.rejects(run(key, never), { name: 'InDoubtError', downstreamKey, message: new RegExp(downstreamKey) })
+  await assert.rejects(guard.run('jobs', key, 1, never), { name: 'MismatchError', inDoubt: true, downstreamKey })
+  assert.deepEqual([count(new RegExp(`in doubt.*"jobs".*${key}.*${downstreamKey}`)), count(/private/)], [1, 0])
+  await passTime(key, '3 hours')
+  const findAge = ({ firstAttemptAt }) => Math.round((first.firstAttemptAt - firstAttemptAt) / 3600000)
+  assert.deepEqual([await run(key, never).catch(findAge), (await run(key, findAge, { recovers: true })).value], [3, 3])
+  await assert.rejects(guard.run('jobs', key, 1, never), { inDoubt: false })
+})
+
+test('a note costs no round trip, and bad input fails before any work', async (t) => {
+  const [db, key] = [await connect(t, layers.pg, 1), createKey()]
+  const client = await db.connect()
+  client.release()
+  const work = () => layers.pg.insert(db, key).then(ignore)
+  await run(createKey(), work, { transaction: db })
+  const { mock } = t.mock.method(client, 'query')
+  await run(createKey(), work, { transaction: db })
+  assert.equal(mock.callCount(), 3)
+
+  await assert.rejects(run(key, never, { note: { text: 'x'.repeat(2048) } }), /at most 2048 bytes/)
+  const send = await serve(t, guard.express({ scope: 'shop', note: ignore }), (req, res) => res.sendStatus(201))
+  assert.deepEqual([await send(key), await countKeys(key)], ['500', 0])
+  assert.throws(() => guard.express({ scope: 'shop', note: {} }), /note must be a function/)
+  for (const options of [{ match: { kind: undefined } }, { limit: 0 }, { matches: {} }]) {
+    await assert.rejects(guard.reconcile(db, never, never, options), /match must|limit must|no option/)
+  }
+})
+
+test('the stand-in has references, finds no doubts, and runs a webhook in its transaction', async (t) => {
+  const [db, key, mock] = [await connect(t, layers.pg, 1), createKey(), {}]
+  t.after(useStandIn())
+  const { value } = await run(key, (claim) => [claim.scope, claim.downstreamKey, claim.reference('a')])
+  for (const create of [createClaim, createDoubt]) assert.equal(create({ downstreamKey: value[1] }).reference('a'), value[2])
+  assert.deepEqual([value[0], await reconcile(db, key, never)], ['jobs', NONE])
+  for (const end of [Verdict.unknown, pay]) await guard.confirmPaid(db, 'jobs', key, () => layers.pg.insert(db, key).then(end))
+  assert.deepEqual([await countRows(key), await guard.confirmPaid(mock, 'jobs', key, (tx) => tx === mock && pay())], [1, true])
+})

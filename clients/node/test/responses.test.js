@@ -1,0 +1,48 @@
+'use strict'
+// Tests the forms of the guard's own responses and of replays.
+
+const assert = require('node:assert/strict')
+const { once } = require('node:events')
+const { request } = require('node:http')
+const { text } = require('node:stream/consumers')
+const { test } = require('node:test')
+const { brotliCompressSync, deflateSync, gzipSync } = require('node:zlib')
+const { Guard } = require('..')
+const { captureLog, connectionString, createKey, serve } = require('./support')
+
+const guard = new Guard({ connectionString, claimTimeout: 60 })
+
+/** Sends exactly these headers, which fetch does not allow. */
+const post = async (url, headers) => (await once(request(url, { method: 'POST', headers }).end('{}'), 'response'))[0]
+
+test('only a page navigation gets a refusal as HTML, and a mismatch says that its key is in doubt', async (t) => {
+  captureLog(t)
+  const [send, key] = [await serve(t, guard.express({ scope: 'shop' }), (req, res) => res.sendStatus(500)), createKey()]
+  assert.deepEqual([await send(key), await send(key, { body: '1' })], ['500', '422 key_reused'])
+  assert.match(send.last.text, /may have done its work/)
+  const Accept = 'text/html,application/xhtml+xml,*/*;q=0.8'
+  for (const [headers, isPage] of [
+    [{ 'Sec-Fetch-Mode': 'navigate' }, true], [{ Accept }, true],
+    [{ 'Sec-Fetch-Mode': 'cors', Accept }, false], [{ Accept: 'text/html, image/gif' }, false], [{}, false]
+  ]) {
+    const response = await post(send.url, { ...headers, 'Idempotency-Key': key })
+    const { 'retry-after': delay, 'content-type': type } = response.headers
+    assert.deepEqual([response.statusCode, delay, type.startsWith('text/html')], [409, '60', isPage])
+    assert.match(await text(response), isPage ? /^<!doctype.*Do not start again.*outcome_unknown/ : /^\{.*outcome_unknown/)
+  }
+})
+
+test('a replay is decoded as its client reads it', async (t) => {
+  const gigabyte = Buffer.concat(Array(64).fill(gzipSync(Buffer.alloc(16 << 20, 'paid'))))
+  for (const [encoding, body] of [['gzip', gigabyte], ['deflate', deflateSync('paid')], ['br', brotliCompressSync('paid')]]) {
+    const guarded = guard.express({ scope: 'shop', limit: 16 << 20, store: ['Content-Length'] })
+    const { url } = await serve(t, guarded, (req, res) => res.set('Content-Encoding', encoding).send(body))
+    const headers = { 'Idempotency-Key': createKey() }
+    await post(url, headers).then((response) => response.destroy())
+    const replay = await post(url, headers)
+    assert.deepEqual([replay.headers['content-encoding'], replay.headers['content-length']], [undefined, undefined])
+    assert.match(String(await once(replay, 'data')), /^paid/)
+    replay.destroy()
+  }
+  assert.ok(process.resourceUsage().maxRSS < 512 * 1024, 'the process stays below 512 MB')
+})
