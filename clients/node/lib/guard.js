@@ -17,7 +17,7 @@ const { Route } = require('./route')
 const { SetupError, createWarner, refuse, refuseDatabase, testing } = require('./setup')
 const { once, sql } = require('./sql')
 const { isInTestTransaction, leaveTransaction } = require('./transaction')
-const { checkVersion } = require('./version')
+const { checkInstallation, purge } = require('./upkeep')
 
 /**
  * Returns a function that makes one of the guard's pools.
@@ -96,7 +96,7 @@ class Guard {
   }
 
   /**
-   * For the testing module; not public.
+   * For the testing module and the command; not public.
    * @param {Guard} guard @param {(database: Database, source: Source) => Promise<unknown>} work
    */
   static useDatabase (guard, work) {
@@ -142,25 +142,32 @@ class Guard {
     return first
   }
 
-  async install () {
+  /** @type {api.Guard['install']} */
+  async install (options) {
     if (testing.standIn) return
+    const script = sql(this.#database.schema, { role: options?.role })
     await this.#useOnce(async (source) => {
       const connection = new Connection(source, await source.acquire())
-      await connection.client.query(sql(this.#database.schema)).finally(() => connection.release())
+      await connection.client.query(script).finally(() => connection.release())
     })
   }
 
   async check () {
-    if (!testing.standIn) await this.#useOnce((source) => checkVersion(this.#database, source))
+    if (!testing.standIn) await this.#useOnce((source) => checkInstallation(this.#database, source))
+  }
+
+  async purge () {
+    return testing.standIn ? 0 : this.#useOnce((source) => purge(this.#database, source))
   }
 
   /**
    * Runs work on a temporary pool, so that no connection stays open afterwards.
-   * @param {(source: Source) => Promise<unknown>} work
+   * @template T
+   * @param {(source: Source) => Promise<T>} work
    */
   async #useOnce (work) {
     const pool = this.#openPool()
-    await work(pool).finally(() => pool.close?.())
+    return work(pool).finally(() => pool.close?.())
   }
 
   async close () {
@@ -169,7 +176,7 @@ class Guard {
   }
 
   /**
-   * NestJS calls this at startup. Missing or old SQL is logged, and other errors are ignored. Neither is fatal, because an application
+   * NestJS calls this at startup. Problems of the installation are logged, and other errors are ignored. Neither is fatal, because an application
    * may start before its database is up or migrated.
    */
   async onApplicationBootstrap () {

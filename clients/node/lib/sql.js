@@ -16,9 +16,14 @@ function renameSchema (text, schema = 'guard') {
 }
 
 /** @type {typeof api.sql} */
-function sql (schema) {
+function sql (schema, { role } = {}) {
   // The script is a JSON module, because a bundler would not include a .sql file.
-  return renameSchema(require('./guard-sql.json').join('\n'), schema)
+  const script = renameSchema(require('./guard-sql.json').join('\n'), schema)
+  if (role === undefined) return script
+  if (typeof role !== 'string' || !new RegExp(contract.role_pattern).test(role) || Buffer.byteLength(role) > 63) {
+    throw new TypeError(`invalid role ${JSON.stringify(role)}: use 1 to 63 bytes without quotes, \\, % or $`)
+  }
+  return script.replace(contract.role_marker, `'${role}'`)
 }
 
 /** @type {typeof api.once} */

@@ -207,6 +207,8 @@ export interface GuardOptions extends PoolConfig {
   /** How many duplicates may use `wait` at the same time. Further duplicates are refused without waiting. Default 256. */
   maxWaiters?: number
 }
+/** `role` is an existing role that gets access to the guard instead of payonce_app. */
+export interface InstallOptions { role?: string }
 /** ttl is in seconds. Default 30 days. */
 export interface OnceOptions { scope: string, key: string, ttl?: number, schema?: string }
 export interface LegacyOptions extends Omit<RouteOptions, 'scope' | 'transaction'> {
@@ -255,10 +257,12 @@ export class Guard {
    */
   once (options: Omit<OnceOptions, 'schema'>, work: (tx: Client) => unknown): Promise<boolean>
   /** Installs or upgrades the guard's SQL. */
-  install (): Promise<void>
+  install (options?: InstallOptions): Promise<void>
+  /** Deletes the expired keys of the guard's database, and returns their number. Calls may overlap. */
+  purge (): Promise<number>
   /**
    * Throws if the installed SQL is missing or older than this package needs. In NestJS, this check runs at startup, and its error is
-   * logged.
+   * logged. Other problems, such as a missing grant or a purge that never runs, are only logged.
    */
   check (): Promise<void>
   /**
@@ -309,7 +313,7 @@ export function once (tx: Transaction, options: OnceOptions): Promise<boolean>
 /** Runs work outside the guard's transaction, on another connection. Start and await every query inside work. */
 export function outsideTransaction<T> (work: () => T): T
 /** Returns one statement that installs or upgrades the guard. It is safe to run again. */
-export function sql (schema?: string): string
+export function sql (schema?: string, options?: InstallOptions): string
 /** Like Guard.express, but a request with a null scope runs unguarded, and a 408 response is stored for replay. */
 export function idempotencyGuard (options: LegacyOptions): Middleware
 

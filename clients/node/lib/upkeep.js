@@ -1,0 +1,38 @@
+'use strict'
+// Checks an installation, and deletes its expired keys.
+/** @import { Source } from './connection' */
+/** @import { Database } from './database' */
+
+const { FINISH_TIMEOUT, commitCall } = require('./connection')
+const { checkVersion, explainFailure } = require('./version')
+
+/**
+ * Throws if the guard's SQL is missing or old. Logs any other problem, and returns false if one is an error.
+ * @type {(database: Database, source: Source) => Promise<boolean>}
+ */
+async function checkInstallation (database, source) {
+  await checkVersion(database, source)
+  const text = `SELECT coalesce(json_agg(found), '[]')::text AS list FROM (${database.statements.check.text}) AS found`
+  try {
+    /** @type {{ severity: string, problem: string, remedy: string }[]} */
+    const findings = JSON.parse((await commitCall(source, { name: '', text, values: [] }, FINISH_TIMEOUT)).list)
+    for (const { severity, problem, remedy } of findings) console.warn(`payonce: ${severity}: ${problem} ${remedy}`)
+    return findings.every(({ severity }) => severity !== 'error')
+  } catch (error) {
+    console.warn('payonce: could not check the installation:', String(error))
+    return false
+  }
+}
+
+/** @type {(database: Database, source: Source) => Promise<number>} */
+async function purge (database, source) {
+  for (let total = 0; ;) {
+    const { deleted } = await commitCall(source, database.bind('purge', []), FINISH_TIMEOUT).catch(async (error) => {
+      throw await explainFailure(error, database, source)
+    })
+    if (Number(deleted) === 0) return total
+    total += Number(deleted)
+  }
+}
+
+module.exports = { checkInstallation, purge }

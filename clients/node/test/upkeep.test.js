@@ -1,0 +1,59 @@
+'use strict'
+// Tests an installation for a role of its own, its check and its purge.
+
+const assert = require('node:assert/strict')
+const { execFile } = require('node:child_process')
+const { before, test } = require('node:test')
+const { promisify } = require('node:util')
+const { Guard, sql } = require('..')
+const { guard_version: version } = require('../lib/contract.json')
+const { layers } = require('./layers')
+const { admin, captureLog, connectionString, createKey, createName } = require('./support')
+
+const [schema, role] = [createName('own'), createName('guard.Shop')]
+const url = Object.assign(new URL(connectionString), { username: role, password: 'secret' }).href
+const guard = new Guard({ connectionString: url, schema, claimTimeout: 60 })
+const command = (...args) =>
+  promisify(execFile)(process.execPath, [require.resolve('../lib/cli'), ...args, '--schema', schema])
+const setVersion = (number) =>
+  admin.query(`CREATE OR REPLACE FUNCTION ${schema}.version() RETURNS int LANGUAGE sql AS 'SELECT ${number}'`)
+
+before(async () => {
+  await admin.query(`CREATE ROLE "${role}" LOGIN PASSWORD 'secret'`)
+  await command('install', '--role', role)
+})
+
+test('only the named role gets access', async () => {
+  assert.equal((await guard.run('jobs', 'kept', null, () => 1)).value, 1)
+  assert.equal((await admin.query("SELECT WHERE has_schema_privilege('payonce_app', $1, 'USAGE')", [schema])).rowCount, 0)
+  for (const role of ['', "a'b", 'a$&', 'a\n', '茶'.repeat(22), 7]) assert.throws(() => sql(schema, { role }), /invalid role/)
+})
+
+test('check reports expired keys, and purge deletes all of them and no other', async (t) => {
+  const count = captureLog(t)
+  await admin.query(`SELECT ${schema}.once('queue', i::text) FROM generate_series(0, 1500) AS i;
+    UPDATE ${schema}.idempotency_keys SET expires_at = now() - interval '90 days' WHERE scope = 'queue' AND key <> '0'`)
+  await guard.check()
+  assert.deepEqual([count(/warning: .*purge/i), await guard.purge(), (await command('purge')).stdout], [1, 1500, '0\n'])
+})
+
+test('an error in the installation fails the command, but not the call', async (t) => {
+  const count = captureLog(t)
+  await command('check', '--database-url', url)
+  await admin.query(`REVOKE ALL ON FUNCTION ${schema}.renew_request FROM "${role}"`)
+  await assert.rejects(command('check', '--database-url', url), { code: 1, stderr: /error: .*renew_request/ })
+  await guard.check()
+  assert.equal(count(/error: .*renew_request/), 1)
+})
+
+test('every kind of claim refuses older SQL at once, and installing over newer SQL changes nothing', async (t) => {
+  captureLog(t)
+  const [pool, fixture] = [layers.pg.open(1), await admin.connect()]
+  t.after(() => fixture.release(true) ?? pool.end())
+  await setVersion(version - 1).then(() => fixture.query('BEGIN'))
+  for (const transaction of [false, pool, fixture]) {
+    await assert.rejects(guard.run('jobs', createKey(), null, () => {}, { transaction }), /this package needs version/)
+  }
+  await setVersion(version + 1).then(() => command('install'))
+  assert.deepEqual((await admin.query(`SELECT ${schema}.version()`)).rows, [{ version: version + 1 }])
+})
