@@ -34,7 +34,7 @@ type consoleSettings struct {
 	databaseURL      string
 }
 
-func (s *settings) consoleFlags(flags *pflag.FlagSet) {
+func (s *settings) accessFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.console.passwordFile, "console-password-file", "",
 		"file with the operators' password for "+console.Root+"; or set PAYONCE_CONSOLE_PASSWORD")
 	flags.StringVar(&s.console.readPasswordFile, "console-read-password-file", "",
@@ -45,6 +45,10 @@ func (s *settings) consoleFlags(flags *pflag.FlagSet) {
 		"users of --console-user-header who may refund and resolve; others are read-only; empty: all users")
 	flags.StringSliceVar(&s.console.proxies, "console-trusted-proxies", nil,
 		"addresses and networks of the proxies that --console-user-header and X-Forwarded-For are trusted from")
+}
+
+func (s *settings) consoleFlags(flags *pflag.FlagSet) {
+	s.accessFlags(flags)
 	flags.StringVar(&s.console.databaseURL, "console-database-url", "",
 		"libpq URL of the database as the owner of the schemas; empty: --database-url")
 	markSecret(flags, "console-database-url")

@@ -21,6 +21,7 @@ import (
 // only confirm an action.
 var withoutData = []string{
 	"serve", "dev", "proxy", "unguarded", "sql", "healthcheck", "migrate", "cases deliver", "events resend", "statement undo", "statement sign-off", "statement reopen", "statement empty",
+	"console",
 	"verify", // it prints as it goes, and writes JSON to a file
 }
 
@@ -69,7 +70,10 @@ func TestEveryCommandPrintsJSONAndCSV(t *testing.T) {
 	var apiKey, key struct{ ID, Key string }
 	require.NoError(t, json.Unmarshal([]byte(runForOutput(t, db.URL, "apikey list --json")), &apiKey))
 	require.NoError(t, json.Unmarshal([]byte(runForOutput(t, db.URL, "keys list --limit 1 --json")), &key))
+	decisions := filepath.Join(t.TempDir(), "keys.csv")
+	require.NoError(t, os.WriteFile(decisions, []byte("scope,key,attempt,action\nshop,none,a1,release"), 0o600))
 	arguments := map[string]string{
+		"keys find": "shop", "keys apply": decisions + " --reason done", "keys erase-note": "shop none --reason done --yes",
 		"apikey create": "--merchant shop", "apikey revoke": apiKey.ID, "cases resolve": "1 --reason done --yes", "detach-copy": "--yes",
 		"keys show": "shop " + key.Key, "keys release": "shop none --reason done", "keys resolve": "shop none --moved --reason done",
 		"keys forget": "shop none --reason done --yes", "orders end-charge": "order-1 --reason done --yes",

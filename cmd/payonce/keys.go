@@ -20,7 +20,7 @@ import (
 )
 
 const keysHelp = `A key that begins with - comes last, after --: SCOPE -- KEY.
-Connect as the owner of the schemas. docs/support.md has the procedures.`
+Connect as the owner of the schemas. docs/charged-but-no-order.md has the procedure.`
 
 func newKeys() *cobra.Command {
 	cmd := &cobra.Command{
@@ -28,7 +28,8 @@ func newKeys() *cobra.Command {
 		Short: "List, inspect and manually resolve idempotency keys",
 		Long:  keysHelp,
 	}
-	cmd.AddCommand(newKeysList(), newKeysShow(), newKeysRelease(), newKeysResolve(), newKeysForget())
+	cmd.AddCommand(newKeysList(), newKeysFind(), newKeysShow(), newKeysRelease(), newKeysResolve(), newKeysApply(),
+		newKeysForget(), newKeysEraseNote())
 	return cmd
 }
 
@@ -40,34 +41,6 @@ func (s *settings) withDesk(ctx context.Context, do func(*operator.Desk) error) 
 		}
 		return do(desk)
 	})
-}
-
-func newKeysList() *cobra.Command {
-	var s settings
-	var filter operator.Filter
-	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "List keys, newest first",
-		Long:  "Lists keys, newest first. " + keysHelp,
-		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return s.withDesk(cmd.Context(), func(desk *operator.Desk) error {
-				keys, err := desk.Keys(cmd.Context(), filter)
-				if err != nil {
-					return err
-				}
-				return printKeys(cmd, keys, filter.Limit)
-			})
-		},
-	}
-	s.databaseFlags(cmd.Flags())
-	cmd.Flags().StringVar(&filter.Scope, "scope", "", "only keys of this merchant, or of webhook")
-	cmd.Flags().StringVar(&filter.Prefix, "prefix", "", "only keys with this prefix")
-	cmd.Flags().StringVar(&filter.State, "state", "", "only keys that are held, in_doubt, completed or expired")
-	cmd.Flags().DurationVar(&filter.OlderThan, "older-than", 0, "only keys that were claimed longer ago, such as 90m")
-	cmd.Flags().IntVar(&filter.Limit, "limit", 100, "maximum number of rows, 1 to 100000")
-	addFormatFlags(cmd, formatJSON)
-	return cmd
 }
 
 func newKeysShow() *cobra.Command {
@@ -104,6 +77,7 @@ type manualAction struct {
 	settings
 	operation guard.Operation
 	yes       bool
+	attempt   string
 }
 
 func (b *manualAction) flags(cmd *cobra.Command) {
@@ -118,6 +92,7 @@ func (b *manualAction) flags(cmd *cobra.Command) {
 func (b *manualAction) keyFlags(cmd *cobra.Command) {
 	b.flags(cmd)
 	cmd.Flags().BoolVar(&b.operation.Force, "force", false, "take the key over even if its lease is active")
+	cmd.Flags().StringVar(&b.attempt, "attempt", "", "change nothing if another attempt has run since this one")
 }
 
 // confirm prompts for confirmation, unless --yes was given.
@@ -140,7 +115,7 @@ func accountName() string {
 const manualExitCodes = `
 
 Exit code: 0 done, 1 failed, 2 nothing was changed: not confirmed, still held,
-completed already, or no such key.`
+completed already, retried since, or no such key.`
 
 func newKeysRelease() *cobra.Command {
 	var b manualAction
@@ -148,8 +123,8 @@ func newKeysRelease() *cobra.Command {
 		Use:   "release SCOPE KEY --reason WHY",
 		Short: "Release a key whose request had no effect",
 		Long: `Releases an unresolved key, so that a retry runs again. Use it only if you are
-certain that no money moved. Run ` + "`payonce reconcile`" + ` first to query the
-provider. The key's charge or refund is recorded as unsent.
+certain that no money moved. With the payment API, run ` + "`payonce reconcile`" + ` first
+to query the provider. The key's charge or refund is recorded as unsent.
 ` + keysHelp + manualExitCodes,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -225,6 +200,9 @@ func (b *manualAction) run(
 		if story.Key.CompletedAt != nil {
 			return b.printUnchanged(cmd, operator.Ended{Outcome: guard.Completed})
 		}
+		if err := b.bindAttempt(cmd, story); err != nil {
+			return err
+		}
 		if err := b.confirm(cmd, fmt.Sprintf("%s key %s of scope %s (%s, claimed %s ago%s): %s.", verb, sanitize(args[1]),
 			sanitize(args[0]), story.Key.State, age(story.Key.Age), ordersOf(story), consequence)); err != nil {
 			return err
@@ -247,9 +225,10 @@ func (b *manualAction) run(
 // printUnchanged prints why nothing was changed.
 func (b *manualAction) printUnchanged(cmd *cobra.Command, ended operator.Ended) error {
 	why := map[guard.Outcome]string{
-		guard.Held:      "a request holds this key: wait for its lease to expire, or give --force",
-		guard.Completed: "this key has its response already, which is what every retry gets",
-		guard.Gone:      "there is no such key",
+		guard.Held:         "a request holds this key: wait for its lease to expire, or give --force",
+		guard.Completed:    "this key has its response already, which is what every retry gets",
+		guard.StaleAttempt: "another attempt has run since: check the provider again",
+		guard.Gone:         "there is no such key",
 	}[ended.Outcome]
 	return printRefusal(cmd, ended, why)
 }

@@ -18,7 +18,7 @@ func newKeysForget() *cobra.Command {
 		Short: "Delete the stored response of a key, or of all keys of a scope",
 		Long: `Deletes completed keys with their responses, and logs each one. A retry then
 does its work again, which can move money again. Keys that are running or in
-doubt stay; release or resolve those.
+doubt stay; release or resolve those. A deleted key is no longer reconciled.
 ` + keysHelp + `
 
 Exit code: 0 done, 1 failed, 2 nothing was changed: not confirmed, or no such
@@ -33,7 +33,7 @@ completed key.`,
 				b.operation.Key, subject = args[1], "key "+sanitize(args[1])
 			}
 			question := fmt.Sprintf("Forget %s of scope %s: a retry does its work again, and can move money again.", subject, sanitize(args[0]))
-			if err := b.confirm(cmd, question); err != nil {
+			if err := b.confirm(cmd, question+" A key with a note is no longer reconciled."); err != nil {
 				return err
 			}
 			return b.withPool(cmd.Context(), func(pool *pgxpool.Pool) error {

@@ -57,6 +57,7 @@ func TestKeysList(t *testing.T) {
 	require.Equal(t, "no such keys\n", text)
 
 	inDoubt(t, conn)
+	run(t, conn, `SELECT payments.create_api_key(sha256('s'), 'shop')`)
 	claimed(t, conn, "held-1", "1 hour")
 	claimed(t, conn, "\x1b[31mred", "1 hour")
 	text, code = command(t, "", "keys", "list", "--database-url", db.URL)
@@ -82,6 +83,7 @@ func TestKeysList(t *testing.T) {
 			var key operator.Key
 			require.NoError(t, json.Unmarshal([]byte(line), &key))
 			found = append(found, key.Key)
+			require.Empty(t, key.DownstreamKey, "the payment API sends none")
 		}
 		require.Equal(t, keys, found, filters)
 	}

@@ -80,7 +80,7 @@ PAYONCE_DATABASE_URL_FILE. Choose --json, --csv or --format on the command line.
 		},
 	}
 	addGroup(root, "Try payonce:", newDev(), newDemo(), newUnguarded())
-	addGroup(root, "Install and run:", newMigrate(), newSQL(), newAPIKey(), newServe(), newProxy())
+	addGroup(root, "Install and run:", newMigrate(), newSQL(), newAPIKey(), newServe(), newProxy(), newConsole())
 	addGroup(root, "Support and finance:", newOrders(), newPayments(), newRefunds(), newCases(), newEvents(), newStock(), newStatement())
 	addGroup(root, "Check and repair:", newDoctor(), newVerify(), newHealthcheck(), newKeys(), newReconcile(), newRecover(), newDetachCopy())
 	root.AddCommand(newVersion())

@@ -148,6 +148,7 @@ func printKeyTimeline(out io.Writer, story operator.KeyTimeline) error {
 			sanitize(key.Key), sanitize(key.Scope), p.state(key.State), sanitize(key.RequestPath), key.Fence, age(key.Age),
 			at(key.LeaseUntil), at(key.ExpiresAt))
 	}
+	text += describeTrace(story)
 	if len(story.Orders) > 0 {
 		text += "order " + sanitize(strings.Join(story.Orders, ", ")) + "\n"
 	}

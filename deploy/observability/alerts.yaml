@@ -53,12 +53,30 @@ groups:
           runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncepoolexhausted
 
       - alert: PayonceInDoubt
-        expr: max by (job) (payonce_keys_in_doubt_oldest_age_seconds) > 900
+        expr: |
+          (max by (job) (payonce_keys_without_note_oldest_age_seconds)
+            or max by (job) (payonce_keys_in_doubt_oldest_age_seconds)) > 900
         for: 5m
         labels: {severity: page}
         annotations:
           summary: "For {{ $value | humanizeDuration }}, a request to {{ $labels.job }} has been in doubt."
           runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payonceindoubt
+
+      - alert: PayonceNotesOverdue
+        expr: max by (job) (payonce_notes_overdue) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Your reconciler has not settled {{ $value }} keys in time."
+          runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncenotesoverdue
+
+      - alert: PayonceDoubtDropped
+        expr: max by (job) (payonce_dropped_doubts - min_over_time(payonce_dropped_doubts[1h])) > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} attempts that may have charged no longer show as in doubt."
+          runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncedoubtdropped
 
       - alert: PayonceReconcilerBehind
         expr: max by (job, work) (payonce_reconciler_lag_seconds) > 600

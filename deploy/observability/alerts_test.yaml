@@ -175,6 +175,44 @@ tests:
         alertname: PayonceInDoubt
         exp_alerts: []
 
+  - name: "Keys with a note wake somebody only when they are overdue."
+    interval: 1m
+    input_series:
+      - series: 'payonce_keys_in_doubt_oldest_age_seconds{job="payonce",instance="a"}'
+        values: '0+60x40'
+      - series: 'payonce_keys_without_note_oldest_age_seconds{job="payonce",instance="a"}'
+        values: '0x40'
+      - series: 'payonce_notes_overdue{job="payonce",instance="a"}'
+        values: '0x30 2x10'
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: PayonceInDoubt
+        exp_alerts: []
+      - eval_time: 40m
+        alertname: PayonceNotesOverdue
+        exp_alerts:
+          - exp_labels: {severity: page, job: payonce}
+            exp_annotations:
+              summary: "Your reconciler has not settled 2 keys in time."
+              runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncenotesoverdue
+
+  - name: "PayonceDoubtDropped"
+    interval: 1m
+    input_series:
+      - series: 'payonce_dropped_doubts{job="payonce",instance="a"}'
+        values: '5x10 7x10'
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: PayonceDoubtDropped
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: PayonceDoubtDropped
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: payonce}
+            exp_annotations:
+              summary: "2 attempts that may have charged no longer show as in doubt."
+              runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncedoubtdropped
+
   - name: "PayonceReconcilerBehind"
     interval: 1m
     input_series:

@@ -1,6 +1,6 @@
 # Scrapes payonce and loads its alert rules. The alerts and the dashboard select jobs whose name begins with "payonce".
-# Give such a job name, for example payonce or payonce-proxy, to `payonce serve` and to `payonce proxy` (at its
-# --probe-listen address).
+# Give such a job name, for example payonce or payonce-proxy, to `payonce serve`, `payonce console` and
+# `payonce proxy` (at its --probe-listen address).
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

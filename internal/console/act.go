@@ -9,6 +9,7 @@ import (
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/operator/decisions"
 	"github.com/payonce/payonce/internal/payments"
 )
 
@@ -73,7 +74,9 @@ type keyBody struct {
 
 type resolveForm struct {
 	What, TradeNo, Code, Reason string
-	Confirmed                   bool
+	// These are for a key without a charge or refund. Attempt is the one that the page showed.
+	Attempt, Status, Body string
+	Confirmed             bool
 }
 
 type fieldProblem struct{ Field, Text string }
@@ -106,6 +109,10 @@ func (f resolveForm) problems(l i18n.Language, hasMovement bool) []fieldProblem 
 	var found []fieldProblem
 	switch f.What {
 	case "release":
+	case "respond":
+		if _, err := decisions.ParseResponse(f.Status, "", f.Body); err != nil || hasMovement {
+			found = append(found, fieldProblem{"status", translate(l, "end_need_response")})
+		}
 	case string(operator.Moved), string(operator.Refused):
 		if !hasMovement {
 			found = append(found, fieldProblem{"what", translate(l, "end_need_what")})
@@ -132,8 +139,9 @@ func (c *Console) resolveKey(v *visit) error {
 	form := resolveForm{
 		What: v.form.Get("what"), TradeNo: strings.TrimSpace(v.form.Get("trade_no")), Code: strings.TrimSpace(v.form.Get("code")),
 		Reason: strings.TrimSpace(v.form.Get("reason")), Confirmed: v.form.Get("confirm") == "yes",
+		Attempt: v.form.Get("attempt"), Status: strings.TrimSpace(v.form.Get("status")), Body: v.form.Get("body"),
 	}
-	if !storable(scope + name + form.TradeNo + form.Code + form.Reason) {
+	if !storable(scope + name + form.TradeNo + form.Code + form.Reason + form.Body) {
 		return refusal{http.StatusBadRequest, "error.bad_form"}
 	}
 	story, err := c.desk.Key(ctx, scope, name)
@@ -143,7 +151,13 @@ func (c *Console) resolveKey(v *visit) error {
 	if problems := form.problems(v.language, len(story.Orders) > 0); len(problems) > 0 {
 		return v.keyPage(http.StatusUnprocessableEntity, scope, name, form, problems)
 	}
-	ended, err := c.applyResolution(v, guard.Operation{Scope: scope, Key: name, Actor: v.person, Reason: form.Reason}, form)
+	operation := guard.Operation{Scope: scope, Key: name, Actor: v.person, Reason: form.Reason}
+	if len(story.Orders) == 0 && form.Attempt != "" {
+		if operation.Fence, err = operator.ParseAttempt(form.Attempt); err != nil {
+			return refusal{http.StatusBadRequest, "error.bad_form"}
+		}
+	}
+	ended, err := c.applyResolution(v, operation, form)
 	if errors.Is(err, operator.ErrNeedsVerdict) || errors.Is(err, operator.ErrNeedsResponse) || errors.Is(err, operator.ErrSuperseded) {
 		return refusal{http.StatusConflict, "error.in_between"}
 	}
@@ -164,6 +178,13 @@ func (c *Console) resolveKey(v *visit) error {
 func (c *Console) applyResolution(v *visit, operation guard.Operation, form resolveForm) (operator.Ended, error) {
 	if form.What == "release" {
 		return c.desk.Release(v.r.Context(), operation)
+	}
+	if form.What == "respond" {
+		response, err := decisions.ParseResponse(form.Status, "", form.Body)
+		if err != nil {
+			return operator.Ended{}, err
+		}
+		return c.desk.Resolve(v.r.Context(), operation, operator.Resolution{Response: response})
 	}
 	resolution := operator.Resolution{Verdict: operator.Verdict(form.What), TradeNo: form.TradeNo, Code: form.Code}
 	if resolution.Code == "" {

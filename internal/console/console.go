@@ -40,6 +40,8 @@ var files embed.FS
 // Options configure a Console.
 type Options struct {
 	Access Access
+	// KeysOnly leaves out the pages of the payment API. Reconciler, Refund, Books and Figures are then unused.
+	KeysOnly bool
 	// Pool connects as the owner of the schemas.
 	Pool *pgxpool.Pool
 	// Reconciler runs the status queries that operators request.
@@ -80,6 +82,9 @@ func New(ctx context.Context, options Options) (*Console, error) {
 		return nil, err
 	}
 	desk, err := operator.New(ctx, options.Pool, options.Respond)
+	if err == nil && options.KeysOnly { // fail now if the guard is too old, or the role is not its owner
+		_, err = desk.Keys(ctx, operator.Filter{State: operator.Dropped, Limit: 1})
+	}
 	if err != nil {
 		return nil, fmt.Errorf("open the console: %w", err)
 	}
@@ -111,6 +116,28 @@ func (c *Console) routes() http.Handler {
 	router.HandleFunc(Root+"/login", c.public(c.showLogin)).Methods(get...)
 	router.HandleFunc(Root+"/login", c.public(c.logIn)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/logout", c.requireLogin(c.logOut)).Methods(http.MethodPost)
+	router.HandleFunc(Root+"/key", c.requireLogin(c.key)).Methods(get...)
+	router.HandleFunc(Root+"/key", c.requireWrite(c.resolveKey)).Methods(http.MethodPost)
+	router.HandleFunc(Root+"/upkeep", c.requireLogin(c.upkeep)).Methods(get...)
+	router.HandleFunc(keysPath, c.requireLogin(c.findKeys)).Methods(get...)
+	router.HandleFunc(Root+"/erase-note", c.requireWrite(c.eraseNote)).Methods(http.MethodPost)
+	if c.KeysOnly {
+		router.HandleFunc(Root, c.requireLogin(c.startWithKeys)).Methods(get...)
+	} else {
+		c.routePayments(router, get)
+	}
+	router.HandleFunc(Root+"/", func(w http.ResponseWriter, r *http.Request) {
+		http.Redirect(w, r, Root, http.StatusPermanentRedirect)
+	}).Methods(get...)
+	router.Use(httpserver.RecordRoute)
+	router.NotFoundHandler = c.public(func(v *visit) error { return v.fail(http.StatusNotFound, "error.not_found") })
+	router.MethodNotAllowedHandler = c.public(func(v *visit) error {
+		return v.fail(http.StatusMethodNotAllowed, "error.method")
+	})
+	return router
+}
+
+func (c *Console) routePayments(router *mux.Router, get []string) {
 	router.HandleFunc(Root, c.requireLogin(c.start)).Methods(get...)
 	router.HandleFunc(Root+"/live", c.requireLogin(c.live)).Methods(get...)
 	for what := range lists {
@@ -125,15 +152,12 @@ func (c *Console) routes() http.Handler {
 	router.HandleFunc(Root+"/in-doubt", c.requireLogin(c.inDoubt)).Methods(get...)
 	router.HandleFunc(Root+"/search", c.requireLogin(c.search)).Methods(get...)
 	router.HandleFunc(Root+"/order", c.requireLogin(c.order)).Methods(get...)
-	router.HandleFunc(Root+"/key", c.requireLogin(c.key)).Methods(get...)
-	router.HandleFunc(Root+"/key", c.requireWrite(c.resolveKey)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/ask", c.requireWrite(c.queryStatus)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/resend", c.requireWrite(c.resend)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/repayment", c.requireWrite(c.recordRepayment)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/reverse-repayment", c.requireWrite(c.confirmReversal)).Methods(get...)
 	router.HandleFunc(Root+"/reverse-repayment", c.requireWrite(c.reverseRepayment)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/case", c.requireWrite(c.resolveCase)).Methods(http.MethodPost)
-	router.HandleFunc(Root+"/upkeep", c.requireLogin(c.upkeep)).Methods(get...)
 	router.HandleFunc(statementsPath, c.requireWrite(c.uploadStatement)).Methods(http.MethodPost)
 	router.HandleFunc(statementsPath+"/empty", c.requireWrite(c.declareEmpty)).Methods(http.MethodPost)
 	router.HandleFunc(statementsPath+"/sign-off", c.requireWrite(c.signOffMonth)).Methods(http.MethodPost)
@@ -142,15 +166,6 @@ func (c *Console) routes() http.Handler {
 	router.HandleFunc(statementsPath+"/undo", c.requireWrite(c.confirmUndo)).Methods(get...)
 	router.HandleFunc(statementsPath+"/undo", c.requireWrite(c.undoStatement)).Methods(http.MethodPost)
 	router.HandleFunc(statementsPath, c.requireLogin(c.statements)).Methods(get...)
-	router.HandleFunc(Root+"/", func(w http.ResponseWriter, r *http.Request) {
-		http.Redirect(w, r, Root, http.StatusPermanentRedirect)
-	}).Methods(get...)
-	router.Use(httpserver.RecordRoute)
-	router.NotFoundHandler = c.public(func(v *visit) error { return v.fail(http.StatusNotFound, "error.not_found") })
-	router.MethodNotAllowedHandler = c.public(func(v *visit) error {
-		return v.fail(http.StatusMethodNotAllowed, "error.method")
-	})
-	return router
 }
 
 // ServeHTTP implements http.Handler.

@@ -140,7 +140,11 @@ var menu = map[string][]menuItem{
 		{Root, "start"}, {Root + "/cases", "cases"}, {Root + "/orders", "orders"}, {Root + "/payments", "payments"}, {Root + "/refunds", "refunds"},
 		{Root + "/statements", "statements"},
 	},
-	"technicians": {{Root + "/in-doubt", "in_doubt_page"}, {Root + "/live", "live"}, {Root + "/upkeep", "upkeep"}},
+	"technicians": {
+		{Root + "/in-doubt", "in_doubt_page"}, {keysPath, "keys_page"}, {Root + "/live", "live"},
+		{Root + "/upkeep", "upkeep"},
+	},
+	"guard": {{keysPath, "keys_page"}, {Root + "/upkeep", "upkeep"}},
 }
 
 // movementOf is a charge, refund or dispute of an order.

@@ -98,7 +98,7 @@ var texts = map[string]i18n.Text{
 	"end_title":        {"Resolve manually", "手工处置"},
 	"end_intro":        {"Record only what the provider's dashboard or support confirms. Query the provider first.", "仅依据渠道后台或渠道人员的答复。请先向渠道查询。"},
 	"end_held":         {"A request holds this key. It cannot be resolved manually until the lease expires.", "在租约结束前，该幂等键仍有持有者在处理，不得手工处置。"},
-	"end_other":        {"This key started no charge or refund. To store a response for it, run: payonce keys resolve --status --body-file.", "该幂等键没有发起收款或退款。自定义响应请用命令行逐字节给出：payonce keys resolve --status --body-file。"},
+	"end_other":        {"payonce writes no order and refunds nothing here. Never release a key that was charged.", "此操作不会创建订单，也不会退款。切勿释放已扣款的幂等键。"},
 	"end_what":         {"What the provider says", "渠道的答复"},
 	"end_moved":        {"The money moved: record it as succeeded", "资金已变动：记为成功"},
 	"end_refused":      {"The provider declined: record it as failed", "已被最终拒绝：记为失败"},

@@ -213,8 +213,9 @@ type page struct {
 	Other string
 	Query string
 	// First is true on the start page, which shows the search box in the middle.
-	First bool
-	Body  any
+	First    bool
+	KeysOnly bool
+	Body     any
 }
 
 func (v *visit) render(status int, name, title string, body any) error {
@@ -222,6 +223,7 @@ func (v *visit) render(status int, name, title string, body any) error {
 	p := page{
 		Title: title, Here: v.r.URL.Path, Person: v.person, LoggedIn: v.login != nil, Acts: v.canWrite, Zone: v.zone.String(), FormToken: v.formToken,
 		Notice: v.takeNotice(), Other: v.otherLanguageURL(), Query: v.r.URL.Query().Get("q"), First: name == "start", Body: body,
+		KeysOnly: v.KeysOnly,
 	}
 	if v.person != "" && status < http.StatusInternalServerError {
 		p.Recovering, _ = v.desk.IsRecovering(v.r.Context()) // on an error, show the page without the banner

@@ -48,6 +48,9 @@ const (
 	PgCronAbsent         Code = "pg_cron_absent"
 	PgCronElsewhere      Code = "pg_cron_elsewhere"
 	KeysInDoubt          Code = "keys_in_doubt"
+	NotesOverdue         Code = "notes_overdue"
+	DoubtsDropped        Code = "doubts_dropped"
+	InstallationFaulty   Code = "installation_faulty"
 	ChargesOverdue       Code = "charges_overdue"
 	RefundsOverdue       Code = "refunds_overdue"
 	OutboxBacklog        Code = "outbox_backlog"
@@ -115,7 +118,7 @@ var catalogue = map[Code]explanation{
 	StandbysHidden: {Note, "This role may not see whether a standby is synchronous.",
 		"GRANT pg_monitor to the role, or run the doctor as a superuser."},
 	WarningsHidden: {Problem, "PostgreSQL warns when a commit may be missing on the synchronous standby, and this setting hides the warning. " +
-		"`payonce serve` refuses to start.",
+		"The payment API and the proxy refuse to start.",
 		"Take client_min_messages out of the URL and the server's settings, and run ALTER ROLE … SET client_min_messages = warning."},
 	OnStandby: {Problem, "This server is a standby, which takes no writes: every request fails.",
 		"Connect to the primary: name all hosts in the URL and add target_session_attrs=read-write."},
@@ -138,7 +141,7 @@ var catalogue = map[Code]explanation{
 		"clock. Keys are safe, since the database's clock alone counts for them.",
 		"Synchronise both clocks, for instance with chrony."},
 	SchemaMissing: {Problem, "payonce is not installed in this database: every request fails.",
-		"Check the name of the database. If it is right, run `payonce migrate`."},
+		"Check the name of the database. If it is right, run `payonce migrate`; for the guard alone: `payonce sql | psql`."},
 	SchemaOld: {Problem, "The database is older than this program: `payonce serve` refuses to start.",
 		"Run `payonce migrate` with this version of the program."},
 	SchemaNew: {Problem, "A newer version of payonce has migrated the database, and this one may no longer work with it.",
@@ -176,7 +179,13 @@ var catalogue = map[Code]explanation{
 	KeysInDoubt: {Warning, "A server died or got no response while it worked on these, and nobody has found out since whether the work was done: " +
 		"clients still wait for the result.",
 		"List them with `payonce keys list --state in_doubt`. " + startReconciler +
-			" Keys of `payonce proxy` (scope proxy/…) or of your own service need an operator: `payonce keys resolve`."},
+			" Keys of `payonce proxy` (scope proxy/…) or of your own service need an operator: `payonce keys resolve`, as in docs/charged-but-no-order.md."},
+	NotesOverdue: {Warning, "Your reconciler is not running or reaches no verdict, so a charge may lack its order.",
+		"Check the reconciler's schedule and log: docs/charged-but-no-order.md."},
+	DoubtsDropped: {Note, "These attempts may have charged, but their keys were purged, reused or ended by a failed retry.",
+		"Compare `payonce keys list --state dropped` with the provider: docs/charged-but-no-order.md."},
+	InstallationFaulty: {Warning, "guard.check_installation found a fault, such as a missing index or grant.",
+		"Apply the remedy that the finding names."},
 	ChargesOverdue: {Warning, "The status of these charges is not being queried: an order that is paid may look unpaid.", startReconciler},
 	RefundsOverdue: {Warning, "The status of these refunds is not being queried.", startReconciler},
 	OutboxBacklog: {Warning, "Your shop gets no webhooks about paid orders, refunds and cases.",

@@ -8,6 +8,9 @@ type Translation struct{ Title, Why, Do string }
 // show them, so they have no translation.
 func (f Finding) InChinese() *Translation {
 	if found, ok := chinese[f.Code]; ok {
+		if f.guardOnly {
+			found.adaptToGuard(f.Code)
+		}
 		return &found
 	}
 	return nil
@@ -62,7 +65,7 @@ var chinese = map[Code]Translation{
 		"请向该角色授予 pg_monitor，或以超级用户运行诊断。",
 	},
 	WarningsHidden: {
-		"数据库的警告被隐藏", "提交可能未写入同步备库时，PostgreSQL 会发出警告，而该设置隐藏了警告。`payonce serve` 将拒绝启动。",
+		"数据库的警告被隐藏", "提交可能未写入同步备库时，PostgreSQL 会发出警告，而该设置隐藏了警告。支付 API 和代理将拒绝启动。",
 		"请从 URL 和服务器设置中去掉 client_min_messages，并执行 ALTER ROLE … SET client_min_messages = warning。",
 	},
 	OnStandby: {
@@ -95,7 +98,7 @@ var chinese = map[Code]Translation{
 	},
 	SchemaMissing: {
 		"数据库中未安装 payonce", "所有请求都会失败。",
-		"请核对数据库名称。若无误，请运行 `payonce migrate`。",
+		"请核对数据库名称。若无误，请运行 `payonce migrate`；只使用防护时运行 `payonce sql | psql`。",
 	},
 	SchemaOld: {
 		"数据库的模式版本过旧", "数据库比本程序旧：`payonce serve` 将拒绝启动。",
@@ -164,6 +167,18 @@ var chinese = map[Code]Translation{
 	KeysInDoubt: {
 		"有存疑的幂等键", "服务器在处理这些请求时中断或未收到响应，至今无人确认是否已执行：客户端仍在等待结果。",
 		"请用 `payonce keys list --state in_doubt` 列出它们。" + startReconcilerInChinese + "`payonce proxy`（作用域 proxy/…）或您自己服务的幂等键需要人工处置：`payonce keys resolve`。",
+	},
+	NotesOverdue: {
+		"带备注的幂等键逾期未核对", "您的核对程序没有运行或无法得出结论，可能有扣款没有对应的订单。",
+		"请检查核对程序的调度和日志，见 docs/charged-but-no-order.md。",
+	},
+	DoubtsDropped: {
+		"有遗留的存疑记录", "这些尝试可能已扣款，但其幂等键已被清理、复用，或因重试失败而结束。",
+		"请将 `payonce keys list --state dropped` 的结果与渠道核对，见 docs/charged-but-no-order.md。",
+	},
+	InstallationFaulty: {
+		"防护的安装有问题", "guard.check_installation 发现了问题，例如缺少索引或授权。",
+		"请按详情中给出的办法处理。",
 	},
 	ChargesOverdue: {
 		"有收款的状态查询已逾期", "这些收款的状态无人查询：已支付的订单可能显示为未支付。",

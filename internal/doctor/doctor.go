@@ -35,6 +35,8 @@ type Finding struct {
 	Why string `json:"why"`
 	// Do is the remedy.
 	Do string `json:"do"`
+
+	guardOnly bool
 }
 
 // Report is what Examine found.
@@ -63,6 +65,10 @@ type target struct {
 	// guard and payments are true if the schema of that name is installed. callable is true if the role has USAGE on
 	// every installed schema.
 	guard, payments, callable bool
+	// selfChecks is true if the guard has check_installation and count_doubts.
+	selfChecks bool
+	// found has the findings of the earlier checks.
+	found []Finding
 }
 
 // A check examines one aspect of the database, and may report several findings.
@@ -98,6 +104,8 @@ func checks() []check {
 		{"grants", checkGrants, hasGuard},
 		{"keys", checkKeys, callsGuard},
 		{"purge job", checkPurgeJob, callsGuard},
+		{"doubts", checkDoubts, checksItself},
+		{"installation", checkInstallation, checksItself},
 		{"Citus", checkCitus, callsPayments},
 		{"API keys", checkAPIKeys, callsPayments},
 		{"identity counters", checkCounters, callsPayments},
@@ -120,11 +128,13 @@ func examine(ctx context.Context, p *target) (Report, error) {
 		SELECT pg_catalog.current_setting('server_version'), pg_catalog.current_database(), current_user,
 		       pg_catalog.count(*) FILTER (WHERE n.nspname = 'guard') > 0,
 		       pg_catalog.count(*) FILTER (WHERE n.nspname = 'payments') > 0,
-		       coalesce(pg_catalog.bool_and(pg_catalog.has_schema_privilege(n.oid, 'USAGE')), false)
+		       coalesce(pg_catalog.bool_and(pg_catalog.has_schema_privilege(n.oid, 'USAGE')), false),
+		       EXISTS (SELECT FROM pg_catalog.pg_proc AS p
+		                WHERE p.proname = 'count_doubts' AND p.pronamespace = pg_catalog.to_regnamespace('guard'))
 		  FROM pg_catalog.pg_namespace AS n
 		 WHERE n.nspname IN ('guard', 'payments')
 		   AND EXISTS (SELECT FROM pg_catalog.pg_proc AS p WHERE p.pronamespace = n.oid)`).
-		Scan(&report.Server, &report.Database, &report.Role, &p.guard, &p.payments, &p.callable)
+		Scan(&report.Server, &report.Database, &report.Role, &p.guard, &p.payments, &p.callable, &p.selfChecks)
 	if err != nil {
 		return report, fmt.Errorf("identify the database: %w", err)
 	}
@@ -140,7 +150,13 @@ func examine(ctx context.Context, p *target) (Report, error) {
 			}
 			found = append(found, CheckFailed.newFinding("%s: %v", c.name, err))
 		}
-		report.Findings = append(report.Findings, found...)
+		p.found = append(p.found, found...)
+	}
+	for _, finding := range p.found {
+		if p.guard && !p.payments {
+			finding = finding.adaptToGuard()
+		}
+		report.Findings = append(report.Findings, finding)
 	}
 	return report, nil
 }

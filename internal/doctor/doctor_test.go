@@ -133,6 +133,9 @@ var inAnyDatabase = []proof{
 	{PurgeLate, sql(anOldKey + `UPDATE guard.idempotency_keys SET response_status = 200, response_headers = '{}',
 		response_body = '', completed_at = now(), expires_at = now() - interval '49 hours'`)},
 	{KeysInDoubt, sql(anOldKey + `UPDATE guard.idempotency_keys SET created_at = now() - interval '61 minutes', lease_until = now()`)},
+	{NotesOverdue, sql(anOldKey + `UPDATE guard.idempotency_keys SET note = '{}', deadline = now() - interval '4 hours'`)},
+	{DoubtsDropped, sql(`INSERT INTO guard.dropped_doubts VALUES ('s', 'k', 1, 'purged', 'POST /', '', now(), now())`)},
+	{InstallationFaulty, sql(`DROP INDEX guard.idempotency_keys_open`)},
 	{ChargesOverdue, sql(anOrder + `UPDATE payments.movements SET due_at = now() - interval '16 minutes'`)},
 	{RefundsOverdue, sql(anOrder + `
 		INSERT INTO payments.movements (movement_id, kind, order_id, of_id, merchant, idempotency_key, fence, provider, amount, currency,
@@ -339,4 +342,25 @@ func TestThePublicKeyIsExpectedBesideDev(t *testing.T) {
 	keyID := regexp.MustCompile(`revoke ([0-9a-f]+)`).FindStringSubmatch(catalogue[PublicKeyValid].do)[1]
 	run(t, conn, "SELECT payments.revoke_api_key('"+keyID+"')")
 	require.NotContains(t, codes(t, conn), PublicKeyValid)
+}
+
+func TestAdviceWorksWithOnlyTheGuard(t *testing.T) {
+	t.Parallel()
+	conn := pgtest.New(t).Conn(t)
+	run(t, conn, `DROP SCHEMA payments CASCADE; REVOKE USAGE ON SCHEMA guard FROM payonce_app;
+		GRANT EXECUTE ON FUNCTION guard.claim TO PUBLIC; ALTER TABLE guard.continuity SET LOGGED;`+anOldKey+`
+		UPDATE guard.idempotency_keys SET created_at = now() - interval '30 minutes', lease_until = now()`)
+	require.Subset(t, codes(t, conn), []Code{KeysInDoubt, GrantsTooWide})
+	report, err := Examine(t.Context(), conn)
+	require.NoError(t, err)
+	for _, finding := range report.Findings {
+		require.NotContains(t, []Code{GrantsMissing, CheckFailed, InstallationFaulty}, finding.Code, finding.What)
+		advice := finding.Why + finding.Do + finding.InChinese().Why + finding.InChinese().Do
+		require.NotRegexp(t, "payonce (serve|migrate|reconcile|orders|recover)", advice)
+	}
+	run(t, conn, `UPDATE guard.idempotency_keys SET note = '{}', due_at = now(), deadline = now() - interval '20 minutes'`)
+	require.NotContains(t, codes(t, conn), KeysInDoubt, "a reconciler is at work")
+	require.NotContains(t, codes(t, conn), NotesOverdue)
+	run(t, conn, `UPDATE guard.idempotency_keys SET due_at = deadline`)
+	require.Contains(t, codes(t, conn), NotesOverdue)
 }

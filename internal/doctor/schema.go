@@ -139,13 +139,15 @@ func checkGrants(ctx context.Context, p *target) ([]Finding, error) {
 	if err != nil {
 		return nil, fmt.Errorf("look for role payonce_app: %w", err)
 	}
-	if !exists {
+	if !exists && p.payments {
 		return []Finding{GrantsMissing.newFinding("role payonce_app does not exist")}, nil
 	}
 	var found []Finding
-	lacks, err := p.names(ctx, grantsSQL, "payonce_app", listCalledFunctions(p))
-	if err != nil {
-		return nil, err
+	var lacks []string
+	if p.payments { // the guard alone may be installed for any role, or for its owner only
+		if lacks, err = p.names(ctx, grantsSQL, "payonce_app", listCalledFunctions(p)); err != nil {
+			return nil, err
+		}
 	}
 	if len(lacks) > 0 {
 		found = append(found, GrantsMissing.newFinding("payonce_app may not call %s", strings.Join(lacks, ", ")))

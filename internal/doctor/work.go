@@ -36,8 +36,8 @@ func checkKeys(ctx context.Context, p *target) ([]Finding, error) {
 	if longerThan(purgeWaits, purgeWait) {
 		found = append(found, PurgeLate.newFinding("%d expired keys are not deleted, the oldest expired at %s", expired, formatTime(oldestExpired)))
 	}
-	if longerThan(doubtLasts, doubtWait) {
-		found = append(found, KeysInDoubt.newFinding("keys in doubt: %d, the oldest since %s", inDoubt, formatTime(doubtSince)))
+	if longerThan(doubtLasts, doubtWait) && !p.selfChecks { // otherwise checkDoubts reports them
+		found = append(found, reportKeysInDoubt(inDoubt, doubtSince))
 	}
 	return found, nil
 }

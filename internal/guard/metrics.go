@@ -22,3 +22,16 @@ var KeyMetrics = metrics.Reading{
 }
 
 const keysHelp = "Idempotency keys, by state; expired ones wait for the purge."
+
+// DoubtMetrics tells the doubt that needs a person from the doubt that an application's reconciler is settling.
+var DoubtMetrics = metrics.Reading{
+	Name: "doubts",
+	SQL: `SELECT extract(epoch FROM pg_catalog.clock_timestamp() - d.without_note_since)::double precision,
+       d.notes_overdue::double precision, d.dropped::double precision
+  FROM guard.count_doubts() AS d`,
+	Gauges: []metrics.Gauge{
+		{Name: "keys_without_note_oldest_age_seconds", Help: "Age of the oldest key in doubt that has no note."},
+		{Name: "notes_overdue", Help: "Keys with a note that the application's reconciler should have settled."},
+		{Name: "dropped_doubts", Help: "Records of doubt that no key shows any more."},
+	},
+}

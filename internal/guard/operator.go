@@ -9,6 +9,8 @@ import (
 const (
 	Taken Outcome = "taken"
 	Held  Outcome = "held"
+	// StaleAttempt means that another attempt has run since the one that Operation.Fence names.
+	StaleAttempt Outcome = "stale"
 )
 
 // Operation is an operator's manual action on a key.
@@ -23,18 +25,27 @@ type Operation struct {
 	Reason string
 	// Force takes the key over even if a server is still working on it.
 	Force bool
+	// Fence names the attempt that the operator examined. Zero means any attempt.
+	Fence int64
 }
 
 const operatorTakeSQL = `SELECT outcome, coalesce(fence, 0)
   FROM guard.operator_take(p_scope => $1::text, p_key => $2::text, p_action => $3::text, p_actor => $4::text,
        p_reason => $5::text, p_force => $6::boolean)`
 
+const operatorTakeAttemptSQL = `SELECT outcome, coalesce(fence, 0)
+  FROM guard.operator_take_attempt(p_scope => $1::text, p_key => $2::text, p_action => $3::text, p_actor => $4::text,
+       p_reason => $5::text, p_force => $6::boolean, p_fence => $7::bigint)`
+
 // TakeByHand takes over an unfinished key for an operator. The returned Holder is valid only if the outcome is Taken.
 func TakeByHand(ctx context.Context, db DB, o Operation) (Outcome, Holder, error) {
 	holder := Holder{Scope: o.Scope, Key: o.Key}
 	var outcome string
-	err := db.QueryRow(ctx, operatorTakeSQL, o.Scope, o.Key, o.Action, o.Actor, o.Reason, o.Force).
-		Scan(&outcome, &holder.Fence)
+	statement, args := operatorTakeSQL, []any{o.Scope, o.Key, o.Action, o.Actor, o.Reason, o.Force}
+	if o.Fence != 0 {
+		statement, args = operatorTakeAttemptSQL, append(args, o.Fence)
+	}
+	err := db.QueryRow(ctx, statement, args...).Scan(&outcome, &holder.Fence)
 	if err != nil {
 		return "", Holder{}, fmt.Errorf("take over the key: %w", err)
 	}

@@ -30,6 +30,7 @@ type Desk struct {
 	pool     *pgxpool.Pool
 	db       postgres.SanitizingDB // wraps pool for statements that store operator input
 	payments bool
+	traces   bool // the guard is new enough to provide a Trace
 	respond  payments.Respond
 }
 
@@ -37,7 +38,11 @@ type Desk struct {
 // stored response of a charge or refund that is resolved manually.
 func New(ctx context.Context, pool *pgxpool.Pool, respond payments.Respond) (*Desk, error) {
 	d := &Desk{pool: pool, db: postgres.SanitizingDB{DB: pool}, respond: respond}
-	err := pool.QueryRow(ctx, `SELECT pg_catalog.to_regnamespace('payments') IS NOT NULL`).Scan(&d.payments)
+	err := pool.QueryRow(ctx, `
+		SELECT count(*) FILTER (WHERE n.nspname = 'payments') > 0,
+		       count(*) FILTER (WHERE n.nspname = 'guard' AND p.proname = 'operator_find') > 0
+		  FROM pg_catalog.pg_proc AS p JOIN pg_catalog.pg_namespace AS n ON n.oid = p.pronamespace
+		 WHERE p.proname IN ('operator_take', 'operator_find')`).Scan(&d.payments, &d.traces)
 	if err != nil {
 		return nil, fmt.Errorf("look for schema payments: %w", err)
 	}
@@ -58,6 +63,8 @@ type Key struct {
 	ExpiresAt      time.Time  `json:"expires_at"`
 	// Age is how long ago the key was claimed, by the database's clock.
 	Age time.Duration `json:"-"`
+
+	Trace
 }
 
 // Filter selects keys. An empty field matches all.
@@ -65,6 +72,9 @@ type Filter struct {
 	Scope, Prefix, State string
 	OlderThan            time.Duration
 	Limit                int
+	// guard.operator_find documents these.
+	Text, Route, Status string
+	From, Until         time.Time
 }
 
 const keyColumns = `k.scope, k.key, k.state, k.request_path, k.fence, k.response_status, k.created_at, k.lease_until,
@@ -73,14 +83,12 @@ const keyColumns = `k.scope, k.key, k.state, k.request_path, k.fence, k.response
 // Keys lists keys, newest first. With the state in_doubt, it omits a key whose charge or refund has a known outcome,
 // even if no response is stored for that key yet.
 func (d *Desk) Keys(ctx context.Context, f Filter) ([]Key, error) {
-	undecided := ""
-	if d.payments && f.State == "in_doubt" {
-		undecided = " WHERE (k.scope, k.key) NOT IN (SELECT d.scope, d.key FROM payments.operator_decided() AS d)"
+	if f.needsSearch() {
+		return d.searchKeys(ctx, f)
 	}
-	rows, err := d.pool.Query(ctx, `
-		SELECT `+keyColumns+`
-		  FROM guard.operator_list(p_scope => nullif($1::text, ''), p_prefix => nullif($2::text, ''),
-		       p_state => nullif($3::text, ''), p_older_than => nullif($4::interval, '0'), p_limit => $5::int) AS k`+undecided,
+	const call = `guard.operator_list(p_scope => nullif($1::text, ''), p_prefix => nullif($2::text, ''),
+		p_state => nullif($3::text, ''), p_older_than => nullif($4::interval, '0'), p_limit => $5::int)`
+	rows, err := d.pool.Query(ctx, d.selectKeys(call)+d.omitDecided(f),
 		f.Scope, f.Prefix, f.State, f.OlderThan, f.Limit)
 	if err != nil {
 		return nil, wrapError("list the keys", err)
@@ -126,7 +134,7 @@ type KeyTimeline struct {
 // Key returns the timeline of a key, or ErrNotFound.
 func (d *Desk) Key(ctx context.Context, scope, key string) (KeyTimeline, error) {
 	story := KeyTimeline{Orders: []string{}, Story: []Event{}}
-	rows, err := d.pool.Query(ctx, `SELECT `+keyColumns+` FROM guard.inspect(p_scope => $1, p_key => $2) AS k`, scope, key)
+	rows, err := d.pool.Query(ctx, d.selectKeys(`guard.inspect(p_scope => $1, p_key => $2)`), scope, key)
 	if err != nil {
 		return story, wrapError("look the key up", err)
 	}

@@ -111,7 +111,7 @@ func (d *Desk) Resolve(ctx context.Context, o guard.Operation, r Resolution) (En
 }
 
 func (d *Desk) takeOver(ctx context.Context, o guard.Operation) (*payments.Service, payments.ByHand, error) {
-	if !d.payments {
+	if !d.payments || o.Fence != 0 { // callers name an attempt only for keys without a charge or refund
 		outcome, holder, err := guard.TakeByHand(ctx, d.db, o)
 		return nil, payments.ByHand{Outcome: outcome, Holder: holder}, wrapError("resolve the key", err)
 	}

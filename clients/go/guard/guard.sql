@@ -1757,6 +1757,261 @@ COMMENT ON FUNCTION guard.extend(text, text, bigint, interval) IS
 was taken over. Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Stop working in that case. Raises IK001, IK002, IK005 and IK007 for invalid arguments.';
 
+CREATE OR REPLACE FUNCTION guard.build_search(p_text text)
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_values jsonb := jsonb_build_array(p_text);
+    v_pair   text[] := regexp_match(p_text, '^([A-Za-z0-9_-]+): +(.+)$');
+    v_where  text;
+BEGIN
+    IF p_text ~ '^(-|)(0|[1-9][0-9]{0,39})([.][0-9]{1,20}|)$' THEN
+        v_values := v_values || to_jsonb(p_text::numeric);
+    END IF;
+    -- A scope of several parts is a JSON array. It is compared as text, because any scope may begin with a bracket.
+    v_where := format($$k.scope = %1$L OR k.key = %1$L OR starts_with(k.scope, '["') AND strpos(k.scope, %2$L) > 0
+                        OR jsonb_path_match(k.note, '$.** == $wanted[*]', %3$L)$$,
+                      p_text, to_json(p_text), jsonb_build_object('wanted', v_values));
+    IF replace(p_text, '-', '') ~* '^[0-9a-f]{12}8[0-9a-f]{19}$' THEN -- a UUID of version 8
+        RETURN v_where || format(' OR guard.sent_downstream_key(k.scope, k.key, k.request_path, k.request_hash) = %L',
+                                 replace(p_text, '-', '')::uuid);
+    END IF;
+
+    -- The proxy's scope ends with a hash of a header's name and value, or of a JWT's issuer and subject.
+    IF v_pair IS NULL THEN
+        v_pair := coalesce(regexp_match(p_text, '^([^ ]+) (.+)$'), ARRAY['', p_text]);
+    ELSE
+        v_pair[1] := initcap(v_pair[1] COLLATE "C");
+    END IF;
+    RETURN v_where || format($$ OR starts_with(k.scope, 'proxy/') AND right(k.scope, 64) = %L$$, encode(sha256(
+        convert_to(concat(octet_length(v_pair[1]), ':', v_pair[1], octet_length(v_pair[2]), ':', v_pair[2]), 'UTF8')
+    ), 'hex'));
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.build_search(text) IS
+'Internal: the condition on a key k with which operator_find searches for a text.';
+
+-- The header of guard.stats explains why enable_bitmapscan is off.
+CREATE OR REPLACE FUNCTION guard.count_doubts(
+    OUT without_note       bigint,
+    OUT without_note_since timestamptz,
+    OUT notes_overdue      bigint,
+    OUT dropped            bigint
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+SET enable_bitmapscan = off
+AS $function$
+DECLARE
+    v_now       timestamptz := clock_timestamp();
+    v_due       timestamptz := v_now - interval '15 minutes';
+    -- A verdict is possible an hour after the deadline, and the final one after a day. Each may wait an hour for its
+    -- look-up, and gets one more try.
+    v_undecided timestamptz := v_now - interval '3 hours';
+    v_final     timestamptz := v_now - interval '26 hours';
+BEGIN
+    SELECT count(*), min(k.created_at) INTO without_note, without_note_since
+      FROM guard.idempotency_keys AS k
+      LEFT JOIN guard.renewals AS r
+        ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+     WHERE k.response_status IS NULL AND k.note IS NULL
+       AND (greatest(k.lease_until, r.lease_until) <= v_now OR k.locked_at > k.created_at);
+    SELECT count(*) INTO notes_overdue
+      FROM guard.idempotency_keys AS k
+     WHERE k.note IS NOT NULL
+       AND (greatest(k.due_at, k.deadline) < v_due
+            OR k.deadline < CASE WHEN k.verdict IS NULL THEN v_undecided ELSE v_final END);
+    SELECT count(*) INTO dropped FROM guard.dropped_doubts AS d;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.count_doubts() IS
+'Counts the doubt that needs a person. without_note counts the keys in doubt that no reconciler will settle, even while a retry
+holds them, and without_note_since is their earliest first attempt. notes_overdue counts the keys that no reconciler has fetched
+for 15 minutes, or whose verdict has been possible for two hours. dropped counts the records of doubt that no key shows any more.';
+
+CREATE OR REPLACE FUNCTION guard.operator_describe(p_scope text, p_key text)
+RETURNS TABLE (downstream_key text, note jsonb, verdict text, deadline timestamptz)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+ROWS 1
+AS $function$
+BEGIN
+    RETURN QUERY
+    SELECT guard.sent_downstream_key(k.scope, k.key, k.request_path, k.request_hash), k.note, k.verdict, k.deadline
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_describe(text, text) IS
+'Returns what inspect omits, or no row: the downstream key that the handler got, and the note, verdict and deadline.';
+
+-- No index serves p_text, p_route or p_status, because every claim would pay for it. p_scope, the times and the states
+-- of unfinished work do use indexes.
+CREATE OR REPLACE FUNCTION guard.operator_find(
+    p_text   text DEFAULT NULL,
+    p_state  text DEFAULT NULL,
+    p_scope  text DEFAULT NULL,
+    p_prefix text DEFAULT NULL,
+    p_route  text DEFAULT NULL,
+    p_status text DEFAULT NULL,
+    p_from   timestamptz DEFAULT NULL,
+    p_until  timestamptz DEFAULT NULL,
+    p_limit  int DEFAULT 100
+)
+RETURNS TABLE (
+    scope           text,
+    key             text,
+    state           text,
+    request_path    text,
+    fence           bigint,
+    response_status int,
+    created_at      timestamptz,
+    lease_until     timestamptz,
+    completed_at    timestamptz,
+    expires_at      timestamptz,
+    downstream_key  text,
+    note            jsonb,
+    verdict         text,
+    deadline        timestamptz
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+AS $function$
+-- The query is dynamic, so that each combination of filters gets its own plan.
+-- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
+DECLARE
+    v_now   timestamptz := clock_timestamp();
+    v_where text;
+    v_state text;
+BEGIN
+    IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 100000 THEN
+        RAISE EXCEPTION 'p_limit must be 1 to 100000' USING ERRCODE = 'IK014';
+    END IF;
+    IF p_status !~* '^[1-5]([0-9][0-9]|xx)$' THEN
+        RAISE EXCEPTION 'p_status must be a status such as 500, or a class such as 5xx' USING ERRCODE = 'IK014';
+    END IF;
+    -- These conditions repeat those of guard.state, in a form that can use an index.
+    v_state := format(CASE coalesce(p_state, '')
+        WHEN '' THEN 'true'
+        WHEN 'held' THEN 'k.response_status IS NULL AND k.lease_until > %L'
+        WHEN 'in_doubt' THEN 'k.response_status IS NULL AND k.lease_until <= %L'
+        WHEN 'completed' THEN 'k.completed_at IS NOT NULL AND (k.expires_at > %L OR k.note IS NOT NULL)'
+        WHEN 'expired' THEN 'k.response_status IS NOT NULL AND k.expires_at <= %L AND k.note IS NULL'
+        WHEN 'unsettled' THEN '(k.response_status IS NULL OR k.note IS NOT NULL AND k.verdict IS NULL)'
+                              ' AND (k.completed_at IS NOT NULL OR k.lease_until <= %L)'
+        WHEN 'dropped' THEN 'true' END, v_now);
+    IF v_state IS NULL THEN
+        RAISE EXCEPTION 'p_state must be held, in_doubt, completed, expired, unsettled or dropped'
+            USING ERRCODE = 'IK014';
+    END IF;
+    p_route := replace(replace(replace(replace(p_route, '!', '!!'), '%', '!%'), '_', '!_'), '*', '%');
+    -- A null argument makes its condition null, which concat_ws leaves out. A query string begins at chr(63).
+    v_where := concat_ws(' AND ', 'true',
+        CASE WHEN p_text <> '' THEN '(' || guard.build_search(p_text) || ')' END,
+        'k.scope = ' || quote_literal(p_scope),
+        'starts_with(k.key, ' || quote_literal(p_prefix) || ')',
+        $$split_part(k.request_path, chr(63), 1) LIKE $$ || quote_literal(regexp_replace(p_route, '^/', '% /'))
+            || $$ ESCAPE '!'$$,
+        'k.response_status::text LIKE ' || quote_literal(translate(p_status, 'xX', '__')),
+        'k.created_at >= ' || quote_literal(p_from),
+        'k.created_at < ' || quote_literal(p_until));
+
+    RETURN QUERY EXECUTE format($query$
+        SELECT k.scope, k.key,
+               CASE WHEN k.is_dropped THEN 'dropped'
+                    ELSE guard.state(k.completed_at, k.lease_until,
+                                     CASE WHEN k.note IS NULL THEN k.expires_at ELSE 'infinity' END, %1$L) END,
+               k.request_path, k.fence, k.response_status, k.created_at, k.lease_until, k.completed_at, k.expires_at,
+               guard.sent_downstream_key(k.scope, k.key, k.request_path, k.request_hash), k.note, k.verdict, k.deadline
+          FROM ((SELECT *
+                   FROM (SELECT k.scope, k.key, k.request_path, k.request_hash, k.fence, k.response_status,
+                                k.created_at, greatest(k.lease_until, r.lease_until) AS lease_until, k.completed_at,
+                                k.expires_at, k.note, k.verdict, k.deadline, false AS is_dropped
+                           FROM guard.idempotency_keys AS k
+                           LEFT JOIN guard.renewals AS r
+                             ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+                        ) AS k
+                  WHERE %2$s AND %3$s ORDER BY k.created_at DESC LIMIT %4$s)
+                UNION ALL
+                (SELECT *
+                   FROM (SELECT d.scope, d.key, d.request_path, d.request_hash, d.fence, NULL::int AS response_status,
+                                d.first_attempt_at AS created_at, d.dropped_at AS lease_until,
+                                NULL::timestamptz AS completed_at, d.dropped_at AS expires_at, NULL::jsonb AS note,
+                                d.reason, NULL::timestamptz AS deadline, true AS is_dropped
+                           FROM guard.dropped_doubts AS d) AS k
+                  WHERE %2$s ORDER BY k.created_at DESC LIMIT %5$s)) AS k
+         ORDER BY k.created_at DESC, k.scope, k.key, k.is_dropped
+         LIMIT %6$s
+        $query$, v_now, v_where, v_state,
+        -- LIMIT 0 leaves a table out. Citus refuses a constant false beside an outer join.
+        CASE p_state WHEN 'dropped' THEN 0 ELSE p_limit END,
+        CASE WHEN p_state NOT IN ('', 'dropped') THEN 0 ELSE p_limit END, p_limit);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_find(text, text, text, text, text, text, timestamptz, timestamptz, int) IS
+'Finds the newest p_limit keys (1 to 100000), with their downstream keys and notes. A null filter matches every key.
+  p_text    A key, a scope or one of its parts, a value in a note, or a downstream key. For the proxy''s scopes, it is
+            "Header-Name: value", or a JWT''s issuer and subject with a space between them.
+  p_state   A state of inspect; unsettled (in doubt, or with a note and no verdict); or dropped. A dropped row records
+            doubt that its key no longer shows. Its verdict is purged, overwritten or covered, and expires_at says when.
+  p_route   A path with or without its method, in which * stands for any text.
+  p_status  The stored status, such as 500 or 5xx.
+p_from and p_until bound the time of the first attempt. Without them, p_scope or p_state, it may read every key.
+Raises IK014 for invalid arguments.';
+
+-- The proxy derives its downstream key itself, with another formula than the packages. This function has a copy of it.
+CREATE OR REPLACE FUNCTION guard.sent_downstream_key(
+    p_scope        text,
+    p_key          text,
+    p_request_path text,
+    p_request_hash bytea
+)
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_part  text;
+    v_parts text := '';
+    v_bytes bytea;
+BEGIN
+    IF p_scope !~ '^proxy/[^/]+/(header/|jwt/|fixed/|several/|anonymous$)' THEN
+        RETURN guard.downstream_key(p_scope, p_key, p_request_path, p_request_hash);
+    END IF;
+    FOREACH v_part IN ARRAY ARRAY[p_scope, p_key, p_request_path, encode(p_request_hash, 'hex')] LOOP
+        v_parts := v_parts || octet_length(v_part)::text || ':' || v_part;
+    END LOOP;
+    v_bytes := convert_to(encode(sha256(convert_to(v_parts, 'UTF8')), 'hex'), 'UTF8');
+    v_bytes := substr(sha256(decode(repeat('00', 16), 'hex') || v_bytes), 1, 16);
+    v_bytes := set_byte(v_bytes, 6, 128 + get_byte(v_bytes, 6) % 16); -- the UUID's version
+    v_bytes := set_byte(v_bytes, 8, 128 + get_byte(v_bytes, 8) % 64); -- and its variant
+    RETURN encode(v_bytes, 'hex')::uuid::text;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.sent_downstream_key(text, text, text, bytea) IS
+'Internal: the downstream key that a package or the proxy gave to the handler of a request.';
+
 -- Identifies the cluster and its timeline. A restore into another cluster changes the system identifier. A promotion
 -- or a point-in-time recovery changes the timeline.
 --
@@ -2041,7 +2296,7 @@ BEGIN
                    'cancel_request', 'open_requests', 'close_requests', 'begin_request', 'finish_request',
                    'enter_request', 'store_request', 'record_claim', 'pin_claim',
                    'purge', 'purge_batch', 'purge_expired', 'purge_job', 'table_pages',
-                   'version', 'require_version', 'check_installation', 'stats', 'sqlstates',
+                   'version', 'require_version', 'check_installation', 'stats', 'count_doubts', 'sqlstates',
                    'detect_loss', 'is_recovering', 'is_distributed', 'open_request_with_note', 'reference']),
                ('reconciler', ARRAY['next_doubt'], ARRAY['lock_doubt', 'settle_doubt'])
            ) AS a (kind, entries, others)
@@ -5299,6 +5554,7 @@ DECLARE
         'guard.abandon(text, text, bigint)',
         'guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval)',
         'guard.build_response(text, int, text, bytea)',
+        'guard.build_search(text)',
         'guard.cancel_request(text, text, bytea)',
         'guard.check_claim(text, text, text, bytea, interval, interval)',
         'guard.check_holder(text, text, bigint)',
@@ -5312,6 +5568,7 @@ DECLARE
         'guard.close_request(text, text, text, boolean, text, bytea, int, text, bytea, text, text, boolean, boolean, double precision, text)',
         'guard.close_requests(text[], text[], text[], int[], text[], bytea[])',
         'guard.complete(text, text, bigint, int, jsonb, bytea)',
+        'guard.count_doubts()',
         'guard.cron_place()',
         'guard.detect_loss()',
         'guard.detect_platform()',
@@ -5346,7 +5603,9 @@ DECLARE
         'guard.open_request(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision, text)',
         'guard.open_request_with_note(text, text, text, bytea, bytea, bytea, boolean, boolean, double precision, double precision, text, text)',
         'guard.open_requests(text[], text[], text[], bytea[], bytea[], boolean[], double precision[], double precision[])',
+        'guard.operator_describe(text, text)',
         'guard.operator_erase_note(text, text, text, text)',
+        'guard.operator_find(text, text, text, text, text, text, timestamptz, timestamptz, int)',
         'guard.operator_forget(text, text, text, text, boolean)',
         'guard.operator_history(text, text)',
         'guard.operator_list(text, text, text, interval, int)',
@@ -5376,6 +5635,7 @@ DECLARE
         'guard.require_version(int)',
         'guard.retry_after_ms(interval)',
         'guard.schedule_purge(text)',
+        'guard.sent_downstream_key(text, text, text, bytea)',
         'guard.settle_doubt(text, text, text, text, int, text, bytea, text)',
         'guard.sqlstates()',
         'guard.start(text, text, text, text, uuid, text, boolean, double precision, double precision, text, text, boolean, int, text, text)',

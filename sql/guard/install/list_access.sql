@@ -18,7 +18,7 @@ BEGIN
                    'cancel_request', 'open_requests', 'close_requests', 'begin_request', 'finish_request',
                    'enter_request', 'store_request', 'record_claim', 'pin_claim',
                    'purge', 'purge_batch', 'purge_expired', 'purge_job', 'table_pages',
-                   'version', 'require_version', 'check_installation', 'stats', 'sqlstates',
+                   'version', 'require_version', 'check_installation', 'stats', 'count_doubts', 'sqlstates',
                    'detect_loss', 'is_recovering', 'is_distributed', 'open_request_with_note', 'reference']),
                ('reconciler', ARRAY['next_doubt'], ARRAY['lock_doubt', 'settle_doubt'])
            ) AS a (kind, entries, others)

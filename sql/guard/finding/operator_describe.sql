@@ -1,0 +1,19 @@
+CREATE OR REPLACE FUNCTION guard.operator_describe(p_scope text, p_key text)
+RETURNS TABLE (downstream_key text, note jsonb, verdict text, deadline timestamptz)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+ROWS 1
+AS $function$
+BEGIN
+    RETURN QUERY
+    SELECT guard.sent_downstream_key(k.scope, k.key, k.request_path, k.request_hash), k.note, k.verdict, k.deadline
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_describe(text, text) IS
+'Returns what inspect omits, or no row: the downstream key that the handler got, and the note, verdict and deadline.';
