@@ -74,13 +74,13 @@ func runSQL(address string, statements ...string) error {
 func (f *fixture) nameAbsentStandby() {
 	configure := func(setting, value, shown string) {
 		f.check(runSQL(adminURL, "ALTER SYSTEM SET "+setting+" = "+value, "SELECT pg_reload_conf()"))
-		f.await(1, "SELECT (current_setting($1) LIKE $2)::int", setting, shown)
+		f.await(1, "SELECT (current_setting($1) SIMILAR TO $2)::int", setting, shown)
 		f.check(runSQL(adminURL, "CHECKPOINT")) // Commits wait only after the checkpointer has read the setting.
 	}
 	f.t.Cleanup(func() {
 		configure("synchronous_standby_names", "DEFAULT", "")
 		configure("synchronous_commit", "DEFAULT", "%")
 	})
-	configure("synchronous_commit", "local", "local")
+	configure("synchronous_commit", "local", "local|off") // The server's command line may turn it off.
 	configure("synchronous_standby_names", "absent", "absent")
 }
