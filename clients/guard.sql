@@ -3215,7 +3215,8 @@ $function$;
 
 COMMENT ON FUNCTION guard.start_in_transaction IS
 'The same as start, as a function that does not commit. Use it only if all the work is in this transaction, because a
-rollback forgets the key. A concurrent duplicate waits for 250 ms, and then gets a 409 response.';
+rollback forgets the key. A concurrent duplicate waits for 250 ms, and then gets a 409 response. On Citus, it waits
+until this transaction ends.';
 
 -- A procedure that commits can neither be SECURITY DEFINER nor set its search_path. This one therefore runs with its
 -- caller's privileges, qualifies every name, and leaves all access to the table to purge_batch.

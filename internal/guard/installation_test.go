@@ -49,12 +49,7 @@ func TestPurgeExpiredWorksInBatches(t *testing.T) {
 	run(t, app, "SELECT guard.once('s', n::text) FROM generate_series(0, 1001) AS n")
 	run(t, app, "SELECT guard.claim('s', 'in doubt', 'POST /', sha256(''), p_ttl => '30 days')")
 	run(t, owner, "UPDATE guard.idempotency_keys SET "+longAgo+" WHERE key <> '0'")
-	batches := []string{"1000", "1", "0"}
-	if pgtest.OnCitus() { // The limit applies to each shard.
-		batches[1] = "0"
-		batches[0] = "1001"
-	}
-	for _, deleted := range batches {
+	for _, deleted := range []string{"1000", "1", "0"} {
 		require.Equal(t, []string{deleted}, rows(t, app, "SELECT guard.purge_expired()::text"))
 	}
 	require.Equal(t, []string{"0", "in doubt"}, rows(t, owner, "SELECT key FROM guard.idempotency_keys ORDER BY 1"))

@@ -75,4 +75,5 @@ $function$;
 
 COMMENT ON FUNCTION guard.start_in_transaction IS
 'The same as start, as a function that does not commit. Use it only if all the work is in this transaction, because a
-rollback forgets the key. A concurrent duplicate waits for 250 ms, and then gets a 409 response.';
+rollback forgets the key. A concurrent duplicate waits for 250 ms, and then gets a 409 response. On Citus, it waits
+until this transaction ends.';
