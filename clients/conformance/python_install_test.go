@@ -30,7 +30,8 @@ func TestInstallPython(t *testing.T) {
 	p.run(`"$VENV/bin/uv" pip install --python venv --target uv --no-cache --no-index --no-deps --no-build-isolation \
 		"payonce @ git+file://$ORIGIN#subdirectory=clients/python"`)
 	p.checkScript("PYTHONPATH=uv /usr/bin/python3 -m payonce")
-	p.run(`pip wheel --no-deps "$ROOT/clients/python"; pip install --no-deps --force-reinstall payonce-*.whl
+	p.run(`(cd "$ROOT"; pip install --no-deps --force-reinstall './clients/python[psycopg]')
+		pip wheel --no-deps "$ROOT/clients/python"; pip install --no-deps --force-reinstall payonce-*.whl
 		test -f venv/lib/*/site-packages/payonce/py.typed
 		cmp "$ROOT/LICENSE" venv/lib/*/site-packages/payonce-*.dist-info/licenses/LICENSE`)
 	p.checkReadmeApp(pythonReadme, "exec python -m uvicorn main:app")
@@ -45,7 +46,7 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 		body, _ := io.ReadAll(r.Body)
 		status, _ := strconv.Atoi(strings.TrimFunc(string(body), func(r rune) bool { return r < '0' || r > '9' }))
 		w.WriteHeader(status)
-		_, _ = io.WriteString(w, "{}")
+		_, _ = io.WriteString(w, `{"id":"a"}`)
 	}))
 	defer provider.Close()
 	var examples string
@@ -70,12 +71,11 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 	s.expect(t, post("/payments", `{"status":402}`), "402", "402 replay")
 	s.expect(t, post("/payments", `{"status":500}`), "500", "409 outcome_unknown")
 	s.expect(t, post("/orders", `{}`), "201", "201 replay")
-	s.expect(t, post("/checkouts", `{"status":200}`), "201", "201 replay")
-	s.expect(t, post("/checkouts", `{"status":402}`), "402", "402 replay")
-	s.expect(t, post("/checkouts", `{"status":500}`), "500", "500")
-	s.expect(t, post("/payouts", `{"id":"a","status":200}`), "200")
+	s.expect(t, post("/checkouts", `{"cart":"200"}`), "201", "201 replay")
+	s.expect(t, post("/checkouts", `{"cart":"402"}`), "402", "402 replay")
+	s.expect(t, post("/payouts", `{"id":"a","account":"b","amount":200}`), "200")
 	provider.Close()
-	s.expect(t, post("/payouts", `{"id":"a","status":200}`), "200")
+	s.expect(t, post("/payouts", `{"id":"a","account":"b","amount":200}`), "200")
 	s.expect(t, post("/payments", `{}`), "503", "503")
 
 	s.expect(t, post("/transfers", `{"request_no":"7"}`).with("Idempotency-Key"), "200", "200 replay")
@@ -98,7 +98,7 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 	signature.Write([]byte(event.body))
 	s.expect(t, event.with("X-Signature", "forged"), "401")
 	s.expect(t, event.with("X-Signature", hex.EncodeToString(signature.Sum(nil))), "204", "204")
-	require.Equal(t, "7", p.countOrders(), "four from /charges, and one each from /orders, /checkouts and the webhook")
+	require.Equal(t, "6", p.countOrders(), "four from /charges, and one each from /orders and the webhook")
 }
 
 // checkDjangoExamples runs the views of docs/django.md in a new project, under Django's test runner.

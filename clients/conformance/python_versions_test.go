@@ -37,10 +37,10 @@ func TestPythonRoundTrips(t *testing.T) {
 	}
 }
 
-// Debian's Python has neither pytest nor Django here, so it runs the files that do not import or start Django.
+// Debian's Python has no pytest, Django or httpx here, so it runs the files that need none of them.
 func TestPythonPackageWithOlderLibraries(t *testing.T) {
 	t.Parallel()
 	runPythonTests(t, `PYTHONPATH=$VENV/fastapi-0.115 pytest tests/test_api.py tests/test_sessions.py
 		cd tests
-		PYTHONPATH=$PWD/.. /usr/bin/python3 -m unittest $(grep -LE '^from django|DJANGO_SETTINGS' test_*.py unit/*.py)`)
+		PYTHONPATH=$PWD/.. /usr/bin/python3 -m unittest $(grep -LE '^from django|^import httpx|DJANGO_SETTINGS' test_*.py unit/*.py)`)
 }

@@ -51,7 +51,7 @@ class ViewCase(unittest.TestCase):
 
     def setUp(self) -> None:
         self.key = str(uuid.uuid4())
-        self.addCleanup(vars(mail).pop, "outbox", None)  # the guard takes this leftover of a TestCase for a running test
+        self.addCleanup(vars(mail).pop, "outbox", None)  # a TestCase leaves it, and the guard detects tests by it
         connection.settings_dict["ATOMIC_REQUESTS"] = self.atomic_requests
 
     def serve(self, work: Callable[[HttpRequest], Any], outer: Any = lambda view: view, **options: Any) -> None:

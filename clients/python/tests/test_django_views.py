@@ -109,7 +109,8 @@ class FormTest(ViewCase):
         self.serve(pay, wait=120)
         with ThreadPoolExecutor(3) as executor:
             self.click()
-        self.assertEqual(([click.result().status_code for click in clicks], count_writes(self.key)), ([409, 303, 303], 1))
+        statuses = [click.result().status_code for click in clicks]
+        self.assertEqual((statuses, count_writes(self.key)), ([409, 303, 303], 1))
 
     def test_failed_form_is_reconciled(self) -> None:
         def reconcile() -> Reconciled:

@@ -16,7 +16,8 @@ from django.urls import clear_url_caches, path
 from fastapi import Depends
 from sqlalchemy import create_engine, make_url
 from sqlalchemy.orm import Session, sessionmaker
-from support import AppTest, with_driver
+from support import AppTest, admin, with_driver
+from test_examples import ExampleCase
 from test_sessions import Write
 
 EXTRA = str(Path(sys.prefix, "extra"))  # where install-needs.sh puts these libraries
@@ -82,3 +83,27 @@ class Pg8000Test(AppTest):
                 claim.tx.add(Write(key=self.key))
 
             await self.expect("201", "201 replay", writes=1)
+
+
+class CeleryTest(ExampleCase):
+    def test_documented_task_outlasts_a_lease_and_alerts(self) -> None:
+        from celery import Celery, signals
+
+        def note_retry(reason: Exception, **_: object) -> None:
+            retries.append(type(reason.exc).__name__)
+            change = "abandoned_fence = NULL, lease_until = now() + interval '1 hour'"  # as if its worker had died
+            admin.execute(f"UPDATE guard.idempotency_keys SET {change} WHERE key = %s", [self.key])
+            if len(retries) == 6:
+                self.expire_lease()
+
+        Celery(broker="memory://").set_current()
+        self.load("def pay_out(", "def send_payout(")
+        task, withdrawal, retries = self.names["send_payout"], {"id": self.key, "account": "a", "amount": 5}, []
+        signals.task_retry.connect(note_retry)
+        with self.assertLogs(level="ERROR") as logs:
+            self.assertIsInstance(task.apply([withdrawal]).result, payonce.InDoubtError)
+        self.assertIn("needs review", logs.output[0])
+        self.assertEqual(retries, ["HTTPError", *["InProgressError"] * 5])
+        self.loses_response = False
+        results = [task.apply([{**withdrawal, "id": self.key + "x", **added}]).result for added in ({}, {"memo": ""})]
+        self.assertEqual((results, len(self.ledger)), ([{"id": "2"}] * 2, 2))

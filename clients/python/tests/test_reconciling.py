@@ -106,7 +106,8 @@ class RouteTest(DoubtCase):
             self.start()
             self.route(note=lambda request: {}, transaction=payonce.join(lambda request: self.sessions()))(pay)
             await self.expect("201 replay", writes=1)
-            self.assertEqual((self.deliver(pay, transaction=self.sessions()), count_writes(self.key)), ({"order": 7}, 2))
+            result = self.deliver(pay, transaction=self.sessions())
+            self.assertEqual((result, count_writes(self.key)), ({"order": 7}, 2))
 
     async def test_note_is_never_lost_to_a_lock(self) -> None:
         with self.connect(isolation_level="REPEATABLE READ")() as session:
@@ -178,7 +179,8 @@ class ReconcileTest(DoubtCase):
             verdict = record(session, Doubt("", self.key))
             return endings[doubt.note["ending"]](session) or verdict
 
-        endings = [lambda _: 1 / 0, lambda _: "paid", lambda _: Paid({1}), Session.commit, Session.rollback, Session.flush]
+        endings = [lambda _: 1 / 0, lambda _: "paid", lambda _: Paid({1})]
+        endings += [Session.commit, Session.rollback, Session.flush]
         for number in range(len(endings)):
             self.leave_doubt(note={"ending": number})
         with self.assertLogs("payonce", "ERROR") as logs:

@@ -36,7 +36,8 @@ class UpkeepTest(AppTest):
         with create_role() as role, create_database() as url, psycopg.connect(url, autocommit=True) as owner:
             self.assertEqual(run_command(url, "install", "--role", role).returncode, 0)
             query = "SELECT has_function_privilege(%s, 'guard.renew_request'::regproc, 'EXECUTE')"
-            self.assertEqual([owner.execute(query, [name]).fetchone()[0] for name in (role, "payonce_app")], [True, False])
+            allowed = [owner.execute(query, [name]).fetchone()[0] for name in (role, "payonce_app")]
+            self.assertEqual(allowed, [True, False])
             owner.execute("GRANT USAGE ON SCHEMA guard TO PUBLIC; GRANT ALL ON ALL FUNCTIONS IN SCHEMA guard TO PUBLIC")
             result = run_command(url, "check")
         self.assertEqual((result.returncode, "error: " in result.stderr), (1, True))

@@ -104,7 +104,8 @@ def create_django_order(request: HttpRequest) -> JsonResponse:
 
 
 def run_django_job(request: HttpRequest) -> JsonResponse:
-    result = django_guard.run_sync("jobs", request.headers["Idempotency-Key"], [5], insert_with_django, transaction=True)
+    key = request.headers["Idempotency-Key"]
+    result = django_guard.run_sync("jobs", key, [5], insert_with_django, transaction=True)
     return JsonResponse(result.value, status=201, headers=list_headers(result))
 
 

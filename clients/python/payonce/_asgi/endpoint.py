@@ -191,7 +191,7 @@ class Endpoint:
         return join_session(session, is_dependency)
 
     def _call_directly(self, args: Sequence[Any], kwargs: dict[str, Any], context: dict[str, Any]) -> Any:
-        """Runs the handler for a test or a guarded handler that calls it. For an async handler, it returns a coroutine."""
+        """Runs the handler for a test or a guarded handler that calls it. An async handler gives a coroutine."""
         handler, transaction = self._handler, self._transaction
         given = self._signature.bind_partial(*args, **kwargs).arguments
 

@@ -104,7 +104,7 @@ class Reconciler:
     ) -> bool:
         """Records a charge that a provider's webhook reports. scope and key are claim.scope and claim.key.
 
-        settle(tx, doubt) runs while the key is locked, also if the key is finished or gone, and returns Paid or Unknown.
+        settle(tx, doubt) runs while the key is locked, also if it is finished or gone, and returns Paid or Unknown.
         The result says whether its rows were committed. database is the same as for reconcile.
         """
         parts = [check_name("scope", part) for part in list_parts(scope) or [""]]
@@ -117,7 +117,9 @@ class Reconciler:
         """Like confirm_paid, for a synchronous database and a synchronous function."""
         return drive(self.confirm_paid(database, scope, key, settle))
 
-    async def _settle(self, database: Any, doubt: Doubt, ticket: str | None, settle: Callable[[Any, Doubt], Any]) -> str:
+    async def _settle(
+        self, database: Any, doubt: Doubt, ticket: str | None, settle: Callable[[Any, Doubt], Any],
+    ) -> str:
         """Returns the verdict that was committed, or the reason why there is none."""
         name, outcome, is_real = (doubt.scope, doubt.key), "unknown", not switch.is_on
         with suppress(RollbackError):

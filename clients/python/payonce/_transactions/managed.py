@@ -137,7 +137,7 @@ class ManagedTransaction(Transaction):
                 await self._leave(RollbackError())
 
     async def _renew_on_twin(self, call: Call, deadline: Deadline, role: str | None) -> Row:
-        """Renews in the database of the handler's connection, which may not be the guard's, even if its pool is full."""
+        """Renews in the handler's database, which may not be the guard's, even if its pool is full."""
         if not self._provided:
             raise ConnectionError("the handler has no connection")
         return await commit_on_twin(self._provided.tx, call, deadline, role)
