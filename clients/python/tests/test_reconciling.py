@@ -109,9 +109,13 @@ class RouteTest(DoubtCase):
             result = self.deliver(pay, transaction=self.sessions())
             self.assertEqual((result, count_writes(self.key)), ({"order": 7}, 2))
 
-    async def test_note_is_never_lost_to_a_lock(self) -> None:
+    async def test_snapshot_that_could_not_commit_runs_nothing(self) -> None:
         with self.connect(isolation_level="REPEATABLE READ")() as session:
+            self.deliver(lambda claim: None, transaction=session)
+            self.key += "x"
             fetch_sync(session, "SELECT 1", ())
+            self.assertRaisesRegex(payonce.SetupError, "already run a query", self.deliver, transaction=session)
+            session.commit()
             self.leave_doubt(transaction=session)
         self.assertEqual(self.reconcile(), Reconciled(paid=1))
 

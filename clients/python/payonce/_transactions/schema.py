@@ -9,6 +9,7 @@ import re
 from typing import Any
 
 from .._claims.key import Fetch, Key
+from .._core.errors import SetupError
 from .._postgres.statements import Row
 
 _PATH_ENTRY = re.compile(r'"((?:[^"]|"")*)"|([^\s,]+)')
@@ -49,6 +50,12 @@ async def claim_beside(key: Key, fetch: Fetch, suffix: str, has_snapshot: bool |
     has_snapshot=None means unknown, and is treated as True when choosing between the row and the lock.
     """
     is_isolated = await read_surroundings(key, fetch, suffix, bool(has_snapshot))
+    # Without a note, the handler still runs, because a released program may begin by rolling back, which works.
+    if is_isolated and has_snapshot and key.note:
+        raise SetupError(
+            "its transaction has already run a query above READ COMMITTED, so it could not commit with a note;"
+            " end that transaction after authentication, or turn off the view's ATOMIC_REQUESTS"
+        )
     if is_isolated and has_snapshot is not False and key.may_lock and key.database.can_lend():
         return await key.lock_apart()
     return await key.claim_apart()
