@@ -13,40 +13,6 @@ import (
 
 const unknown = "may have gone through"
 
-func TestForm(t *testing.T) {
-	t.Parallel()
-	s := startShop(t)
-	t.Run("a double click ends on the paid page", func(t *testing.T) {
-		p := s.begin(t, "form")
-		click, release := p.holdCharge(2)
-		p.do(click)
-		p.waitFor("the second request", func() bool { return p.countPosts() == 2 })
-		release()
-		p.waitForText("Paid for 2.")
-		p.do(chromedp.Reload())
-		p.waitForText("Paid for 2.")
-		p.requireCharges(2)
-	})
-	t.Run("a decline renders a new key", func(t *testing.T) {
-		p := s.begin(t, "form")
-		p.pay(6)
-		p.waitForText("Declined.")
-		p.pay(1)
-		p.waitForText("Paid for 1.")
-		p.requireCharges(1)
-	})
-}
-
-func TestFormWithoutWaitEndsOnAnError(t *testing.T) {
-	t.Parallel()
-	p := startShop(t, ", wait: 10", "").begin(t, "form")
-	click, release := p.holdCharge(2)
-	p.do(click)
-	p.waitForText("key_in_progress")
-	release()
-	p.requireCharges(2)
-}
-
 func TestFetch(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)

@@ -8,12 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Each JavaScript block in docs/browsers.md must name its source file, and must appear unchanged in that file.
+// Each code block in docs/browsers.md must name its source file, and must appear unchanged in that file.
 func TestGuideShowsTheAppsCode(t *testing.T) {
 	t.Parallel()
 	guide, err := os.ReadFile("../../docs/browsers.md")
 	require.NoError(t, err)
-	blocks := regexp.MustCompile("(?s)(?:<!-- from (\\S+) -->\n)?```js\n(.*?)```").FindAllStringSubmatch(string(guide), -1)
+	blocks := regexp.MustCompile("(?s)(?:<!-- from (\\S+) -->\n)?```(?:js|python)\n(.*?)```").FindAllStringSubmatch(string(guide), -1)
 	require.NotEmpty(t, blocks)
 	for _, block := range blocks {
 		source, err := os.ReadFile(block[1])

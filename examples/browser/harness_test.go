@@ -52,18 +52,35 @@ type shop struct {
 	keys []string
 }
 
-// startShop starts a copy of the app. edits are pairs of old and new text, which are replaced in the copy's sources.
+// startShop starts a copy of the Express app. edits are pairs of old and new text, which are replaced in its sources.
 func startShop(t *testing.T, edits ...string) *shop {
 	t.Helper()
 	edits = append(edits, "new Guard({", "new Guard({ claimTimeout: 60,") // for a busy machine
+	return startApp(t, nodeexample.Prepare(t), "server.js", edits)
+}
+
+// startDjango is startShop for the Django app, which has only the form.
+func startDjango(t *testing.T, edits ...string) *shop {
+	t.Helper()
+	root, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	venv, err := clientapps.FindPython(t.Context(), root)
+	require.NoError(t, err)
+	python := []string{"env", "PYTHONPATH=" + root + "/clients/python", venv + "/bin/python3", "-B"}
+	return startApp(t, python, "django_form.py", append(edits, "Guard()", "Guard(claim_timeout=60)"))
+}
+
+func startApp(t *testing.T, interpreter []string, program string, edits []string) *shop {
+	t.Helper()
 	dir := t.TempDir()
-	for _, name := range []string{"server.js", "shop.js", "pay.js"} {
+	for _, name := range []string{program, "shop.js", "pay.js", "tables.sql"} {
 		source, err := os.ReadFile(name)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.NewReplacer(edits...).Replace(string(source))), 0o600))
 	}
 	s := &shop{db: pgtest.New(t)}
-	app, err := clientapps.Start(t.Context(), append(nodeexample.Prepare(t), dir+"/server.js"), t.Output(), "DATABASE_URL="+s.db.URL)
+	app, err := clientapps.Start(t.Context(), append(interpreter, dir+"/"+program), t.Output(),
+		"DATABASE_URL="+s.db.URL, "NODE_ENV=production")
 	require.NoError(t, err)
 	t.Cleanup(app.Kill)
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: app.Address})
@@ -207,7 +224,8 @@ func (p *purchase) requireCharges(want ...int) {
 	p.t.Helper()
 	p.waitFor("the handlers to end", func() bool {
 		var running int
-		err := p.conn.QueryRow(p.t.Context(), "SELECT count(*) FROM guard.idempotency_keys WHERE completed_at IS NULL").Scan(&running)
+		err := p.conn.QueryRow(p.t.Context(),
+			"SELECT count(*) FROM guard.idempotency_keys WHERE completed_at IS NULL AND lease_until > now()").Scan(&running)
 		return err == nil && running == 0
 	})
 	var got []int

@@ -1,10 +1,11 @@
 'use strict'
 // A shop with the two recipes of docs/browsers.md: a plain form at /form/ORDER, and a script at /fetch/ORDER.
+/** @import { Order } from './shop' */
 
 const { randomUUID } = require('node:crypto')
 const express = require('express')
 const { Guard } = require('payonce')
-const { createTable, authenticate, charge, findCharge, pool } = require('./shop')
+const { createTables, authenticate, charge, findCharge, loadOrder, pool, saveOrder } = require('./shop')
 
 const guard = new Guard({ settingsFrom: pool })
 const app = express().use(authenticate, express.urlencoded(), express.json())
@@ -18,22 +19,37 @@ app.get('/', (req, res) => {
   res.send(renderPage(`<a href="/form/${randomUUID()}">Pay with a form</a> or <a href="/fetch/${randomUUID()}">with fetch</a>`))
 })
 
+/** @type {(order: Order) => string} */
+const makeKey = (order) => `${encodeURIComponent(order.id)}-${order.declines}`
+
+/** @type {(order: Order, message: string) => string} */
+const renderForm = (order, message) => renderPage(order.paid ? `<p role="status">Paid for ${order.paid}.</p>` : `
+  <p role="status">${message}</p>
+  <form method="post">
+    <input type="hidden" name="key" value="${makeKey(order)}">
+    ${QUANTITY} <button>Pay</button>
+  </form>`)
+
 app.get('/form/:order', async (req, res) => {
-  const paid = await findCharge(scope(req), req.params.order)
-  res.set('Cache-Control', 'no-store')
-  res.send(renderPage(paid ? `<p role="status">Paid for ${paid.quantity}.</p>` : `
-    <p role="status">${req.query.declined ? 'Declined.' : ''}</p>
-    <form method="post" action="?">
-      <input type="hidden" name="key" value="${randomUUID()}">
-      ${QUANTITY} <button>Pay</button>
-    </form>`))
+  const order = await loadOrder(scope(req), req.params.order)
+  res.set('Cache-Control', 'no-store').send(renderForm(order, order.declines ? 'Declined.' : ''))
 })
 
 app.post('/form/:order',
-  guard.express({ scope, key: (req) => req.body?.key, wait: 10 }),
+  guard.express({ scope, key: (req) => req.body?.key, fingerprint: () => 'form', wait: 10 }),
   async (req, res) => {
-    const paid = await charge(scope(req), req.params.order, req.body.quantity, req.claim.downstreamKey)
-    res.redirect(303, paid ? req.path : `${req.path}?declined=1`)
+    const order = await loadOrder(scope(req), req.params.order)
+    const quantity = Number(req.body.quantity)
+    if (order.paid || req.claim.key !== makeKey(order)) { // an outdated page
+      req.claim.release()
+    } else if (!Number.isInteger(quantity) || quantity < 1) {
+      req.claim.release()
+      return res.send(renderForm(order, 'Enter a whole number greater than 0.'))
+    } else {
+      const paid = await charge(scope(req), order.id, quantity, req.claim.downstreamKey)
+      await saveOrder(paid ? { ...order, paid: quantity } : { ...order, declines: order.declines + 1 })
+    }
+    return res.redirect(303, req.path)
   })
 
 app.get('/fetch/:order', (req, res) => {
@@ -55,4 +71,4 @@ app.post('/orders/:order', guard.express({ scope, wait: 10 }), async (req, res) 
   res.status(paid ? 201 : 402).json({ paid })
 })
 
-createTable().then(() => app.listen(Number(process.env.PORT ?? 8000), '127.0.0.1'))
+createTables().then(() => app.listen(Number(process.env.PORT ?? 8000), '127.0.0.1'))

@@ -1,15 +1,17 @@
 'use strict'
-// A placeholder for your login and your payment provider.
+// A placeholder for your login, your orders and your payment provider.
 /** @import { RequestHandler } from 'express' */
 /** @typedef {{ quantity: number } | null} Charge */
+/** @typedef {{ buyer: string, id: string, paid: number | null, declines: number }} Order */
 
 const { randomUUID } = require('node:crypto')
+const { readFileSync } = require('node:fs')
 const { setTimeout: sleep } = require('node:timers/promises')
 const { Pool } = require('pg')
 
 const pool = new Pool({ connectionString: process.env.DATABASE_URL })
 
-const createTable = () => pool.query('CREATE TABLE IF NOT EXISTS public.ticket_charges (buyer text, order_id text, quantity int, reference text)')
+const createTables = () => pool.query(readFileSync(require.resolve('./tables.sql'), 'utf8'))
 
 /** @type {RequestHandler} Gives each browser a random user ID. */
 const authenticate = (req, res, next) => {
@@ -37,4 +39,16 @@ async function findCharge (user, order) {
   return rows[0] ?? null
 }
 
-module.exports = { authenticate, charge, createTable, findCharge, pool }
+/** @type {(buyer: string, id: unknown) => Promise<Order>} */
+async function loadOrder (buyer, id) {
+  const query = 'SELECT paid, declines FROM public.ticket_orders WHERE buyer = $1 AND order_id = $2'
+  const { rows } = await pool.query(query, [buyer, id])
+  return { buyer, id, paid: null, declines: 0, ...rows[0] }
+}
+
+/** @type {(order: Order) => Promise<unknown>} */
+const saveOrder = ({ buyer, id, paid, declines }) => pool.query(`
+  INSERT INTO public.ticket_orders (buyer, order_id, paid, declines) VALUES ($1, $2, $3, $4)
+  ON CONFLICT (buyer, order_id) DO UPDATE SET paid = $3, declines = $4`, [buyer, id, paid, declines])
+
+module.exports = { authenticate, charge, createTables, findCharge, loadOrder, pool, saveOrder }

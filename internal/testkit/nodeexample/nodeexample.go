@@ -34,7 +34,7 @@ func FollowReadme(t *testing.T, env ...string) {
 	copied := filepath.Join(clone, "examples", filepath.Base(folder))
 	require.NoError(t, os.Symlink(root+"/clients", clone+"/clients"))
 	require.NoError(t, os.MkdirAll(copied, 0o750))
-	_, err = process.Run(t.Context(), folder, "sh", "-c", `cp ./*.js ./*.json README.md "$0"`, copied)
+	_, err = process.Run(t.Context(), folder, "sh", "-c", `find . -maxdepth 1 -type f -exec cp {} "$0" \;`, copied)
 	require.NoError(t, err)
 	command := append([]string{"env", "PATH=" + programs + ":" + os.Getenv("PATH")}, env...)
 	_, err = process.Run(t.Context(), copied, append(command, root+"/scripts/follow-page.sh", "README.md")...)
