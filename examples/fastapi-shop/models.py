@@ -2,8 +2,9 @@
 
 import os
 from collections.abc import Iterator
+from datetime import datetime
 
-from sqlalchemy import ForeignKey, create_engine, make_url
+from sqlalchemy import DateTime, ForeignKey, create_engine, make_url
 from sqlalchemy.orm import DeclarativeBase, Mapped, MappedAsDataclass, Session, mapped_column
 
 DATABASE_URL = os.environ["DATABASE_URL"]
@@ -41,6 +42,8 @@ class Order(Base):
     amount: Mapped[int]
     provider: Mapped[str]
     paid: Mapped[bool] = mapped_column(default=False)
+    # Set while a QR code of this order may still be paid.
+    pending_until: Mapped[datetime | None] = mapped_column(DateTime(timezone=True), default=None, index=True)
 
 
 class Mail(Base):

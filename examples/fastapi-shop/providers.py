@@ -13,7 +13,7 @@ from fastapi import Request
 from wechatpayv3 import WeChatPay, WeChatPayType  # type: ignore
 
 TIMEOUT = float(os.environ.get("SHOP_TIMEOUT", "10"))
-LEASE = float(os.environ.get("SHOP_LEASE", "60"))  # longer than the three calls of charge_alipay
+LEASE = float(os.environ.get("SHOP_LEASE", "60"))
 PUBLIC_URL = os.environ["SHOP_PUBLIC_URL"]
 WECHAT_APP_ID, WECHAT_MCH_ID = os.environ["WECHAT_APP_ID"], os.environ["WECHAT_MCH_ID"]
 WECHAT_PUBLIC_KEY_ID = os.environ["WECHAT_PUBLIC_KEY_ID"]
@@ -44,10 +44,9 @@ wechat._core._gate_way = os.environ["WECHAT_BASE_URL"]
 Outcome = Literal["paid", "declined", "not_charged", "unknown"]
 PAID = {"TRADE_SUCCESS", "TRADE_FINISHED"}
 NOT_PROCESSED = {"not_connected", "20001", "40001", "40002", "40003", "40005", "40006"}
-INVALID_CODE = "ACQ.PAYMENT_AUTH_CODE_INVALID"
 # The error codes that mean a definite decline. Any other code leaves the result unknown, which is the safe default.
 DECLINES = {
-    INVALID_CODE,
+    "ACQ.PAYMENT_AUTH_CODE_INVALID",
     "ACQ.BUYER_BALANCE_NOT_ENOUGH",
     "ACQ.BUYER_BANKCARD_BALANCE_NOT_ENOUGH",
     "ACQ.BUYER_ENABLE_STATUS_FORBID",
@@ -59,26 +58,23 @@ DECLINES = {
 }
 
 
-def charge_alipay(order_id: str, amount: int, subject: str, auth_code: str, *, is_retry: bool) -> Outcome:
+def charge_alipay(order_id: str, amount: int, subject: str, auth_code: str) -> Outcome:
     """Charges the buyer's payment code. Alipay takes one payment for each out_trade_no, so sending it again is safe."""
-    if is_retry:
-        trade = call_alipay("alipay.trade.query", out_trade_no=order_id)
-        if trade.get("sub_code") != "ACQ.TRADE_NOT_EXIST":
-            return classify_trade(trade, amount)
     terms = {"out_trade_no": order_id, "total_amount": f"{Decimal(amount) / 100:.2f}", "subject": subject}
     response = call_alipay("alipay.trade.pay", scene="bar_code", auth_code=auth_code, **terms)
-    # On the first attempt, "not processed" proves that nothing was charged. On a retry it does not: the earlier
-    # attempt may still be in flight, or may have used up the payment code.
-    if response.get("code") in NOT_PROCESSED and not is_retry:
+    if response.get("code") in NOT_PROCESSED:
         return "not_charged"
-    is_declined = response.get("sub_code") in (DECLINES - {INVALID_CODE} if is_retry else DECLINES)
     # Query the status, to resolve a timeout. The query also confirms a reported success, which Alipay can still roll
-    # back.
-    outcome = classify_trade(call_alipay("alipay.trade.query", out_trade_no=order_id), amount)
-    return "declined" if outcome == "unknown" and is_declined else outcome
+    # back. A missing trade proves nothing yet, because the call may still be on its way.
+    if (outcome := query_alipay(order_id, amount)) in ("paid", "declined"):
+        return outcome
+    return "declined" if response.get("sub_code") in DECLINES else "unknown"
 
 
-def classify_trade(trade: dict[str, Any], amount: int) -> Outcome:
+def query_alipay(order_id: str, amount: int) -> Outcome:
+    trade = call_alipay("alipay.trade.query", out_trade_no=order_id)
+    if trade.get("sub_code") == "ACQ.TRADE_NOT_EXIST":
+        return "not_charged"
     if trade.get("trade_status") in PAID and to_fen(trade["total_amount"]) == amount:
         return "paid"
     return "declined" if trade.get("trade_status") == "TRADE_CLOSED" else "unknown"
@@ -108,6 +104,17 @@ def create_wechat_code(order_id: str, amount: int, description: str) -> str | No
         logging.warning("WeChat Pay returned no QR code for order %s: %s", order_id, body)
         return None
     return str(json.loads(body)["code_url"])
+
+
+def query_wechat(order_id: str, amount: int) -> Outcome:
+    try:
+        trade = json.loads(wechat.query(out_trade_no=order_id)[1])
+    except Exception as error:
+        logging.warning("The WeChat Pay query failed for order %s: %r", order_id, error)
+        return "unknown"
+    if trade.get("trade_state") == "SUCCESS" and (trade["appid"], trade["amount"]["total"]) == (WECHAT_APP_ID, amount):
+        return "paid"
+    return "not_charged" if trade.get("trade_state") in ("NOTPAY", "CLOSED") else "unknown"
 
 
 @dataclass(frozen=True)

@@ -2,6 +2,7 @@
 
 import logging
 import uuid
+from datetime import datetime, timedelta, timezone
 from typing import Annotated, Literal
 
 import payonce
@@ -18,6 +19,7 @@ app = FastAPI(title="Tea shop")
 guard = payonce.Guard(engine)
 guard.attach(app)
 Database = Annotated[Session, Depends(get_db)]
+DECLINED = "Alipay did not take the payment."
 
 
 class OrderView(BaseModel):
@@ -71,37 +73,45 @@ def get_order(order: OwnOrder) -> Order:
     return order
 
 
-# A rollback does not undo a charge, so this route sets recovers=True. A retry after a crash then has claim.recovered
-# set, and queries Alipay before it charges again.
+def describe_payment(order: OwnOrder) -> dict[str, object]:
+    return {"kind": "alipay", "order": order.id, "amount": order.amount}
+
+
+# A rollback does not undo a charge, so this route has a note. If it fails, reconciler.py asks Alipay what happened.
+# It does not set recovers, because the first attempt may have used up the buyer's payment code.
 @app.post("/orders/{order_id}/alipay", response_model=OrderView)
-@guard.route(scope=Depends(authenticate), transaction=Depends(get_db), recovers=True, lease=providers.LEASE)
+@guard.route(
+    scope=Depends(authenticate), transaction=Depends(get_db), note=Depends(describe_payment), lease=providers.LEASE
+)
 def pay_with_alipay(
     order: OwnOrder, auth_code: Annotated[str, Body(embed=True, pattern=r"^[0-9]{16,24}$")], claim: payonce.Claim, db: Database
 ) -> Order:
     require_provider(order, "alipay")
     if order.paid:
         return order
-    match providers.charge_alipay(order.id, order.amount, order.sku, auth_code, is_retry=claim.recovered):
+    match providers.charge_alipay(order.id, order.amount, order.sku, auth_code):
         case "paid":
+            claim.hold_sync(db)  # Lock the key before the order, as the reconciler does.
             mark_paid(db, order)
             return order
         case "declined":  # The guard stores a 4xx response and replays it.
-            raise HTTPException(402, "Alipay declined the payment.")
+            raise HTTPException(402, DECLINED)
         case "not_charged":
             claim.release()
             raise HTTPException(503, "Alipay is unavailable, and nothing was charged. Try again.")
         case "unknown":
-            claim.abandon()
             raise HTTPException(504, "The result is not known yet. Retry with the same key.")
 
 
 # This needs no guard: a QR code moves no money, and WeChat Pay takes one payment for each order ID.
 @app.post("/orders/{order_id}/wechat")
-def pay_with_wechat(order: OwnOrder) -> dict[str, str]:
+def pay_with_wechat(order: OwnOrder, db: Database) -> dict[str, str]:
     require_provider(order, "wechat")
     if order.paid:
         raise HTTPException(400, "This order is already paid.")
     if code_url := providers.create_wechat_code(order.id, order.amount, order.sku):
+        order.pending_until = datetime.now(timezone.utc) + timedelta(days=8)  # an unpaid trade ends after 7 days
+        db.commit()
         return {"code_url": code_url}
     raise HTTPException(502, "WeChat Pay returned no QR code. Try again.")
 
@@ -116,8 +126,9 @@ def require_provider(order: Order, provider: str) -> None:
 
 
 def mark_paid(db: Session, order: Order) -> None:
-    """The payment's handler and a webhook may both get here. The row lock lets only the first one act."""
+    """The handler, a webhook and the reconciler may all get here. The row lock lets only the first one act."""
     db.refresh(order, with_for_update=True)
+    order.pending_until = None
     if not order.paid:
         order.paid = True
         db.add(Mail(customer_id=order.customer_id, order_id=order.id, text=f"Thank you. Your {order.sku} is on its way."))

@@ -103,7 +103,7 @@ func startShop(t *testing.T) *shop {
 	check(t, err)
 	cmd := exec.Command("make", "-C", "../../..", "shop") //nolint:noctx // the cleanup stops it in order
 	cmd.Env = append(os.Environ(), "SHOP_PORT="+target.Port(), "SHOP_SIMULATOR_PORT=0", "SHOP_PUBLIC_URL="+relay.URL,
-		fmt.Sprint("SHOP_TIMEOUT=", timeoutSeconds), "SHOP_LEASE=3")
+		fmt.Sprint("SHOP_TIMEOUT=", timeoutSeconds), "SHOP_LEASE=3", "SHOP_RECONCILE_EVERY=24h")
 	cmd.Stdout, cmd.Stderr = log, log
 	exited := make(chan struct{})
 	check(t, childproc.Start(cmd, syscall.SIGTERM, exited))
@@ -292,12 +292,18 @@ func (s *shop) expectOrder(t *testing.T, order string, charges, fulfillments int
 // runProviders runs Python code with providers.py configured for a gateway, and returns what it prints.
 func (s *shop) runProviders(t *testing.T, gateway, code string) string {
 	t.Helper()
+	return s.runPython(t, gateway, "-c", "from providers import *\n"+code)
+}
+
+func (s *shop) runPython(t *testing.T, gateway string, args ...string) string {
+	t.Helper()
 	output, err := exec.CommandContext(t.Context(), "./install-needs.sh").Output()
 	check(t, err)
 	libraries := strings.TrimSpace(string(output))
-	cmd := exec.CommandContext(t.Context(), filepath.Join(filepath.Dir(libraries), "bin/python"), "-c", "from providers import *\n"+code)
+	cmd := exec.CommandContext(t.Context(), filepath.Join(filepath.Dir(libraries), "bin/python"), args...)
 	var stderr bytes.Buffer
-	cmd.Dir, cmd.Stderr, cmd.Env = "..", &stderr, append(buildEnvironment(s.keys, gateway, s.relay), "PYTHONPATH="+libraries)
+	cmd.Dir, cmd.Stderr, cmd.Env = "..", &stderr, append(buildEnvironment(s.keys, gateway, s.relay),
+		"PYTHONPATH=../../clients/python:"+libraries, "DATABASE_URL="+s.db.Config().ConnString())
 	if output, err = cmd.Output(); err != nil {
 		t.Fatalf("%v: %s", err, &stderr)
 	}

@@ -39,6 +39,10 @@ func main() {
 
 func run(ctx context.Context, python string) error {
 	port := cmp.Or(os.Getenv("SHOP_PORT"), "8001")
+	interval, err := time.ParseDuration(cmp.Or(os.Getenv("SHOP_RECONCILE_EVERY"), "1m"))
+	if err != nil || interval <= 0 {
+		return errors.New("SHOP_RECONCILE_EVERY must be a duration such as 30s")
+	}
 	shopURL := "http://127.0.0.1:" + port
 	publicURL := cmp.Or(os.Getenv("SHOP_PUBLIC_URL"), shopURL)
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:"+cmp.Or(os.Getenv("SHOP_SIMULATOR_PORT"), "9091"))
@@ -81,6 +85,13 @@ func run(ctx context.Context, python string) error {
 	}
 	fmt.Printf("Shop:      %s/docs\nSimulator: %s/ledger\nData:      %s\n", shopURL, simulatorURL, dir)
 	fmt.Println("examples/fastapi-shop/README.md has requests to try. Ctrl-C stops everything and deletes the data.")
+	go func() {
+		for range time.Tick(interval) {
+			if _, err := runPython(ctx, python, env, "reconciler.py"); err != nil {
+				fmt.Fprintln(os.Stderr, "reconciler:", err)
+			}
+		}
+	}()
 	for {
 		state, err := runPython(ctx, python, env, "-m", "uvicorn", "shop:app", "--host", "127.0.0.1", "--port", port)
 		if err != nil {

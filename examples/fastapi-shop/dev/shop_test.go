@@ -40,7 +40,9 @@ func TestFastAPIShop(t *testing.T) {
 	t.Run("decline", s.testDecline)
 	t.Run("lost response", s.testLostResponse)
 	t.Run("timeout", s.testTimeout)
-	t.Run("retry after an unknown result", s.testRetryAfterUnknownResult)
+	t.Run("unknown and never charged", s.testUnpaid)
+	t.Run("unknown and paid again under a new key", s.testNewKey)
+	t.Run("QR code paid later", s.testQRCodePaidLater)
 	t.Run("webhook beside the handler", s.testWebhookBesideHandler)
 	t.Run("Alipay webhooks", s.testAlipayWebhooks)
 	t.Run("WeChat Pay webhooks", s.testWeChatWebhooks)
@@ -107,9 +109,8 @@ func (s *shop) testNothingMoved(t *testing.T) {
 	s.postAs(t, "ada", "/orders/"+order+"/alipay", order, `{"auth_code":"290000000000000002"}`).expect(t, 200)
 	s.expectOrder(t, order, 1, 1)
 
-	outcomes := s.runProviders(t, "http://"+freeport.Closed(),
-		`print(*(charge_alipay("a", 1, "tea", "29", is_retry=is_retry) for is_retry in (False, True)))`)
-	expect(t, "outcomes of a refused connection", outcomes, "not_charged unknown")
+	outcome := s.runProviders(t, "http://"+freeport.Closed(), `print(charge_alipay("a", 1, "tea", "29"))`)
+	expect(t, "outcome of a refused connection", outcome, "not_charged")
 }
 
 func (s *shop) testDecline(t *testing.T) {
@@ -148,22 +149,10 @@ func (s *shop) testTimeout(t *testing.T) {
 	waitFor(t, "the late charge", func() bool { return len(s.listCharges(t, order)) > 0 })
 	s.expectOrder(t, order, 1, 0)
 	s.postAs(t, "ada", "/orders/"+order+"/alipay", order, `{"auth_code":"290000000000000002"}`).expect(t, 422)
+	s.pay(t, order).expect(t, 409)
+	s.reconcile(t, order, "1 minute")
 	s.pay(t, order).expect(t, 200)
 	expect(t, "charge calls", s.countCalls(t, "alipay/charge"), calls+1)
-	s.expectOrder(t, order, 1, 1)
-}
-
-func (s *shop) testRetryAfterUnknownResult(t *testing.T) {
-	order := s.createOrder(t, "alipay")
-	s.failCharge(t, "error_before")
-	s.pay(t, order).expect(t, 504)
-	// The next two retries get a rate limit and an invalid payment code. Neither error shows whether the first attempt
-	// charged the buyer, so the result stays unknown.
-	s.failCharge(t, "rate_limit")
-	s.pay(t, order).expect(t, 504)
-	s.control(t, "/faults", `{"provider":"alipay","op":"charge","fault":"decline","code":"ACQ.PAYMENT_AUTH_CODE_INVALID"}`)
-	s.pay(t, order).expect(t, 504)
-	s.pay(t, order).expect(t, 200)
 	s.expectOrder(t, order, 1, 1)
 }
 
@@ -210,6 +199,11 @@ func (s *shop) testKill(t *testing.T) {
 	unlock()
 	s.expectOrder(t, order, 1, 0)
 
+	waitFor(t, "the dead shop's transaction to end", func() bool {
+		return s.count(t, "SELECT count(*) FROM (SELECT FROM guard.idempotency_keys WHERE key = $1 FOR UPDATE) k", order) == 1
+	})
+	s.reconcile(t, order, "1 minute") // The buyer has not retried, and no webhook has arrived.
+	s.expectOrder(t, order, 1, 1)
 	retry(t, func() response { return s.pay(t, order) }).expect(t, 200)
 	expect(t, "charge calls", s.countCalls(t, "alipay/charge"), calls+1)
 	s.expectOrder(t, order, 1, 1)
