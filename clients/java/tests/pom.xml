@@ -108,7 +108,6 @@
           <excludes>
             <exclude/>
           </excludes>
-          <trimStackTrace>true</trimStackTrace>
           <systemPropertyVariables>
             <liquibase.analytics.enabled>false</liquibase.analytics.enabled>
           </systemPropertyVariables>
