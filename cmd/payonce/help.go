@@ -33,8 +33,8 @@ var helpEntry = regexp.MustCompile(`^ +(\S+ +)?`)
 func fitHelp(cmd *cobra.Command, columns int) string {
 	var paragraphs []string
 	for paragraph := range strings.SplitSeq(cmp.Or(cmd.Long, cmd.Short), "\n\n") {
-		tooWide := slices.ContainsFunc(strings.Split(paragraph, "\n"), func(l string) bool { return measureText(l) > columns })
-		if tooWide && !strings.Contains(paragraph, "  ") { // prose, and not a list or an example
+		isWide := slices.ContainsFunc(strings.Split(paragraph, "\n"), func(l string) bool { return measureText(l) > columns })
+		if isWide && !strings.Contains(paragraph, "  ") { // prose, and not a list or an example
 			paragraph = strings.ReplaceAll(paragraph, "\n", " ")
 		}
 		paragraphs = append(paragraphs, paragraph)

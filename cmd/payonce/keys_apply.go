@@ -126,10 +126,10 @@ func (a *applying) decide(cmd *cobra.Command, desk *operator.Desk, rows []decisi
 	if err := a.confirm(cmd, "\n"+summary+"\nA retry of a released or forgotten key moves money again."); err != nil {
 		return err
 	}
-	return a.applyReady(cmd, desk, rows, results)
+	return a.apply(cmd, desk, rows, results)
 }
 
-func (a *applying) applyReady(cmd *cobra.Command, desk *operator.Desk, rows []decisions.Row, results []rowResult) error {
+func (a *applying) apply(cmd *cobra.Command, desk *operator.Desk, rows []decisions.Row, results []rowResult) error {
 	done := 0
 	for i, row := range rows {
 		if results[i].Outcome != operator.Ready {

@@ -60,8 +60,8 @@ func (g guardOnly) attempt(scope, key, path, note string, status int) (downstrea
 }
 
 func (g guardOnly) letPass(interval string) {
-	run(g.t, g.conn, "UPDATE guard.idempotency_keys SET "+
-		pgtest.Backdate(interval, "created_at", "locked_at", "lease_until", "completed_at", "expires_at", "deadline", "due_at"))
+	run(g.t, g.conn, "UPDATE guard.idempotency_keys SET "+pgtest.Backdate(interval,
+		"created_at", "locked_at", "lease_until", "completed_at", "expires_at", "deadline", "due_at"))
 }
 
 // keys runs payonce keys, and checks its exit code.

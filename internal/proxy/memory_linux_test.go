@@ -30,7 +30,7 @@ type costlyBody struct {
 	http2           bool
 }
 
-// listCostlyBodies returns the bodies that take the most memory: the largest windows, and the JSON with the most values.
+// listCostlyBodies returns the bodies that take the most memory: the largest windows, and the densest JSON.
 func listCostlyBodies() map[string][]costlyBody {
 	zeros := strings.Repeat("\x00", 17<<20)
 	fillWindow := func(start string) string {
