@@ -1834,9 +1834,10 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.count_doubts() IS
-'Counts the doubt that needs a person. without_note counts the keys in doubt that no reconciler will settle, even while a retry
-holds them, and without_note_since is their earliest first attempt. notes_overdue counts the keys that no reconciler has fetched
-for 15 minutes, or whose verdict has been possible for two hours. dropped counts the records of doubt that no key shows any more.';
+'Counts the doubt that needs a person. without_note counts the keys in doubt that no reconciler will settle, even
+while a retry holds them, and without_note_since is their earliest first attempt. notes_overdue counts the keys that
+no reconciler has fetched for 15 minutes, or whose verdict has been possible for two hours. dropped counts the records
+of doubt that no key shows any more.';
 
 CREATE OR REPLACE FUNCTION guard.operator_describe(p_scope text, p_key text)
 RETURNS TABLE (downstream_key text, note jsonb, verdict text, deadline timestamptz)
@@ -1847,11 +1848,15 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 ROWS 1
 AS $function$
+DECLARE
+    v_row guard.idempotency_keys;
 BEGIN
-    RETURN QUERY
-    SELECT guard.sent_downstream_key(k.scope, k.key, k.request_path, k.request_hash), k.note, k.verdict, k.deadline
-      FROM guard.idempotency_keys AS k
-     WHERE k.scope = p_scope AND k.key = p_key;
+    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+    IF FOUND THEN
+        RETURN QUERY
+        SELECT guard.sent_downstream_key(p_scope, p_key, v_row.request_path, v_row.request_hash),
+               v_row.note, v_row.verdict, v_row.deadline;
+    END IF;
 END;
 $function$;
 

@@ -36,6 +36,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.count_doubts() IS
-'Counts the doubt that needs a person. without_note counts the keys in doubt that no reconciler will settle, even while a retry
-holds them, and without_note_since is their earliest first attempt. notes_overdue counts the keys that no reconciler has fetched
-for 15 minutes, or whose verdict has been possible for two hours. dropped counts the records of doubt that no key shows any more.';
+'Counts the doubt that needs a person. without_note counts the keys in doubt that no reconciler will settle, even
+while a retry holds them, and without_note_since is their earliest first attempt. notes_overdue counts the keys that
+no reconciler has fetched for 15 minutes, or whose verdict has been possible for two hours. dropped counts the records
+of doubt that no key shows any more.';

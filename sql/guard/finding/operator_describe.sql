@@ -7,11 +7,15 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 ROWS 1
 AS $function$
+DECLARE
+    v_row guard.idempotency_keys;
 BEGIN
-    RETURN QUERY
-    SELECT guard.sent_downstream_key(k.scope, k.key, k.request_path, k.request_hash), k.note, k.verdict, k.deadline
-      FROM guard.idempotency_keys AS k
-     WHERE k.scope = p_scope AND k.key = p_key;
+    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+    IF FOUND THEN
+        RETURN QUERY
+        SELECT guard.sent_downstream_key(p_scope, p_key, v_row.request_path, v_row.request_hash),
+               v_row.note, v_row.verdict, v_row.deadline;
+    END IF;
 END;
 $function$;
 
