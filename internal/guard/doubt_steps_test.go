@@ -137,6 +137,10 @@ func TestNoteSteps(t *testing.T) {
 			{"settle('paid', 201), settle('paid', 201, NULL)", "other_schema other_schema"},
 			{"outcome FROM guard.lock_doubt('scope', 'key', recall(), 'acme')", "locked"},
 		},
+		"a webhook does not end a hand-out's pause": {
+			open, elapse("2 days"), handOut, {"settle('paid', 201, NULL), settle('paid', 201)", "settled stale"},
+			{"key FROM guard.next_doubt()", "no rows"}, elapse("1 minute"), handOut,
+		},
 		"an operator can release a key": {
 			open, elapse("1 hour"), handOut, {"guard.operator_take('scope', 'key', 'release', 'Ann', 'checked')", ""},
 			{"guard.release('scope', 'key', fence())", "t"}, {"settle('paid', 201)", "stale"},

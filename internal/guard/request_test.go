@@ -36,7 +36,7 @@ func newPatientDB(t *testing.T) (*pgtest.DB, *pgx.Conn) {
 	t.Helper()
 	db := pgtest.New(t)
 	conn := db.Conn(t)
-	run(t, conn, "ALTER FUNCTION guard.open_request RESET lock_timeout; ALTER FUNCTION guard.open_requests RESET lock_timeout")
+	run(t, conn, "ALTER FUNCTION guard.open_request_with_note RESET lock_timeout; ALTER FUNCTION guard.open_requests RESET lock_timeout")
 	return db, conn
 }
 

@@ -141,7 +141,7 @@ func (l *lifecycle) settle(h handedOut, result string, status int) string {
 		l.store(status)
 	}
 	l.epochs++
-	k.dueAt, k.lookups, k.expiresAt = k.deadline+dayMinutes, 0, max(k.expiresAt, l.now+30*dayMinutes)
-	k.noted = h.at < k.dueAt
+	k.dueAt, k.lookups, k.expiresAt = max(k.dueAt, k.deadline+dayMinutes), 0, max(k.expiresAt, l.now+30*dayMinutes)
+	k.noted = h.at < k.deadline+dayMinutes
 	return "settled"
 }

@@ -39,7 +39,8 @@ BEGIN
     PERFORM guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence,
                            p_status => p_status, p_headers => p_headers::jsonb, p_body => p_body);
     v_kept := clock_timestamp() + interval '720 hours';
-    v_row.due_at := v_row.deadline + interval '24 hours';
+    -- A hand-out's pause stays, or repeated webhooks could keep one key ahead of all others.
+    v_row.due_at := greatest(v_row.due_at, v_row.deadline + interval '24 hours');
     IF v_stage = 'final' THEN
         v_row.note := NULL;
     END IF;
