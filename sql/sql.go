@@ -1,12 +1,7 @@
 // Package sql holds the source of every function that payonce has in PostgreSQL, one function per file. Every
 // migration run installs them again, after it has applied the migrations.
 //
-// The guard's functions for HTTP requests are in these folders:
-//   - guard/pair has start and finish, which wrap guard/durable for callers without a package.
-//   - guard/durable claims a key by committing a row.
-//   - guard/transactional claims a key with a lock, for callers whose open transaction cannot commit a row first.
-//   - guard/earlier has wrappers for the functions that earlier releases of the client packages call.
-//   - guard/rules has the internal decisions that the others share.
+// README.md is a map of the folders.
 package sql
 
 import (

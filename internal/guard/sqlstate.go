@@ -1,6 +1,6 @@
 package guard
 
-// The SQLSTATEs that payonce's functions raise, as sql/guard/sqlstates.sql
+// The SQLSTATEs that payonce's functions raise, as sql/guard/install/sqlstates.sql
 // lists them.
 const (
 	InvalidScope        = "IK001"

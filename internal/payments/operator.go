@@ -14,7 +14,7 @@ var errNothingToEnd = errors.New("this key started no charge and no refund")
 
 // ByHand is a key that an operator has taken over, with its unresolved charge or refund.
 type ByHand struct {
-	// Outcome is guard.Taken, Held, Completed or Gone; sql/guard/operator_take.sql says what each means. The other
+	// Outcome is guard.Taken, Held, Completed or Gone; sql/guard/operator/operator_take.sql says what each means. The other
 	// fields are valid only for Taken.
 	Outcome  guard.Outcome
 	Holder   guard.Holder

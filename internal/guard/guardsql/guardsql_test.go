@@ -238,8 +238,8 @@ DROP SCHEMA guard CASCADE;`)}
 	}
 	delete(functions, "guard/is_held.sql")
 	edit("retired.txt", "\n", "\nguard.is_held\n")
-	edit("guard/stats.sql", "total                 bigint", "version               int,\n    total                 bigint")
-	edit("guard/stats.sql", "    total := held", "    version := guard.version();\n    total := held")
+	edit("guard/operator/stats.sql", "total                 bigint", "version               int,\n    total                 bigint")
+	edit("guard/operator/stats.sql", "    total := held", "    version := guard.version();\n    total := held")
 	edit("guard/extend.sql", "RETURN FOUND;", "RETURN FOUND; -- by this release")
 	var out bytes.Buffer
 	require.NoError(t, write(&out, tables, functions, version, Options{}))
