@@ -172,7 +172,7 @@ var called = regexp.MustCompile(`\b(?:guard|payments)\.[a-z_]+`)
 // statementName is the payonce function that a statement calls, or else its first word.
 func statementName(sql string) string {
 	if name := called.FindString(sql); name != "" {
-		return name
+		return strings.TrimSuffix(name, "_with_note") // Dashboards know the claim as guard.open_request.
 	}
 	return otelpgx.SQLOperationName(context.Background(), sql)
 }
