@@ -13,7 +13,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 /**
  * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
  *
- * <p>If the route has no transaction, or has the option note, recovers or durableClaim, the guard first commits the claim on its own pool. Otherwise it
+ * <p>If the route has no transaction, or has the option recovers or durableClaim, the guard first commits the claim on its own pool. Otherwise it
  * begins the route's transaction first, and then claims in one of three ways:
  *
  * <ul>
@@ -175,10 +175,10 @@ final class DatabaseAttempt extends Attempt {
     }
 
     private Row sendClaim(AtomicInteger sent, Object... arguments) throws SQLException {
-        if (transaction == null || route.needsDurableClaim() || id.note() != null) {
+        if (transaction == null || route.needsDurableClaim()) {
             schema = new Guard.Text(findSchema());
         } else {
-            settings = beginTransaction(() -> claimIfIdle(sent, append(arguments, new Guard.Text(null))));
+            settings = beginTransaction(() -> claimIfIdle(sent, append(arguments, new Guard.Text(id.note()))));
             schema = new Guard.Text(settings.text(claimedHere ? "schema" : "name"));
             if (claimedHere) {
                 return settings;
@@ -187,6 +187,10 @@ final class DatabaseAttempt extends Attempt {
             // now.
             if (!HandlerConnection.isReadCommitted(settings)) {
                 if (!transaction.canBeginAgain()) {
+                    if (id.note() != null) {
+                        throw new SQLException("the note cannot be stored, because this transaction already has its"
+                            + " snapshot and cannot be restarted; set durableClaim", "25001");
+                    }
                     lock = KeyLock.take(this, schema);
                     return lock.row();
                 }
