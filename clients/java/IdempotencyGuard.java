@@ -1174,8 +1174,6 @@ public class IdempotencyGuard implements Filter {
         static final String LOCK_DOUBT = "SELECT * FROM guard.lock_doubt(?, ?, ?)";
         static final String NEXT_DOUBT = "SELECT * FROM guard.next_doubt(?)";
         static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
-        static final String OPEN_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request(?, ?, ?, ?, ?, ?, ? = guard.require_version(16), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''))";
-        static final String OPEN_REQUEST = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ? = guard.require_version(16), ?, ?, ?, ?)";
         static final String PURGE = "SELECT guard.purge_expired() AS deleted";
         static final String RECORD_CLAIM = "SELECT * FROM guard.record_claim(?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String RECORD_COMMIT = "SELECT * FROM guard.record_commit(?, ?, ?)";
@@ -1240,7 +1238,7 @@ public class IdempotencyGuard implements Filter {
     /**
      * An attempt that claims its key in the database before the handler runs. With a null key, it runs without a claim.
      *
-     * <p>If the route has no transaction, or has the option note, recovers or durableClaim, the guard first commits the claim on its own pool. Otherwise it
+     * <p>If the route has no transaction, or has the option recovers or durableClaim, the guard first commits the claim on its own pool. Otherwise it
      * begins the route's transaction first, and then claims in one of three ways:
      *
      * <ul>
@@ -1402,10 +1400,10 @@ public class IdempotencyGuard implements Filter {
         }
 
         private Row sendClaim(AtomicInteger sent, Object... arguments) throws SQLException {
-            if (transaction == null || route.needsDurableClaim() || id.note() != null) {
+            if (transaction == null || route.needsDurableClaim()) {
                 schema = new Guard.Text(findSchema());
             } else {
-                settings = beginTransaction(() -> claimIfIdle(sent, append(arguments, new Guard.Text(null))));
+                settings = beginTransaction(() -> claimIfIdle(sent, append(arguments, new Guard.Text(id.note()))));
                 schema = new Guard.Text(settings.text(claimedHere ? "schema" : "name"));
                 if (claimedHere) {
                     return settings;
@@ -1414,6 +1412,10 @@ public class IdempotencyGuard implements Filter {
                 // now.
                 if (!HandlerConnection.isReadCommitted(settings)) {
                     if (!transaction.canBeginAgain()) {
+                        if (id.note() != null) {
+                            throw new SQLException("the note cannot be stored, because this transaction already has its"
+                                + " snapshot and cannot be restarted; set durableClaim", "25001");
+                        }
                         lock = KeyLock.take(this, schema);
                         return lock.row();
                     }

@@ -20,8 +20,6 @@ public final class Contract {
     static final String LOCK_DOUBT = "SELECT * FROM guard.lock_doubt(?, ?, ?)";
     static final String NEXT_DOUBT = "SELECT * FROM guard.next_doubt(?)";
     static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
-    static final String OPEN_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request(?, ?, ?, ?, ?, ?, ? = guard.require_version(16), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''))";
-    static final String OPEN_REQUEST = "SELECT * FROM guard.open_request(?, ?, ?, ?, ?, ?, ? = guard.require_version(16), ?, ?, ?, ?)";
     static final String PURGE = "SELECT guard.purge_expired() AS deleted";
     static final String RECORD_CLAIM = "SELECT * FROM guard.record_claim(?, ?, ?, ?, ?, ?, ?, ?, ?)";
     static final String RECORD_COMMIT = "SELECT * FROM guard.record_commit(?, ?, ?)";
