@@ -21,17 +21,17 @@ DECLARE
     v_role     pg_catalog.regrole;
 BEGIN
     -- Retire the functions that this version no longer has. Servers of the old version may still call them. A function
-    -- is dropped if the same call resolves to its successor. Otherwise it is replaced with a stub that raises the
-    -- retryable error 57P03, and the next version drops the stub.
+    -- is dropped if the same call resolves to its successor, or if only the guard itself called it. Otherwise it is
+    -- replaced with a stub that raises the retryable error 57P03, and the next version drops the stub.
     FOR v_object IN
-        SELECT p.oid::pg_catalog.regprocedure AS name,
+        SELECT p.oid::pg_catalog.regprocedure AS name, n.nspname = 'guard' AS in_guard,
                pg_catalog.format('%I.%I(%s) RETURNS %s', n.nspname, p.proname,
                    pg_catalog.pg_get_function_arguments(p.oid), pg_catalog.pg_get_function_result(p.oid)) AS head,
                coalesce(pg_catalog.obj_description(p.oid, 'pg_proc'), '') AS comment,
                p.prorettype = 'pg_catalog.trigger'::pg_catalog.regtype
                    OR p.pronargs BETWEEN s.pronargs - s.pronargdefaults AND s.pronargs
                    AND (s.proargtypes::oid[])[0:p.pronargs - 1] = (p.proargtypes::oid[])[0:p.pronargs - 1]
-                   AND s.proargnames[1:p.pronargs] IS NOT DISTINCT FROM p.proargnames[1:p.pronargs] AS needless
+                   AND s.proargnames[1:p.pronargs] = coalesce(p.proargnames[1:p.pronargs], '{}') AS needless
           FROM pg_catalog.pg_proc AS p
           JOIN pg_catalog.pg_namespace AS n ON n.oid = p.pronamespace AND n.nspname = ANY (c_schemas)
           LEFT JOIN pg_catalog.pg_proc AS s
@@ -41,6 +41,7 @@ BEGIN
            AND p.prokind = 'f' AND p.proconfig @> ARRAY['search_path=pg_catalog, pg_temp']
     LOOP
         IF v_object.needless
+            OR NOT c_partial AND v_object.in_guard AND v_object.comment LIKE 'Internal:%'
             OR NOT c_partial AND v_object.comment LIKE 'Gone since version %' AND v_object.comment <> c_gone
         THEN
             EXECUTE pg_catalog.format('DROP FUNCTION %s', v_object.name);

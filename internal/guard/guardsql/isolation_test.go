@@ -72,9 +72,6 @@ func (i isolation) check(t *testing.T, earlier, placement string) {
 	install(t, db.URL, place(laterMigration, printed(t, Options{NoTransaction: true})))
 	require.Equal(t, i.outside, i.dump(t, db, "--exclude-schema=guard"))
 	requireWorks(t, db)
-	// The stubs of retired functions stay for one version.
-	install(t, db.URL, `SELECT 'DROP FUNCTION ' || oid::regprocedure FROM pg_proc
-		WHERE pronamespace = 'guard'::regnamespace AND obj_description(oid, 'pg_proc') ^@ 'Gone since' \gexec`)
 	require.Equal(t, i.guard, i.dump(t, db, "--schema-only", "--schema=guard"))
 
 	install(t, db.URL, place("SET client_min_messages = warning;", "DROP SCHEMA guard CASCADE;"))
