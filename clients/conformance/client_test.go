@@ -112,18 +112,34 @@ func (s *target) sendOnce(ctx context.Context, r request) response {
 	return got
 }
 
-// send sends a request, and retries while the key is in progress or the server or database is unavailable. On a busy
-// machine any claim may time out, and a real client would retry too.
+// send sends a request, and retries while the server or database is unavailable: on a busy machine any claim may time
+// out. Only after that does it expect 409 key_in_progress, because the package cancels such a claim in the background.
 func (s *target) send(ctx context.Context, r request) response {
+	if got := s.sendOnce(ctx, r); !got.isOverloaded() {
+		return got
+	}
+	return s.sendWhileHeld(ctx, r)
+}
+
+func (r response) isOverloaded() bool {
+	return r.problem.Code == "database_unavailable" || r.problem.Code == "server_busy"
+}
+
+// sendWhileHeld is for a test that expects an earlier attempt to hold the key for a moment longer.
+func (s *target) sendWhileHeld(ctx context.Context, r request) response {
 	return s.sendWhile(ctx, r, "key_in_progress")
 }
 
+// sendWhile retries while the server is overloaded, or responds with one of the codes. It retries those codes for less
+// than the default lease, so that the lease's end cannot hide a key that was never freed.
 func (s *target) sendWhile(ctx context.Context, r request, codes ...string) response {
-	codes = append(codes, "database_unavailable", "server_busy")
+	const lessThanLease = 40 * time.Second
 	pause := 50 * time.Millisecond
-	for deadline := time.Now().Add(patience); ; time.Sleep(pause) {
+	for began := time.Now(); ; time.Sleep(pause) {
 		pause = min(pause*3/2, 3*time.Second) // fifty clients that never back off keep a busy server overloaded
-		if got := s.sendOnce(ctx, r); !slices.Contains(codes, got.problem.Code) || time.Now().After(deadline) {
+		got := s.sendOnce(ctx, r)
+		isExpected := slices.Contains(codes, got.problem.Code) && time.Since(began) < lessThanLease
+		if !isExpected && !got.isOverloaded() || time.Since(began) > patience {
 			return got
 		}
 	}

@@ -40,13 +40,15 @@ func runEnvironments(t *testing.T, s, single *target) {
 	}
 
 	rows, locks := startReleased(t, s, clientapps.RowRelease), startReleased(t, s, clientapps.LockRelease)
-	for name, released := range map[string]*target{"0.4.0": rows, "0.5.0": locks} {
+	unrenewed := startReleased(t, s, clientapps.JobsRelease)
+	for name, released := range map[string]*target{"0.4.0": rows, "0.5.0": locks, "0.6.0": unrenewed} {
 		t.Run("duplicates at "+name, func(t *testing.T) { runTransactionalScenarios(t, s, released) })
 		t.Run("holder at "+name, func(t *testing.T) { runTransactionalScenarios(t, released, s) })
 	}
 	t.Run("kill -9", func(t *testing.T) { checkKillInEnvironments(t, s, pooled, locks) })
 	t.Run("kill -9 of 0.4.0", func(t *testing.T) { checkKilledHolder(t, s, rows) })
 	t.Run("kill -9 of 0.5.0", func(t *testing.T) { checkKilledHolder(t, s, locks) })
+	t.Run("kill -9 of 0.6.0", func(t *testing.T) { checkKilledHolder(t, s, unrenewed) })
 }
 
 func startReleased(t *testing.T, s *target, release string) *target {

@@ -20,7 +20,7 @@ func sendFifty(t *testing.T, s *target, r request, peers ...*target) map[string]
 	instances := append(peers, s)
 	results, counts := make(chan response), map[string]int{}
 	for i := range 50 {
-		go func() { results <- instances[i%len(instances)].send(t.Context(), r) }()
+		go func() { results <- instances[i%len(instances)].sendWhileHeld(t.Context(), r) }()
 	}
 	for range 50 {
 		counts[(<-results).summary()]++
@@ -34,7 +34,14 @@ func checkParallel(t *testing.T, s *target) {
 	require.Len(t, s.psp.charges(r.id), 1)
 }
 
-func checkTransactionAt(t *testing.T, s *target, path string) {
+func checkDurableClaim(t *testing.T, s *target) {
+	r := newRequest("/orders/durable")
+	s.expect(t, r, "201", "201 replay")
+	require.Equal(t, 1, s.countOrders(t, r.id))
+}
+
+func checkTransaction(t *testing.T, s *target) {
+	const path = "/orders"
 	r := newRequest(path)
 	require.Equal(t, map[string]int{"201": 1, "201 replay": 49}, sendFifty(t, s, r))
 	require.Equal(t, 1, s.countOrders(t, r.id))
@@ -86,7 +93,7 @@ func disconnectAndRetry(t *testing.T, s *target, r request) response {
 	disconnect()
 	s.sendWhile(t.Context(), r).expect(t, "409 key_in_progress")
 	finish()
-	return s.expect(t, r, "201 replay")
+	return s.sendWhileHeld(t.Context(), r).expect(t, "201 replay")
 }
 
 func checkDisconnect(t *testing.T, s *target) {
@@ -97,11 +104,12 @@ func checkDisconnect(t *testing.T, s *target) {
 		conn := s.sendRaw(t, r, fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(r.body), r.body[:min(len(r.body), 9+100*step)]))
 		time.Sleep(time.Duration(step*step) * 50 * time.Microsecond)
 		require.NoError(t, conn.Close())
-		s.send(t.Context(), r).expect(t, "201", "201 replay")
+		s.sendWhileHeld(t.Context(), r).expect(t, "201", "201 replay")
 		require.Len(t, s.psp.charges(r.id), 1)
 	}
 }
 
+// The fault matrix checks this for the packages and the proxy, but not for the single-file middlewares.
 func checkExtension(t *testing.T, s *target) {
 	r := newRequest("/short-lease")
 	finish := s.sendPaused(t.Context(), t, r)
@@ -134,7 +142,7 @@ func checkLockedTable(t *testing.T, s *target) {
 		got := s.sendOnce(t.Context(), r)
 		checkProblem(t, s, got.expect(t, "503 database_unavailable"))
 		unlock()
-		s.expect(t, r, "201")
+		s.sendWhileHeld(t.Context(), r).expect(t, "201")
 		require.Len(t, s.psp.charges(r.id), 1)
 	}
 }
@@ -147,7 +155,7 @@ func checkLateClaim(t *testing.T, s *target) {
 		unlock := s.lock(t, "SELECT pg_advisory_xact_lock(hashtext($1))", "claim "+r.id)
 		s.sendOnce(t.Context(), r).expect(t, "503 database_unavailable")
 		unlock()
-		s.expect(t, r, "201")
+		s.sendWhileHeld(t.Context(), r).expect(t, "201")
 		require.Len(t, s.psp.charges(r.id), 1)
 	}
 }
@@ -155,7 +163,7 @@ func checkLateClaim(t *testing.T, s *target) {
 func checkPermanentError(t *testing.T, s *target) {
 	var functions string
 	require.NoError(t, s.admin.QueryRow(t.Context(), `SELECT string_agg(oid::regprocedure::text, ', ') FROM pg_proc
-		WHERE proname IN ('claim', 'begin_request', 'open_request', 'enter_request')`).Scan(&functions))
+		WHERE proname IN ('claim', 'begin_request', 'open_request', 'open_request_with_note', 'enter_request')`).Scan(&functions))
 	_, err := s.admin.Exec(t.Context(), "REVOKE EXECUTE ON FUNCTION "+functions+" FROM payonce_app")
 	require.NoError(t, err)
 	defer func() {
@@ -183,6 +191,7 @@ func checkStandby(t *testing.T, s *target) {
 	r := newRequest("/charges")
 	cancelStandbyWait(t, s, r.id, "INSERT", func() response { return s.sendOnce(t.Context(), r) }).expect(t, "503 database_unavailable")
 	require.Empty(t, s.psp.charges(r.id))
+	await(t, "the unconfirmed claim is cancelled", func() bool { return s.countKeys(t, r.id) == 0 })
 	got := cancelStandbyWait(t, s, r.id, "UPDATE", s.sendPaused(t.Context(), t, r))
 	if s.isProxy() { // the proxy retries the call, which then succeeds
 		got.expect(t, "201", "201 replay")
@@ -217,9 +226,6 @@ func checkStallAndKill(t *testing.T, s, victim *target) {
 	victim.sendPaused(t.Context(), t, plain)
 	victim.sendPaused(t.Context(), t, recovering)
 	if s.hasTransactions() {
-		r = newRequest("/orders/durable")
-		stall(r, "201").expect(t, "201 replay")
-		require.Equal(t, 1, s.countOrders(t, r.id))
 		checkKilledOrders(t, s, victim)
 	} else {
 		victim.Kill()
@@ -232,21 +238,18 @@ func checkStallAndKill(t *testing.T, s, victim *target) {
 }
 
 // checkKilledOrders kills the instance victim while it has requests paused at each step (claim, write, store and
-// commit) of both transactional routes. It retries them on the surviving instance s. Each order must then exist exactly
+// commit) of the transactional route. It retries them on the surviving instance s. Each order must then exist exactly
 // once.
 func checkKilledOrders(t *testing.T, s, victim *target) {
-	committed, working, durable := newRequest("/orders"), s.newOrder(t, ""), newRequest("/orders/durable")
+	committed, working := newRequest("/orders"), s.newOrder(t, "")
 	victim.expect(t, committed, "201")
 	victim.sendPaused(t.Context(), t, working.request)
-	victim.sendPaused(t.Context(), t, durable)
-	orders := []request{committed, durable}
+	orders := []request{committed}
 	var resumes []func()
 	for _, step := range []string{"write", "store", "commit", "claim"} {
-		for _, path := range []string{working.path, durable.path} {
-			r := newRequest(path)
-			orders = append(orders, r)
-			resumes = append(resumes, s.pauseStep(t, step, r.id, func() { go victim.send(t.Context(), r) }))
-		}
+		r := newRequest(working.path)
+		orders = append(orders, r)
+		resumes = append(resumes, s.pauseStep(t, step, r.id, func() { go victim.send(t.Context(), r) }))
 	}
 	victim.Kill()
 	for _, resume := range resumes {

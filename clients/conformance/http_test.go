@@ -205,7 +205,8 @@ func checkLateError(t *testing.T, s *target) {
 func checkBrokenResponse(t *testing.T, s *target) {
 	r := newRequest("/charges", `"then":"break"`)
 	s.send(t.Context(), r).expect(t, "0", "500", "502 outcome_unknown")
-	checkProblem(t, s, s.expect(t, r, "409 outcome_unknown"))
+	// The connection can close before the guard has recorded the ending.
+	checkProblem(t, s, s.sendWhileHeld(t.Context(), r).expect(t, "409 outcome_unknown"))
 }
 
 // Keys stored by the first release of the middlewares must still replay. That release identified a request by its

@@ -209,6 +209,7 @@ func (s *target) countKeys(t *testing.T, key string) int {
 
 func (s *target) expireLease(t *testing.T, key string) {
 	s.exec(t, "UPDATE guard.idempotency_keys SET lease_until = locked_at WHERE key = $1", key)
+	s.exec(t, "DELETE FROM guard.renewals WHERE key = $1", key)
 }
 
 // lock runs a statement in a transaction that stays open until unlock.

@@ -295,7 +295,7 @@ func checkUnwritableDatabase(t *testing.T, s *target, breakDatabase func(*testin
 		}
 		require.Empty(t, s.psp.charges(p.id))
 	})
-	s.expectOrdered(t, p, s.expect(t, p.request, "201"))
+	s.expectOrdered(t, p, s.sendWhileHeld(t.Context(), p.request).expect(t, "201"))
 	require.Len(t, s.psp.charges(p.id), 1)
 }
 

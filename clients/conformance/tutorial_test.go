@@ -214,7 +214,7 @@ func checkStalledPurchase(t *testing.T, s, victim *target) {
 	finish := victim.sendPaused(t.Context(), t, p.request)
 	thaw := victim.freeze(t)
 	retried := make(chan response, 1)
-	go func() { retried <- s.send(t.Context(), p.request) }()
+	go func() { retried <- s.sendWhileHeld(t.Context(), p.request) }()
 	await(t, "the retry waits for the user's row, which the frozen request has locked", func() bool {
 		return len(retried) > 0 || s.count(t, "pg_locks WHERE NOT granted AND locktype = 'transactionid'") > 0
 	})
@@ -231,7 +231,7 @@ func checkHold(t *testing.T, s, victim *target) {
 	p := s.newPurchase(t, "/held", "")
 	finish := victim.sendPaused(t.Context(), t, p.request)
 	thaw := victim.freeze(t)
-	got := s.send(t.Context(), p.request).expect(t, "201", "409 outcome_unknown")
+	got := s.sendWhileHeld(t.Context(), p.request).expect(t, "201", "409 outcome_unknown")
 	if got.status != 201 { // the route does not recover, so an operator frees the key
 		s.exec(t, "SELECT guard.release(scope, key, fence) FROM guard.idempotency_keys WHERE key = $1", p.id)
 		s.expect(t, p.request, "201")
