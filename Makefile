@@ -6,7 +6,7 @@ export PATH := $(shell scripts/conda-packages.sh scripts/node path)/bin:$(PATH)
 
 GOVULNCHECK_VERSION := v1.9.0
 
-TEST_TAGS := slow,nightly,manual,simulation,citus
+TEST_TAGS := slow,nightly,manual,simulation,citus,matrix
 # vet needs only the types of dependencies, so they are compiled without optimization.
 VET_FLAGS := -tags $(TEST_TAGS) -gcflags='all=-N -l -dwarf=false'
 
@@ -36,8 +36,9 @@ test: ## Run the fast tests; they need only Go and PostgreSQL
 	@scripts/test.sh fast
 
 .PHONY: test-all
-test-all: test test-slow test-nightly test-pooler simulate test-race ## Run all tests except on Docker and Citus, and install what they need
+test-all: test test-slow test-nightly test-pooler matrix simulate test-race ## Run all tests except on Docker and Citus, and install what they need
 	@scripts/test.sh other-race
+	@scripts/test.sh matrix -run TestReleases
 
 .PHONY: test-slow
 test-slow: tools ## Run the slow tests: browsers, other languages, chaos, failover, upgrades
@@ -66,6 +67,10 @@ test-citus: tools ## Run the tests on a Citus cluster; needs an installed Citus 
 .PHONY: tools
 tools: ## Install what the slow tests, the linters and the benchmark need
 	@scripts/install-test-needs.sh
+
+.PHONY: matrix
+matrix: tools ## Count charges and orders of every package under faults (CELLS=go/kill RELEASE=0.6.0)
+	@scripts/test.sh matrix -cells '$(value CELLS)' -release '$(RELEASE)'
 
 .PHONY: chaos
 chaos: ## Break everything for minutes and judge whether anybody paid twice (CHAOS="--seed 7 --failover synchronous")

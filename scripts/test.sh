@@ -105,6 +105,11 @@ other-race)
     # shellcheck disable=SC2086 # a list of import paths
     run_tests -race $concurrent
     ;;
+matrix)
+    # The fault matrix runs alone, because its leases are short. Within its folder, `go test` prints its table.
+    build_program
+    go -C clients/matrix test -count=1 -vet=off -timeout 90m -tags matrix -run '^TestMatrix' "$@"
+    ;;
 simulation)
     simulate 100 -run '^(TestRegressionSeeds|TestBroken)'
     ;;
@@ -118,12 +123,13 @@ citus)
     names=$(awk '/^Test/ { print $1 }' $excluded | paste -s -d '|' -)
     if [ $# = 0 ]; then
         PAYONCE_TEST_SOURCE=citus run_tests -tags slow,citus -run 'OnCitus$' ./migrations ./clients/conformance || failed=1
+        PAYONCE_TEST_SOURCE=citus scripts/test.sh matrix || failed=1
         set -- ./internal/{suites/sharding,api,guard,operator,outbox,reconciliation,console}
     fi
     PAYONCE_TEST_SOURCE=citus run_tests -tags citus -p 2 -skip "^($names)\$" "$@"
     ;;
 *)
-    echo "usage: $0 fast|slow|nightly|race|other-race|pooler|simulation|long-simulation|citus [PACKAGE...]" >&2
+    echo "usage: $0 fast|slow|nightly|race|other-race|pooler|matrix|simulation|long-simulation|citus [PACKAGE...]" >&2
     exit 2
     ;;
 esac

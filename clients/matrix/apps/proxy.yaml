@@ -1,0 +1,5 @@
+# The proxy's routes in the fault matrix. Its upstream is the Go app.
+defaults: {scope: "fixed:shop", lease: 4s, timeout: 5m, ends: {"500": in_doubt}}
+routes:
+  # The Go package guards this route, so the upstream really de-duplicates keys.
+  - {path: /routes/recovers, upstream_idempotent: true}

@@ -1,0 +1,142 @@
+//go:build matrix && unix
+
+package matrix_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/suites/upgrade"
+	"github.com/payonce/payonce/internal/testkit/clientapps"
+	"github.com/payonce/payonce/internal/testkit/process"
+)
+
+const proxy = "proxy"
+
+var apps = []string{"fastapi", "django", "express", "go", "spring", proxy}
+
+type release struct {
+	name, commit string
+	format       int
+}
+
+var (
+	current     = release{"current", "", 7}
+	jobsRelease = release{"0.6.0", clientapps.JobsRelease, 6}
+	releases    = []release{{"0.4.0", clientapps.RowRelease, 4}, {"0.5.0", clientapps.LockRelease, 5}, jobsRelease}
+)
+
+// variant is ENTRY-FORM, optionally followed by +DETAIL. An example is route-transaction+write-first.
+type variant string
+
+var (
+	plain        = []variant{"route-default", "route-recovers", "job-default", "job-recovers"}
+	transactions = []variant{
+		"route-transaction", "route-transaction-recovers", "job-transaction", "job-transaction-recovers",
+	}
+	forms      = slices.Concat(plain, transactions)
+	writeFirst = addDetails(transactions, "write-first")
+	afterLogin = addDetails(transactions[:2], "login")
+)
+
+func addDetails(variants []variant, details ...variant) (detailed []variant) {
+	for _, detail := range details {
+		for _, v := range variants {
+			detailed = append(detailed, v+"+"+detail)
+		}
+	}
+	return detailed
+}
+
+func (v variant) has(part string) bool { return strings.Contains(string(v), part) }
+
+func (v variant) existsIn(app string, r release) bool {
+	if app == proxy {
+		return v.has("route-default") || v.has("route-recovers")
+	}
+	return !v.has("job-") || r.format >= jobsRelease.format
+}
+
+func (c cell) formatPath() string {
+	if c.app == proxy && c.variant.has("default") {
+		return "/unguarded"
+	}
+	name, _, _ := strings.Cut(string(c.variant), "+")
+	if c.usesCheckout() {
+		name = "checkout/" + name
+	}
+	return "/" + strings.Replace(name, "-", "s/", 1)
+}
+
+func findRoot(t *testing.T) string {
+	root, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	return root
+}
+
+func readFile(t *testing.T, path string) string {
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(content)
+}
+
+// findPackages returns the release's folder "clients".
+func (r release) findPackages(t *testing.T) string {
+	if r == current {
+		return findRoot(t) + "/clients"
+	}
+	root, err := clientapps.ExtractCommit(t.Context(), findRoot(t), r.commit)
+	require.NoError(t, err)
+	return root + "/clients"
+}
+
+// builder builds each app once for each release.
+type builder struct {
+	dir      string
+	programs map[string]string
+}
+
+func newBuilder(t *testing.T) *builder { return &builder{t.TempDir(), map[string]string{}} }
+
+// build returns the path of an app's program.
+func (b *builder) build(t *testing.T, app string, r release) string {
+	name := app + "-" + r.name
+	if b.programs[name] == "" {
+		dir, err := os.MkdirTemp(b.dir, name)
+		require.NoError(t, err)
+		if app == proxy {
+			b.programs[name] = buildProxy(t, dir, r)
+		} else {
+			script := "clients/matrix/apps/" + app + "/build.sh"
+			_, err = process.Run(t.Context(), findRoot(t), script, r.findPackages(t), dir, strconv.Itoa(r.format))
+			require.NoError(t, err)
+			b.programs[name] = dir + "/run"
+		}
+	}
+	return b.programs[name]
+}
+
+func buildProxy(t *testing.T, dir string, r release) string {
+	var err error
+	switch built := os.Getenv("PAYONCE_TEST_PROGRAM"); {
+	case r != current:
+		i := slices.IndexFunc(upgrade.Releases, func(u upgrade.Release) bool {
+			return strings.HasPrefix(u.Commit, r.commit)
+		})
+		require.GreaterOrEqual(t, i, 0, "%s is not in upgrade.Releases", r.name)
+		dir, err = upgrade.Releases[i].Build(t.Context())
+	case built != "":
+		return built
+	default:
+		_, err = process.Run(t.Context(), findRoot(t),
+			"go", "build", "-buildvcs=false", "-ldflags=-w", "-o", dir, "./cmd/payonce")
+	}
+	require.NoError(t, err)
+	return dir + "/payonce"
+}

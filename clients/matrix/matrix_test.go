@@ -1,0 +1,125 @@
+//go:build matrix && unix
+
+package matrix_test
+
+import (
+	"flag"
+	"fmt"
+	"regexp"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+)
+
+var (
+	cellsFlag   = flag.String("cells", "", "run the cells whose name, APP/FAULT/VARIANT, matches this expression")
+	releaseFlag = flag.String("release", "", "run the packages of this release, such as 0.6.0")
+)
+
+func TestMain(m *testing.M) { pgtest.Main(m) }
+
+// TestMatrix compares each cell's result with expected.txt.
+func TestMatrix(t *testing.T) {
+	version := current
+	if *releaseFlag != "" {
+		i := slices.IndexFunc(releases, func(r release) bool { return r.name == *releaseFlag })
+		require.GreaterOrEqual(t, i, 0, "unknown release %s", *releaseFlag)
+		version = releases[i]
+	}
+	expected := readExpectations(t)
+	count := runMatrix(t, deployment{version, version}, func(c cell, got result) string {
+		if want := expected.find(c); !want.allows(got) {
+			return fmt.Sprint("expected ", want)
+		}
+		return ""
+	})
+	require.Positive(t, count, "no cell ran")
+}
+
+// cell is one fault in one variant of one app.
+type cell struct {
+	app, fault string
+	variant    variant
+}
+
+func (c cell) String() string { return c.app + "/" + c.fault + "/" + string(c.variant) }
+
+// deployment says which release gets each first attempt, and which release provides the SQL and the second process.
+type deployment struct{ first, second release }
+
+// judge returns what is wrong with a result, or "".
+type judge func(cell, result) string
+
+// listCells returns the cells of a fault that exist in a release.
+func (f fault) listCells(app string, r release) (cells []cell) {
+	for _, v := range f.variants {
+		if (r == current || !f.onlyCurrent) && (f.apps == nil || slices.Contains(f.apps, app)) && v.existsIn(app, r) {
+			cells = append(cells, cell{app, f.name, v})
+		}
+	}
+	return cells
+}
+
+// runMatrix runs the selected cells, prints their table and returns their number. Apps run side by side.
+func runMatrix(t *testing.T, d deployment, check judge) int {
+	selection, err := regexp.Compile(*cellsFlag)
+	require.NoError(t, err, "-cells")
+	selectCells := func(app string, f fault) []cell {
+		if testing.Short() && !f.short || pgtest.OnCitus() && f.ownServer {
+			return nil
+		}
+		return slices.DeleteFunc(f.listCells(app, d.first), func(c cell) bool {
+			return !selection.MatchString(c.String())
+		})
+	}
+	var server *pgtest.Instance
+	turns := make(chan struct{}, 3) // The Citus cluster has connections for three apps.
+	if !pgtest.OnCitus() {
+		server, turns = pgtest.Server(t, pgtest.WithSetting("max_connections", "800")), make(chan struct{}, len(apps))
+	}
+	var results table
+	var running sync.WaitGroup
+	for _, app := range apps {
+		faults := slices.DeleteFunc(listFaults(), func(f fault) bool { return len(selectCells(app, f)) == 0 })
+		if len(faults) == 0 {
+			continue
+		}
+		running.Go(func() {
+			turns <- struct{}{}
+			defer func() { <-turns }()
+			t.Run(app, func(t *testing.T) {
+				shared := openShop(t, app, d, server, newBuilder(t))
+				for _, f := range faults {
+					t.Run(f.name, func(t *testing.T) {
+						s := shared
+						if f.ownServer {
+							s = openShop(t, app, d, pgtest.Server(t), shared.builder)
+						}
+						runFault(t, s, f, selectCells(app, f), check, &results)
+					})
+				}
+			})
+		})
+	}
+	running.Wait()
+	fmt.Printf("\nPackages: %s. SQL: %s.\n%s\n", d.first.name, d.second.name, &results)
+	return len(results.rows)
+}
+
+// runFault causes a fault once, for all its cells together. No cell is ever run again to get a better result.
+func runFault(t *testing.T, s *shop, f fault, cells []cell, check judge, results *table) {
+	r := startRound(t, s, f.environment, cells)
+	f.cause(r)
+	for _, b := range r.buyers {
+		got := r.readResult(b)
+		complaint := check(b.cell, got)
+		results.add(b.cell, got, complaint)
+		if complaint != "" {
+			t.Errorf("%s: got %s, %s\norder %s: %s", b.cell, got, complaint, b.order, b.formatHistory())
+		}
+	}
+}
