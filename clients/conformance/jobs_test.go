@@ -195,7 +195,8 @@ func checkJobResults(t *testing.T, s *target, path string) {
 	for _, transaction := range []bool{false, true} {
 		for _, then := range []string{"large", "unserializable"} {
 			j := newJob(path).with("then", then).with("transaction", transaction).with("recovers", true)
-			s.expectJob(t, j, "ran", "result_not_stored")
+			require.NotContains(t, []string{"", "null"}, string(s.expectJob(t, j, "ran").Value))
+			s.expectJob(t, j, "result_not_stored")
 			s.expectCalls(t, j, 1)
 			require.Equal(t, transaction, s.countOrders(t, j.id) == 1, "the work is done, although its result is lost")
 		}

@@ -159,7 +159,8 @@ public class App {
             try {
                 IdempotencyGuard.RunResult<Object> result = runJob(jobs, body);
                 report.put("outcome", result.replayed() ? "replayed" : "ran");
-                report.put("value", result.value());
+                boolean isCycle = body.path("then").asText().equals("unserializable") && result.value() != null;
+                report.put("value", isCycle ? "unserializable" : result.value());
             } catch (IdempotencyGuard.RunException e) {
                 String name = e.getClass().getSimpleName().replace("Exception", "");
                 report.put("outcome", name.replaceAll("(?<=.)(?=[A-Z])", "_").toLowerCase(Locale.ROOT));

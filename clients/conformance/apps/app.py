@@ -252,7 +252,8 @@ async def report(call: Awaitable[payonce.RunResult]) -> dict[str, Any]:
         result = await call
     except tuple(OUTCOMES) as error:
         return {"outcome": OUTCOMES[type(error)], "retry_after_ms": getattr(error, "retry_after", 0) * 1000}
-    return {"outcome": "replayed" if result.replayed else "ran", "value": result.value}
+    value = "unserializable" if type(result.value) is object else result.value
+    return {"outcome": "replayed" if result.replayed else "ran", "value": value}
 
 
 @app.post("/jobs", dependencies=[Depends(authenticate)])

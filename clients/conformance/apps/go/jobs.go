@@ -43,6 +43,9 @@ func serveJob(g *guard.Guard, w http.ResponseWriter, r *http.Request) {
 		arguments = math.NaN()
 	}
 	value, replayed, err := guard.Run(context.WithoutCancel(r.Context()), g, j.Scope, j.Key, arguments, j.work, options...)
+	if j.Then == "unserializable" && value != nil {
+		value = fmt.Sprint(value)
+	}
 	response := map[string]any{"outcome": "ran", "value": value}
 	var refusal *guard.RunError
 	switch {
