@@ -100,14 +100,12 @@ func startRedis(t *testing.T) string {
 
 // system is the example with its queue, its database and its provider.
 type system struct {
-	t      *testing.T
-	stripe *fakeStripe
-	db     *pgtest.DB
-	node   []string
-	env    []string
-	script string
-	// ahead is added to the workers' clocks, to simulate the passing of time.
-	ahead        time.Duration
+	t            *testing.T
+	stripe       *fakeStripe
+	db           *pgtest.DB
+	node         []string
+	env          []string
+	script       string
 	log, results output
 	queue        io.Writer
 	deliveries   map[string]int
@@ -124,6 +122,7 @@ func startSystem(t *testing.T, script string, workers int) *system {
 	t.Helper()
 	s := &system{t: t, db: pgtest.New(t), node: nodeexample.Prepare(t), script: script, size: workers, deliveries: map[string]int{}, workers: map[string]func(){}}
 	s.stripe = &fakeStripe{kill: s.kill, random: rand.New(rand.NewPCG(*seed, 0)), groups: map[string]*history{}, keys: map[string]*storedKey{}}
+	s.exec("SELECT guard.grant_access('payonce_test_app', 'reconciler')")
 	provider := httptest.NewServer(s.stripe)
 	t.Cleanup(provider.Close)
 	s.env = append(os.Environ(), "DATABASE_URL="+s.db.AppURL, "REDIS_URL="+startRedis(t), "STRIPE_URL="+provider.URL, "LEASE_SECONDS=1")
@@ -141,6 +140,12 @@ func startSystem(t *testing.T, script string, workers int) *system {
 	return s
 }
 
+func (s *system) exec(sql string, args ...any) {
+	s.t.Helper()
+	_, err := s.db.Conn(s.t).Exec(s.t.Context(), sql, args...)
+	require.NoError(s.t, err)
+}
+
 func (s *system) buildCommand(arguments ...string) *exec.Cmd {
 	cmd := exec.CommandContext(s.t.Context(), s.node[0], slices.Concat(s.node[1:], arguments)...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = slices.Clone(s.env), &s.log, &s.log
@@ -154,8 +159,7 @@ func (s *system) replaceWorkers() {
 	for len(s.workers) < s.size {
 		s.started++
 		apiKey := fmt.Sprintf("sk_test_%d", s.started)
-		clock := fmt.Sprintf("data:text/javascript,const { now } = Date; Date.now = () => now() + %d", s.ahead.Milliseconds())
-		cmd := s.buildCommand("--import", clock, s.script)
+		cmd := s.buildCommand(s.script)
 		cmd.Env = append(cmd.Env, "STRIPE_SECRET_KEY="+apiKey)
 		s.workers[apiKey] = start(s.t, cmd)
 	}
@@ -185,13 +189,16 @@ func (s *system) listWorkers() []string {
 }
 
 // passTime simulates an outage that lasts at least a day. It kills all workers, makes Stripe forget its idempotency
-// keys, and advances the clocks of the next workers.
+// keys, and ages the guard's keys.
 func (s *system) passTime(outage time.Duration) {
 	for _, apiKey := range s.listWorkers() {
 		s.kill(apiKey)
 	}
-	s.stripe.forgetKeys()
-	s.ahead += outage
+	s.stripe.passTime(outage)
+	s.exec(`UPDATE guard.idempotency_keys
+		SET locked_at = locked_at - d, lease_until = lease_until - d, created_at = created_at - d, due_at = due_at - d,
+			completed_at = completed_at - d, expires_at = expires_at - d, deadline = deadline - d
+		FROM make_interval(secs => $1) AS d`, outage.Seconds())
 }
 
 // waitFor keeps the workers running until a condition holds.
@@ -206,7 +213,7 @@ func (s *system) waitFor(what string, holds func() bool) {
 // request creates a withdrawal, and plans the given fault for it.
 func (s *system) request(id string, f fault) withdrawal {
 	s.stripe.plan(id, f)
-	return withdrawal{ID: id, Attempt: 1, Amount: 500, Currency: "usd", Destination: "acct_1", RequestedAt: time.Now().Add(s.ahead).Format(time.RFC3339)}
+	return withdrawal{ID: id, Attempt: 1, Amount: 500, Currency: "usd", Destination: "acct_1", RequestedAt: time.Now().Format(time.RFC3339)}
 }
 
 func (s *system) deliver(withdrawals ...withdrawal) {
@@ -214,6 +221,16 @@ func (s *system) deliver(withdrawals ...withdrawal) {
 	for _, w := range withdrawals {
 		require.NoError(s.t, json.NewEncoder(s.queue).Encode(w))
 		s.deliveries[w.ID]++
+	}
+}
+
+// waitForDoubt waits until the job of each withdrawal has ended, or is waiting for the reconciler.
+func (s *system) waitForDoubt(withdrawals ...withdrawal) {
+	s.t.Helper()
+	for _, w := range withdrawals {
+		s.waitFor("the doubt about "+w.ID, func() bool {
+			return strings.Contains(s.log.String(), w.ID+" is retried after InDoubtError") || len(s.readResults()[w.ID]) > 0
+		})
 	}
 }
 

@@ -15,10 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const (
-	day     = 24 * time.Hour
-	inDoubt = "in doubt: look for the transfer at Stripe"
-)
+const day = 24 * time.Hour
 
 // deal returns the faults of 50 withdrawals, in random order.
 func deal(random *rand.Rand) []fault {
@@ -51,7 +48,7 @@ func waitForStuck(s *system, withdrawals ...withdrawal) {
 }
 
 // Two workers pay withdrawals while the test injects faults and kills workers. Then a day passes, Stripe forgets its
-// idempotency keys, and every withdrawal is queued again.
+// idempotency keys, and every withdrawal is queued again. A day later, the reconciler has settled the rest.
 func TestNobodyIsPaidTwice(t *testing.T) {
 	t.Parallel()
 	batches := 10
@@ -99,6 +96,9 @@ func TestNobodyIsPaidTwice(t *testing.T) {
 	for batch := range slices.Chunk(all, 50) {
 		deliverAndKill(batch)
 	}
+	s.waitForResults(passing...)
+	s.waitForDoubt(lasting...)
+	s.passTime(day)
 	results := s.waitForResults(all...)
 
 	require.Empty(t, findPaidTwice(s, all...))
@@ -111,9 +111,7 @@ func TestNobodyIsPaidTwice(t *testing.T) {
 		case refused, refusalLost:
 			want.Refused, transfers, outcome = "balance_insufficient", 0, "refused"
 		case neverFinished:
-			want.Parked, transfers, outcome = inDoubt, 0, "parked and unpaid"
-		case forgottenUnlisted, paidThenInvalid:
-			want.Parked, outcome = inDoubt, "parked and paid"
+			want.Refused, transfers, outcome = "never_made", 0, "never made"
 		default:
 			want.Transfer = strings.Join(h.transfers, "")
 		}
@@ -144,6 +142,23 @@ func TestNobodyIsPaidTwice(t *testing.T) {
 	assert.GreaterOrEqual(t, counts["replayed deliveries"], len(passing))
 }
 
+const noteOption = "note: { kind: 'payout', id: withdrawal.id }, "
+
+// The first worker has no note, as before the deploy that adds it.
+func TestEarlierDoubtIsReconciled(t *testing.T) {
+	t.Parallel()
+	s := startSystem(t, mutate(t, noteOption, ""), 1)
+	w := s.request("withdrawal-1", forgottenUnlisted)
+	s.deliver(w)
+	waitForStuck(s, w)
+	s.script = "worker.js"
+	s.passTime(day)
+	s.waitForDoubt(w)
+	s.passTime(day)
+	require.Equal(t, "tr_0_withdrawal-1", s.waitForResults(w)[w.ID][0].Transfer)
+	require.Empty(t, findPaidTwice(s, w))
+}
+
 // Each case removes one safeguard from worker.js. That must cause a double payment, and findPaidTwice must detect it.
 func TestBrokenJobsPayTwice(t *testing.T) {
 	t.Parallel()
@@ -151,8 +166,7 @@ func TestBrokenJobsPayTwice(t *testing.T) {
 		name, old, replacement string
 		fault                  fault
 	}{
-		{"without the lookup", "if (mayHaveRun) {", "if (false) {", forgottenListed},
-		{"trusting an empty list", "return claim.abandon()", "{}", forgottenUnlisted},
+		{"without the note", noteOption, "", forgottenUnlisted},
 		{"with Stripe's key and without run", "guard.run(", "(async (_, key, __, work) => ({ value: await work({ downstreamKey: key }) }))(", forgottenListed},
 	}
 	if testing.Short() {
@@ -182,6 +196,12 @@ func TestOutcomes(t *testing.T) {
 	require.Equal(t, result{ID: w.ID, Transfer: "tr_0_paid"}, s.pay(w))
 	require.Equal(t, []string{"amount=500&currency=usd&destination=acct_1&metadata%5Bwithdrawal%5D=paid&transfer_group=paid"}, s.stripe.read(w.ID).forms)
 	require.Zero(t, s.stripe.read(w.ID).lookups, "a first attempt needs no lookup")
+	var downstreamKey string
+	require.NoError(t, s.db.Conn(t).QueryRow(t.Context(),
+		`SELECT guard.downstream_key('payouts', 'paid/1', 'RUN', sha256($1))`,
+		fmt.Appendf(nil, `{"amount":500,"attempt":1,"currency":"usd","destination":"acct_1","id":"paid","requestedAt":%q}`,
+			w.RequestedAt)).Scan(&downstreamKey))
+	require.Equal(t, downstreamKey, s.stripe.read(w.ID).lastKey, "a retry across a deploy needs the same key at Stripe")
 	for _, edit := range []func(*withdrawal){
 		func(w *withdrawal) { w.Amount++ },
 		func(w *withdrawal) { w.RequestedAt = time.Now().Add(time.Minute).Format(time.RFC3339) },
@@ -207,8 +227,10 @@ func TestOutcomes(t *testing.T) {
 
 	w = s.request("older-than-the-ttl", none)
 	w.RequestedAt = time.Now().Add(-31 * day).Format(time.RFC3339)
-	require.Equal(t, inDoubt, s.pay(w).Parked, "the guard may have forgotten an earlier attempt")
-	require.Zero(t, s.stripe.read(w.ID).posts)
+	s.deliver(w)
+	s.waitForDoubt(w)
+	require.Empty(t, s.readResults()[w.ID])
+	require.Zero(t, s.stripe.read(w.ID).posts, "the guard may have forgotten an earlier attempt")
 
 	for _, requestedAt := range []string{"", "yesterday", time.Now().Add(day).Format(time.RFC3339)} {
 		w = s.request("undated", none)

@@ -55,6 +55,7 @@ type history struct {
 	struck    bool
 	transfers []string
 	forms     []string
+	lastKey   string
 }
 
 // response is a response of the fake Stripe. Status 0 means that the connection is closed instead.
@@ -82,6 +83,7 @@ type fakeStripe struct {
 	groups    map[string]*history
 	keys      map[string]*storedKey
 	forgotten int
+	passed    time.Duration
 }
 
 func (s *fakeStripe) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -115,7 +117,7 @@ func (s *fakeStripe) list(group string) response {
 	}
 	lags := slices.Contains([]fault{listLags, forgottenUnlisted, paidThenInvalid}, h.fault) || h.fault == forgottenListed && s.forgotten == 0
 	data := []any{}
-	if lags && len(h.transfers) > 0 {
+	if lags && s.passed <= day && len(h.transfers) > 0 {
 		h.emptyLookups++
 	} else if len(h.transfers) > 0 {
 		data = append(data, map[string]string{"id": h.transfers[0], "object": "transfer"})
@@ -129,6 +131,7 @@ func (s *fakeStripe) create(r *http.Request) response {
 	group := r.Form.Get("transfer_group")
 	h := s.groups[group]
 	h.posts++
+	h.lastKey = r.Header.Get("Idempotency-Key")
 	post := h.posts
 	strikes := func(f fault, when bool) bool {
 		h.struck = h.struck || h.fault == f && when
@@ -203,11 +206,12 @@ func (s *fakeStripe) plan(group string, f fault) {
 	s.groups[group] = &history{fault: f}
 }
 
-func (s *fakeStripe) forgetKeys() {
+func (s *fakeStripe) passTime(outage time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.forgotten += len(s.keys)
 	clear(s.keys)
+	s.passed += outage
 }
 
 func (s *fakeStripe) read(group string) history {

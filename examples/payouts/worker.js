@@ -1,15 +1,15 @@
 'use strict'
 // Pays each withdrawal on the queue "payouts" with at most one Stripe transfer.
 /** @import { Job } from 'bullmq' */
-/** @import { Claim } from 'payonce' */
+/** @import { Claim, Doubt } from 'payonce' */
 /** @typedef {{ id: string, attempt: number, amount: number, currency: string, destination: string, requestedAt: string }} Withdrawal */
 
 const { DelayedError, UnrecoverableError, Worker } = require('bullmq')
-const { Guard, InDoubtError, InProgressError, MismatchError, ResultNotStoredError, UnavailableError } = require('payonce')
+const { Guard, InDoubtError, InProgressError, MismatchError, ResultNotStoredError, UnavailableError, Verdict } = require('payonce')
 const Stripe = require('stripe')
 
 const HOUR = 3600 // all durations are in seconds
-const RESEND_WINDOW = 23 * HOUR // Stripe keeps a key for 24 hours; the last hour is for slow requests and wrong clocks
+const LISTED_WITHIN = 48 * HOUR // the guard allows retries for 23 hours, and Stripe's list gets another day
 const CLOCK_SKEW = 300
 const TTL = 30 * 24 * HOUR
 const LEASE = Number(process.env.LEASE_SECONDS ?? 60)
@@ -20,25 +20,21 @@ const stripe = new Stripe(process.env.STRIPE_SECRET_KEY ?? '', {
   host: api.hostname, port: api.port, protocol: api.protocol === 'http:' ? 'http' : 'https', maxNetworkRetries: 0 // the queue retries
 })
 
-/**
- * Returns the withdrawal's age in seconds. Its idempotency key at Stripe cannot be older than that.
- * @param {Withdrawal} withdrawal
- */
-const measureAge = (withdrawal) => (Date.now() - Date.parse(withdrawal.requestedAt)) / 1000
+/** @param {string | Date} time */
+const measureAge = (time) => (Date.now() - new Date(time).getTime()) / 1000
+
+/** @param {string} id The withdrawal's ID. */
+const findTransfer = async (id) => (await stripe.transfers.list({ transfer_group: id, limit: 1 })).data[0]?.id
 
 /** @param {Withdrawal} withdrawal @param {Claim} claim */
 async function sendTransfer (withdrawal, claim) {
   const { id, amount, currency, destination } = withdrawal
   // After the TTL, the guard has forgotten the key, so claim.recovered is false even if an earlier attempt ran. A
   // withdrawal of about that age is therefore treated as if it may have run.
-  const mayHaveRun = claim.recovered || measureAge(withdrawal) >= TTL - HOUR
-  if (mayHaveRun) {
-    const [earlier] = (await stripe.transfers.list({ transfer_group: id, limit: 1 })).data
-    if (earlier) return { transfer: earlier.id }
-    // An empty list does not prove that no transfer exists, because Stripe's list may lag. Resending is safe only while
-    // Stripe still remembers the idempotency key.
-    if (measureAge(withdrawal) >= RESEND_WINDOW) return claim.abandon()
-  }
+  const isTooOld = measureAge(withdrawal.requestedAt) >= TTL - HOUR
+  const earlier = (claim.recovered || isTooOld) && await findTransfer(id)
+  if (earlier) return { transfer: earlier }
+  if (isTooOld) return claim.abandon()
   try {
     const parameters = { amount, currency, destination, transfer_group: id, metadata: { withdrawal: id } }
     const transfer = await stripe.transfers.create(parameters, { idempotencyKey: claim.downstreamKey })
@@ -47,7 +43,7 @@ async function sendTransfer (withdrawal, claim) {
     // Stripe validates a request before it checks the idempotency key. So a retry can get a validation error although
     // an earlier request made the transfer. The error therefore counts as a refusal only if this is certainly the
     // first request, or if Stripe marks the error as a replay of the first request's response.
-    if (error instanceof Stripe.errors.StripeInvalidRequestError && (!mayHaveRun || error.headers?.['idempotent-replayed'] === 'true')) {
+    if (error instanceof Stripe.errors.StripeInvalidRequestError && (!claim.recovered || error.headers?.['idempotent-replayed'] === 'true')) {
       return { refused: error.code ?? error.message }
     }
     throw error // the result is unknown, and the next attempt has claim.recovered
@@ -60,17 +56,18 @@ async function sendTransfer (withdrawal, claim) {
  */
 async function handleJob (job, token) {
   const withdrawal = job.data
-  if (!withdrawal.id || !Number.isInteger(withdrawal.attempt) || !(measureAge(withdrawal) > -CLOCK_SKEW)) {
+  const isDated = measureAge(String(withdrawal.requestedAt)) > -CLOCK_SKEW
+  if (!withdrawal.id || !Number.isInteger(withdrawal.attempt) || !isDated) {
     throw new UnrecoverableError('invalid: a withdrawal needs an id, an attempt number and a requestedAt in the past')
   }
   try {
     const key = `${withdrawal.id}/${withdrawal.attempt}`
-    const options = { recovers: true, lease: LEASE, ttl: TTL }
+    const options = { note: { kind: 'payout', id: withdrawal.id }, recovers: true, lease: LEASE, ttl: TTL }
     const { value, replayed } = await guard.run('payouts', key, withdrawal, (claim) => sendTransfer(withdrawal, claim), options)
     return { ...value, replayed }
   } catch (error) {
     if (error instanceof ResultNotStoredError) return {} // the work is done
-    if (error instanceof InDoubtError) throw new UnrecoverableError('in doubt: look for the transfer at Stripe')
+    if (error instanceof InDoubtError) return retryLater(job, token, error, LEASE) // until the reconciler has a result
     if (error instanceof MismatchError) throw new UnrecoverableError('mismatch: this attempt had other values before')
     if (error instanceof InProgressError || error instanceof UnavailableError) return retryLater(job, token, error, error.retryAfter)
     if (error instanceof Stripe.errors.StripeError) return retryLater(job, token, error, LEASE)
@@ -84,6 +81,25 @@ async function retryLater (job, token, error, seconds) {
   await job.moveToDelayed(Date.now() + seconds * 1000, token) // this uses up none of the job's attempts
   throw new DelayedError()
 }
+
+/** @param {unknown} _tx @param {Doubt} doubt @param {string | undefined} transfer */
+function settle (_tx, doubt, transfer) {
+  if (transfer) return Verdict.paid({ value: { transfer } })
+  // A late charge can be refunded, but a late payout may be gone. So this waits longer than the guard requires.
+  if (measureAge(doubt.firstAttemptAt) < LISTED_WITHIN) return Verdict.unknown()
+  return Verdict.unpaid({ value: { refused: 'never_made' } })
+}
+
+async function maintainKeys () {
+  try {
+    await guard.reconcile(true, (doubt) => findTransfer(doubt.note.id), settle, { match: { kind: 'payout' } })
+    await guard.purge()
+  } catch (error) {
+    console.error(`could not reconcile or purge: ${error}`) // alert a person if this lasts
+  }
+  setTimeout(maintainKeys, LEASE * 1000)
+}
+maintainKeys()
 
 // A stalled job is one whose worker died. Delivering it again is safe, however often that happens.
 const stalls = { lockDuration: LEASE * 1000, stalledInterval: LEASE * 500, maxStalledCount: 1000 }

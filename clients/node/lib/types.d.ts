@@ -235,8 +235,8 @@ export class Guard {
    */
   reconcile<Found, Tx = Claim['tx'], Note = AnyNote> (
     client: DataLayer | true,
-    lookUp: (doubt: Doubt<Note>) => Found,
-    settle: (tx: Tx, doubt: Doubt<Note>, found: Awaited<Found>) => Verdict | Promise<Verdict>,
+    lookUp: (doubt: Doubt<Note>) => Found | PromiseLike<Found>,
+    settle: (tx: Tx, doubt: Doubt<Note>, found: Found) => Verdict | Promise<Verdict>,
     options?: ReconcileOptions
   ): Promise<ReconcileCounts>
   /**
@@ -288,8 +288,8 @@ export class UnavailableError extends RunError {
 }
 /**
  * The work may or may not have been done. Stop retrying the job, and alert an operator. Either this attempt called `claim.abandon()`, or an
- * earlier attempt did not finish and the option `recovers` is off. A job with a note also gets this error after 23 hours,
- * and can be retried until its reconciler has stored a result.
+ * earlier attempt did not finish and the option `recovers` is off. A job with a note also gets this error after
+ * 23 hours, and can be retried until its reconciler has stored a result.
  */
 export class InDoubtError extends RunError {
   readonly downstreamKey?: string
