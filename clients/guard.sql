@@ -557,94 +557,6 @@ COMMENT ON FUNCTION guard.abandon(text, text, bigint) IS
 Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Raises IK001, IK002 and IK007 for invalid arguments.';
 
--- Raises an error if an argument of a claim is invalid. A function call is slow, so most callers first test their
--- arguments in one cheap expression. They call this function only if that test fails.
-CREATE OR REPLACE FUNCTION guard.check_claim(
-    p_scope        text,
-    p_key          text,
-    p_request_path text,
-    p_request_hash bytea,
-    p_lease        interval,
-    p_ttl          interval
-)
-RETURNS void
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    IF p_scope IS NULL OR char_length(p_scope) NOT BETWEEN 1 AND 255 THEN
-        RAISE EXCEPTION 'p_scope must have 1 to 255 characters' USING ERRCODE = 'IK001';
-    END IF;
-    IF p_key IS NULL OR char_length(p_key) NOT BETWEEN 1 AND 255 THEN
-        RAISE EXCEPTION 'p_key must have 1 to 255 characters' USING ERRCODE = 'IK002';
-    END IF;
-    IF p_request_path IS NULL OR char_length(p_request_path) NOT BETWEEN 1 AND 2048 THEN
-        RAISE EXCEPTION 'p_request_path must have 1 to 2048 characters' USING ERRCODE = 'IK003';
-    END IF;
-    IF p_request_hash IS NULL OR octet_length(p_request_hash) <> 32 THEN
-        RAISE EXCEPTION 'p_request_hash must be a SHA-256, 32 bytes' USING ERRCODE = 'IK004';
-    END IF;
-    IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
-        RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
-    END IF;
-    -- PostgreSQL counts a month as 30 days when it compares intervals, but as a calendar month
-    -- when it adds one to a timestamp. The limit is therefore checked in both ways.
-    IF p_ttl IS NULL OR p_ttl < p_lease OR p_ttl > interval '3650 days'
-        OR timestamp 'epoch' + p_ttl > timestamp 'epoch' + interval '10 years'
-    THEN
-        RAISE EXCEPTION 'p_ttl must be at least p_lease and at most 3650 days' USING ERRCODE = 'IK006';
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.check_claim(text, text, text, bytea, interval, interval) IS
-'Internal: raises IK001 to IK006 for invalid arguments of a claim.';
-
-CREATE OR REPLACE FUNCTION guard.check_holder(p_scope text, p_key text, p_fence bigint)
-RETURNS void
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    IF p_scope IS NULL OR char_length(p_scope) NOT BETWEEN 1 AND 255 THEN
-        RAISE EXCEPTION 'p_scope must have 1 to 255 characters' USING ERRCODE = 'IK001';
-    END IF;
-    IF p_key IS NULL OR char_length(p_key) NOT BETWEEN 1 AND 255 THEN
-        RAISE EXCEPTION 'p_key must have 1 to 255 characters' USING ERRCODE = 'IK002';
-    END IF;
-    IF p_fence IS NULL THEN
-        RAISE EXCEPTION 'p_fence must be the number that claim gave' USING ERRCODE = 'IK007';
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.check_holder(text, text, bigint) IS
-'Internal: raises IK001, IK002 or IK007 for an invalid scope, key or fencing token.';
-
-CREATE OR REPLACE FUNCTION guard.check_operator(p_actor text, p_reason text)
-RETURNS void
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
-        RAISE EXCEPTION 'p_actor must name who does it, in 1 to 255 characters' USING ERRCODE = 'IK014';
-    END IF;
-    IF p_reason IS NULL OR char_length(btrim(p_reason)) NOT BETWEEN 1 AND 1000 THEN
-        RAISE EXCEPTION 'p_reason must say why, in 1 to 1000 characters' USING ERRCODE = 'IK014';
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.check_operator(text, text) IS
-'Internal: raises IK014 unless the name and the reason fit the operators'' log.';
-
 -- claim_key decides the outcome, and describes the locks and waits.
 CREATE OR REPLACE FUNCTION guard.claim(
     p_scope        text,
@@ -789,126 +701,316 @@ COMMENT ON FUNCTION guard.complete(text, text, bigint, int, jsonb, bytea) IS
 p_headers is a JSON object or null. A null p_body is stored as empty. The claim''s TTL starts again.
 Raises IK001, IK002 and IK007 to IK009 for invalid arguments.';
 
--- pg_cron lives in the one database that cron.database_name names:
--- https://github.com/citusdata/pg_cron#setting-up-pg_cron
-CREATE OR REPLACE FUNCTION guard.cron_place(OUT place text, OUT database text)
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    IF EXISTS (SELECT FROM pg_extension AS e WHERE e.extname = 'pg_cron') THEN
-        place := 'here';
-        database := current_database()::text;
-        RETURN;
-    END IF;
-    -- pg_settings hides the setting if pg_cron is not loaded, or if the role lacks pg_read_all_settings. But every role
-    -- can see pg_cron's process in pg_stat_activity. That process runs as the bootstrap superuser, OID 10, so no other
-    -- user's session can imitate it.
-    database := coalesce(
-        (SELECT s.setting FROM pg_settings AS s WHERE s.name = 'cron.database_name'),
-        (SELECT a.datname FROM pg_stat_activity AS a
-          WHERE a.application_name = 'pg_cron scheduler' AND a.usesysid = 10 LIMIT 1));
-    -- While pg_cron's process is still starting, neither source above finds it. A permission error on
-    -- reading its setting then shows that pg_cron is loaded.
-    IF database IS NULL THEN
-        BEGIN
-            PERFORM current_setting('cron.database_name', true);
-        EXCEPTION
-            WHEN insufficient_privilege THEN
-                place := 'elsewhere';
-                RETURN;
-        END;
-    END IF;
-    place := CASE
-        WHEN database IS NULL THEN 'not_loaded'
-        WHEN database = current_database() THEN 'not_created'
-        ELSE 'elsewhere'
-    END;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.cron_place() IS
-'Internal: returns where pg_cron is: here, elsewhere (in another database), not_created (CREATE EXTENSION has not run) or
-not_loaded (not in shared_preload_libraries). While pg_cron starts, an owner who may not read its setting gets elsewhere
-and a null database, even if it is this one.';
-
--- Detects that the database may have lost commits. The unlogged table guard.continuity has one row. In it, stamp is
--- a copy of the row's own xmin, lineage names the cluster and timeline, and started_at is when PostgreSQL started.
--- Commits may be lost if that row
---   - is missing: a crash, promotion or physical restore has emptied the unlogged table;
---   - has an xmin that differs from its stamp: restoring a dump has inserted the row again, with a new xmin;
---   - has another lineage: this is a promoted standby or another cluster;
---   - was written before the last restart, on storage where the row would survive a crash or a snapshot restore.
---
--- Locks: the row of guard.continuity, only after a restart or a loss. Concurrent callers all get the same time of
--- detection.
-CREATE OR REPLACE FUNCTION guard.detect_loss()
-RETURNS timestamptz
+-- Earlier releases of the packages call this. Locks: the same as open_request.
+CREATE OR REPLACE FUNCTION guard.begin_request(
+    p_scope              text,
+    p_key                text,
+    p_target             text,
+    p_request_hash       bytea,
+    p_previous_hash      bytea DEFAULT NULL,
+    p_recovers           boolean DEFAULT false,
+    p_lease              interval DEFAULT '60 seconds',
+    p_ttl                interval DEFAULT '24 hours',
+    OUT outcome          text,
+    OUT fence            bigint,
+    OUT recovered        boolean,
+    OUT downstream_key   text,
+    OUT response_status  int,
+    OUT response_headers jsonb,
+    OUT response_body    bytea
+)
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '250ms'
 AS $function$
 DECLARE
-    v_at       timestamptz;
-    v_row      guard.continuity;
-    v_emptied  boolean;
-    v_replaced boolean;
-    v_survives boolean;
+    v_path  text := guard.request_path(p_target);
+    v_claim guard.result;
 BEGIN
-    SELECT c.loss_detected_at INTO v_at
-      FROM guard.continuity AS c WHERE c.only_row AND c.xmin = c.stamp AND c.started_at = pg_postmaster_start_time();
-    IF FOUND THEN
-        RETURN v_at;
+    -- The old packages that call this function set p_recovers for two kinds of route: those that can recover an
+    -- unfinished attempt, and those that run in one transaction. A server with a newer package may run the second kind
+    -- through enter_request, which takes advisory locks instead of writing a row for the key. Such a server may be
+    -- running this same request, so check those locks.
+    IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
+        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
     END IF;
-    INSERT INTO guard.continuity (only_row, stamp) VALUES (true, '0') ON CONFLICT (only_row) DO NOTHING;
-    v_emptied := FOUND;
-    SELECT * INTO STRICT v_row FROM guard.continuity AS c WHERE c.only_row FOR UPDATE;
-    SELECT NOT v_emptied AND c.xmin <> c.stamp INTO v_replaced FROM guard.continuity AS c WHERE c.only_row;
-    IF NOT v_replaced AND v_row.started_at = pg_postmaster_start_time() THEN -- another caller was first
-        RETURN v_row.loss_detected_at;
+    v_claim := coalesce(v_claim, guard.claim_key(
+        p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
+        p_lease => least(p_lease, p_ttl), p_ttl => p_ttl, p_previous_hash => p_previous_hash,
+        p_retry => CASE WHEN p_recovers THEN 'unless_noted' ELSE 'never' END));
+    outcome := v_claim.outcome;
+    fence := v_claim.fence;
+    recovered := v_claim.recovered;
+    response_status := v_claim.response_status;
+    response_headers := v_claim.response_headers;
+    response_body := v_claim.response_body;
+    IF outcome = 'claimed' THEN
+        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
     END IF;
-
-    v_replaced := v_replaced OR (v_row.lineage <> guard.get_lineage()) IS TRUE;
-    -- A crash normally empties guard.continuity, but the row survives on Aurora and on services that turn unlogged
-    -- tables into logged ones. A crash then looks like a clean restart, so every restart counts as a possible loss.
-    SELECT c.relpersistence <> 'u' OR (guard.detect_platform() = 'aurora') IS TRUE INTO v_survives
-      FROM pg_class AS c WHERE c.oid = 'guard.continuity'::regclass;
-    IF v_emptied OR v_replaced OR v_survives AND v_row.started_at IS NOT NULL THEN
-        v_row.loss_detected_at := clock_timestamp();
-        v_row.restart_only := NOT v_replaced;
-    END IF;
-    PERFORM guard.mark_loss(p_at => v_row.loss_detected_at);
-    UPDATE guard.continuity AS c SET restart_only = v_row.restart_only WHERE c.only_row;
-    RETURN v_row.loss_detected_at;
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.detect_loss() IS
-'Returns when a possible loss of commits (a promotion, restore or crash) was first detected, or null. Records a new one.';
+COMMENT ON FUNCTION guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval) IS
+'An earlier form of open_request, with the same outcomes. It takes no claim token, and claims an unfinished key again only if
+p_recovers is set and the key has no note. End the request with finish_request.';
 
--- Detects Aurora and Neon. Both replace PostgreSQL's storage with their own, so their commits are durable even if
--- fsync is off. Some Aurora versions hide the function aurora_version from the catalog, so the setting rds.extensions
--- is checked too.
-CREATE OR REPLACE FUNCTION guard.detect_platform()
-RETURNS text
+-- Earlier releases of the packages call this.
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.finish_request(
+    p_scope        text,
+    p_key          text,
+    p_fence        bigint,
+    p_recovered    boolean,
+    p_target       text,
+    p_request_hash bytea,
+    p_status       int,
+    p_headers      jsonb,
+    p_body         bytea,
+    p_no_effect    boolean DEFAULT false,
+    p_transaction  text DEFAULT 'none',
+    p_recovers     boolean DEFAULT false,
+    p_store_408    boolean DEFAULT false,
+    p_ttl          interval DEFAULT '24 hours'
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    -- Callers of finish_request expect the lease to end after a timeout status (408, 503 or 504). But if p_recovers is
+    -- true (the route can recover an unfinished attempt), end_request keeps the lease for these statuses. Passing
+    -- 'unknown' as p_result makes end_request end the lease.
+    RETURN guard.end_request(
+        p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
+        p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
+        p_result => CASE WHEN p_no_effect THEN 'no_effect'
+                         WHEN p_recovers AND (p_status IN (503, 504) OR p_status = 408 AND p_store_408 IS NOT TRUE) THEN 'unknown'
+                         ELSE 'by_status' END,
+        p_transaction => p_transaction, p_recovers => p_recovers, p_store_408 => p_store_408, p_ttl => p_ttl);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.finish_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, boolean, text, boolean, boolean, interval) IS
+'An earlier form of close_request, with the same outcomes. The result is no_effect if p_no_effect is set, and by_status
+otherwise. It never keeps the lease after a 408, 503 or 504.';
+
+-- Locks: the same as lock_key.
+CREATE OR REPLACE FUNCTION guard.pin_claim(
+    p_scope         text,
+    p_key           text,
+    p_ticket        text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_pinned        boolean,
+    p_lease_seconds double precision DEFAULT 60,
+    OUT ok          boolean
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    ok := guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, guard.read_ticket(p_ticket),
+                         CASE WHEN p_pinned THEN 'pin' ELSE 'unpin' END);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.pin_claim(text, text, text, text, bytea, boolean, double precision) IS
+'Carries the claim of enter_request across a full rollback, for a transaction that wrote before its savepoint. Call it with
+p_pinned = true, then ROLLBACK AND CHAIN, and then call it with false. The chain keeps the server connection behind PgBouncer.
+Returns false if another session has locked the key. Raises IK017.';
+
+-- Undoes a claim that committed although its caller got no reply. This function exists only for earlier releases of
+-- the packages and the proxy.
+-- Locks: the key's row. If another transaction is still committing a claim of the key, this call waits for it.
+CREATE OR REPLACE FUNCTION guard.unclaim(p_scope text, p_key text, p_ttl interval)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
+    IF (extract(microseconds FROM p_ttl) % 1000000 <> 0) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_ttl must have microseconds by which the claim is known' USING ERRCODE = 'IK006';
+    END IF;
+    RETURN guard.undo_claim(p_scope => p_scope, p_key => p_key, p_token => NULL, p_ttl => p_ttl);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.unclaim(text, text, interval) IS
+'Undoes a claim whose result was lost, so that a retry can start at once. New code should use cancel_request. The claim is
+identified by its p_ttl alone, which must therefore have random microseconds. Returns false, and changes nothing, if there
+is no such claim. Raises IK001, IK002, and IK006 for a TTL of whole seconds.';
+
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.extend(p_scope text, p_key text, p_fence bigint, p_lease interval)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now     timestamptz;
+    v_address tid;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
+        RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
+    END IF;
+    -- Wait for the lock before reading the clock, so that the wait does not shorten the lease.
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        v_now := clock_timestamp();
+        UPDATE guard.idempotency_keys AS k
+           SET lease_until = v_now + p_lease
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address;
+        RETURN FOUND;
+    END IF;
+    IF NOT guard.hold(p_scope => p_scope, p_key => p_key, p_fence => p_fence) THEN
+        RETURN false;
+    END IF;
+    v_now := clock_timestamp();
+    UPDATE guard.idempotency_keys AS k
+       SET lease_until = v_now + p_lease
+     WHERE k.scope = p_scope AND k.key = p_key;
+    RETURN FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.extend(text, text, bigint, interval) IS
+'Makes the lease end p_lease from now (more than 0, at most 1 day). This also works after the lease has expired, unless the key
+was taken over. Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
+Stop working in that case. Raises IK001, IK002, IK005 and IK007 for invalid arguments.';
+
+-- Locks: the key's row until the transaction ends, so no takeover can come between this check and the caller's writes.
+CREATE OR REPLACE FUNCTION guard.hold(p_scope text, p_key text, p_fence bigint)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        RETURN coalesce(guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence) <> '(0,0)', false);
+    END IF;
+    PERFORM 1
+       FROM guard.idempotency_keys AS k
+      WHERE k.scope = p_scope AND k.key = p_key
+        AND k.fence = p_fence
+        AND k.completed_at IS NULL
+        FOR NO KEY UPDATE;
+    IF FOUND THEN
+        RETURN true;
+    END IF;
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    RETURN false;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.hold(text, text, bigint) IS
+'Checks that the caller still holds the key, and blocks takeovers until the current transaction ends. Call it first in a
+transaction that writes results. Returns false if the fencing token is stale or the key is completed or deleted.
+Raises IK001, IK002 and IK007 for invalid arguments.';
+
+-- PostgreSQL evaluates a parameter's default as the caller, so p_role is the caller's role and not the owner's.
+CREATE OR REPLACE FUNCTION guard.check_installation(p_role text DEFAULT current_user)
+RETURNS TABLE (code text, severity text, problem text, remedy text)
 LANGUAGE plpgsql
 STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET jit = off
 AS $function$
+DECLARE
+    c_schema  CONSTANT text := 'guard';
+    -- A nightly purge may miss one run.
+    c_overdue CONSTANT interval := interval '2 days';
+    v_indexes text := (SELECT string_agg(m.m || ';', ' ') FROM guard.missing_indexes() AS m);
+    v_denied  text[];
+    v_open    text[];
+    v_expired timestamptz;
 BEGIN
-    IF to_regproc('aurora_version') IS NOT NULL OR strpos(current_setting('rds.extensions', true), 'aurora_stat_utils') > 0 THEN
-        RETURN 'aurora';
+    SELECT array_agg(a.name ORDER BY a.name) INTO v_denied
+      FROM guard.list_access() AS a
+     WHERE a.access = 'service'
+       AND NOT (has_schema_privilege(p_role, c_schema, 'USAGE')
+                AND has_function_privilege(p_role, a.routine, 'EXECUTE'));
+    SELECT array_agg(o.name ORDER BY o.name) INTO v_open
+      FROM (SELECT p.proname::text FROM pg_proc AS p
+             WHERE p.pronamespace = c_schema::regnamespace AND p.prosecdef
+               AND has_function_privilege('public', p.oid, 'EXECUTE')
+            UNION ALL
+            SELECT c.relname::text FROM pg_class AS c
+             WHERE c.relnamespace = c_schema::regnamespace AND c.relkind = 'r'
+               AND has_table_privilege('public', c.oid, 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE')) AS o (name);
+    -- Without its index, this query would read the whole table.
+    IF v_indexes IS NULL THEN
+        SELECT min(k.expires_at) INTO v_expired
+          FROM guard.idempotency_keys AS k
+         WHERE k.response_status IS NOT NULL AND k.expires_at < now() - c_overdue AND k.note IS NULL;
     END IF;
-    RETURN CASE WHEN current_setting('neon.timeline_id', true) <> '' THEN 'neon' END;
+
+    RETURN QUERY
+    SELECT f.name, f.level, f.finding, f.advice
+      FROM guard.purge_job() AS job, LATERAL (VALUES
+        (v_denied IS NOT NULL, 'grants_missing', 'error',
+         format('The role %I may not call %s of the guard''s routines, such as guard.%s.',
+                p_role, cardinality(v_denied), v_denied[1]),
+         format('Run as the owner: SELECT guard.grant_access(%L);', p_role)),
+        (v_open IS NOT NULL, 'open_to_public', 'error',
+         format('PUBLIC has privileges on %s of the guard''s objects, such as guard.%s.',
+                cardinality(v_open), v_open[1]),
+         'Run the guard''s install script again.'),
+        (current_setting('synchronous_commit') = 'off', 'synchronous_commit_off', 'warning',
+         'synchronous_commit is off, so a crash can lose a claim, and its retry then charges again.',
+         'Set synchronous_commit = on for the connections that call the guard.'),
+        (current_setting('fsync') = 'off' AND guard.detect_platform() IS NULL, 'fsync_off', 'warning',
+         'fsync is off, so a power failure can lose keys.', 'Set fsync = on in production.'),
+        (current_setting('full_page_writes') = 'off' AND guard.detect_platform() IS NULL,
+         'full_page_writes_off', 'warning', 'full_page_writes is off, so a power failure can corrupt keys.',
+         'Set full_page_writes = on, unless the file system prevents partial writes.'),
+        ((SELECT c.relpersistence = 'u' FROM pg_class AS c WHERE c.oid = 'guard.idempotency_keys'::regclass),
+         'keys_unlogged', 'warning', 'The table of keys is unlogged, so a crash empties it.',
+         'Run as the owner: ALTER TABLE guard.idempotency_keys SET LOGGED;'),
+        (v_indexes IS NOT NULL, 'indexes_missing', 'warning',
+         'An index is missing, so purging and listing keys read the whole table.',
+         'Run as the owner, outside a transaction: ' || v_indexes),
+        (v_expired IS NOT NULL, 'not_purged', 'warning',
+         format('Nothing has purged a key that expired %s days ago.', date_part('day', now() - v_expired)),
+         'Schedule your package''s purge, or CALL guard.purge(), at least daily.'),
+        (job.last_status = 'failed' OR NOT job.active, 'purge_job_failing', 'warning',
+         CASE WHEN job.active THEN format('The last purge by pg_cron failed: %s.', btrim(job.last_message, chr(10)))
+              ELSE 'The purge job of pg_cron is inactive.' END,
+         CASE WHEN job.active THEN 'If it cannot connect, set cron.use_background_workers = on, or provide a .pgpass.'
+              ELSE 'Run as the owner: SELECT guard.schedule_purge();' END)
+      ) AS f (applies, name, level, finding, advice)
+     WHERE f.applies;
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.detect_platform() IS
-'Internal: aurora, neon, or null for any other server.';
+COMMENT ON FUNCTION guard.check_installation(text) IS
+'Returns one row for each problem of this installation, with its remedy. It checks the settings of the current session,
+and the grants of p_role, which is the caller by default. The codes, by severity:
+  error    grants_missing, open_to_public
+  warning  synchronous_commit_off, fsync_off, full_page_writes_off, keys_unlogged, indexes_missing, purge_job_failing,
+           not_purged (a key expired more than two days ago)';
 
 -- See create_distributed_table and create_distributed_function in
 -- https://docs.citusdata.com/en/stable/develop/api_udf.html
@@ -996,6 +1098,2880 @@ COMMENT ON FUNCTION guard.distribute(text) IS
 the coordinator; it is safe to repeat. p_by is key or scope. Null keeps the current choice, and means key the first time.
 This is for the guard alone: payonce migrate --distribute distributes the payment service.
 Raises IK013 if Citus 11 or newer is not installed, and IK014 if p_by is invalid or differs from the current choice.';
+
+CREATE OR REPLACE FUNCTION guard.grant_access(p_role text, p_access text DEFAULT 'service')
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_routine regprocedure;
+BEGIN
+    -- This also refuses the name "public", which GRANT would read as every role.
+    IF NOT EXISTS (SELECT FROM pg_roles AS r WHERE r.rolname = p_role) THEN
+        RAISE EXCEPTION 'role % does not exist', p_role USING ERRCODE = 'IK014';
+    END IF;
+    FOR v_routine IN SELECT a.routine FROM guard.list_access() AS a WHERE a.access = p_access LOOP
+        EXECUTE format('GRANT EXECUTE ON ROUTINE %s TO %I', v_routine, p_role);
+    END LOOP;
+    IF NOT FOUND THEN
+        RAISE EXCEPTION 'p_access must be %',
+            (SELECT string_agg(DISTINCT a.access, ' or ') FROM guard.list_access() AS a) USING ERRCODE = 'IK014';
+    END IF;
+    EXECUTE format('GRANT USAGE ON SCHEMA guard TO %I', p_role);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.grant_access(text, text) IS
+'Lets a role use this installation, now and after upgrades. Call it as the owner. With the p_access service, the role can
+guard requests and purge. reconciler adds next_doubt, lock_doubt and settle_doubt, which can read every note.
+To take all access away, revoke USAGE on the schema.
+Raises IK014 for an unknown role or p_access.';
+
+-- Citus sends a whole function call to the worker that stores the key only if the call is alone in its transaction.
+-- Code that would batch several calls therefore first asks is_distributed whether the keys are on workers.
+CREATE OR REPLACE FUNCTION guard.is_distributed()
+RETURNS boolean
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+-- @plpgsql_check_options: performance_warnings = off, extra_warnings = off, security_warnings = off, other_warnings = off
+BEGIN
+    IF to_regclass('pg_catalog.pg_dist_partition') IS NOT NULL THEN
+        PERFORM 'pragma:disable:check'; -- plpgsql_check runs without Citus
+        RETURN EXISTS (SELECT 1 FROM pg_dist_partition AS d WHERE d.logicalrelid = 'guard.idempotency_keys'::regclass);
+    END IF;
+    RETURN false;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.is_distributed IS
+'True if Citus has distributed the keys.';
+
+-- Decides who may call what. Only the owner may call a routine that is not listed here.
+CREATE OR REPLACE FUNCTION guard.list_access()
+RETURNS TABLE (access text, name text, routine regprocedure, is_entry boolean)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+ROWS 50
+AS $function$
+BEGIN
+    RETURN QUERY
+    SELECT a.kind, p.proname::text COLLATE "default", p.oid::regprocedure, p.proname = ANY (a.entries)
+      FROM (VALUES
+               ('service', ARRAY['claim', 'open_request'], ARRAY[
+                   'start', 'start_in_transaction', 'finish', 'renew',
+                   'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'once',
+                   'close_request', 'record_commit', 'extend_request', 'renew_request', 'hold_request',
+                   'cancel_request', 'open_requests', 'close_requests', 'begin_request', 'finish_request',
+                   'enter_request', 'store_request', 'record_claim', 'pin_claim',
+                   'purge', 'purge_batch', 'purge_expired', 'purge_job', 'table_pages',
+                   'version', 'require_version', 'check_installation', 'stats', 'count_doubts', 'sqlstates',
+                   'detect_loss', 'is_recovering', 'is_distributed', 'open_request_with_note', 'reference']),
+               ('reconciler', ARRAY['next_doubt'], ARRAY['lock_doubt', 'settle_doubt'])
+           ) AS a (kind, entries, others)
+      JOIN pg_proc AS p ON p.pronamespace = 'guard'::regnamespace AND p.proname = ANY (a.entries || a.others)
+     WHERE p.prosecdef OR p.prokind = 'p'; -- This leaves out the stubs of retired functions.
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.list_access() IS
+'Internal: the routines of each kind of access. An upgrade takes a grant on an entry routine to mean that kind.';
+
+-- Returns the statements that build the key table's missing secondary indexes. Claims need none of these indexes. They
+-- keep purge, stats, next_doubt and operator_list fast in a large table.
+--
+-- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
+-- builds these indexes only if the table is small. For a large table, `payonce migrate` or an operator builds them.
+--
+-- A lookup of one key must always use the primary key, so these indexes are defined in ways that the planner cannot
+-- use for such a lookup:
+--   - The index of due keys requires a note, and no lookup states that condition plainly.
+--   - Two other partial indexes have a condition on response_status. Lookups filter on completed_at instead, so the
+--     planner cannot prove that the index condition holds.
+--   - The remaining index stores the scope in the POSIX collation, and lookups use the C collation. Both sort alike, but
+--     the planner uses an index only if its collation is the same as the query's.
+--
+-- No index is on an expression, because PostgreSQL would prepare that expression again for every INSERT of a key.
+CREATE OR REPLACE FUNCTION guard.missing_indexes()
+RETURNS SETOF text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN QUERY
+    SELECT s.statement
+      FROM (VALUES
+               ('idempotency_keys_newest', '(created_at, scope COLLATE "POSIX")'),
+               ('idempotency_keys_open', '(created_at) WHERE response_status IS NULL'),
+               ('idempotency_keys_expiry', '(expires_at) WHERE response_status IS NOT NULL'),
+               ('idempotency_keys_due', '(app_schema COLLATE "C", due_at) WHERE note IS NOT NULL')
+           ) AS i (name, of),
+           LATERAL (SELECT (SELECT x.indisvalid
+                              FROM pg_index AS x
+                             WHERE x.indexrelid = to_regclass(format('guard.%I', i.name))) AS valid) AS v,
+           LATERAL (VALUES
+               -- A failed build leaves an invalid index with the same name.
+               (v.valid IS FALSE, format('DROP INDEX CONCURRENTLY guard.%I', i.name)),
+               (v.valid IS NOT TRUE, format('CREATE INDEX CONCURRENTLY %I ON guard.idempotency_keys %s', i.name, i.of))
+           ) AS s (due, statement)
+     WHERE s.due;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.missing_indexes() IS
+'Returns the statements that build any missing indexes, in order. Run each outside a transaction, as the owner of the schema.
+They do not block claims.';
+
+-- Raises an error if the installed guard is older than p_version. It is IMMUTABLE so that PostgreSQL calls it when it
+-- plans a prepared statement, and not on every execution.
+CREATE OR REPLACE FUNCTION guard.require_version(p_version int)
+RETURNS boolean
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF p_version > guard.version() THEN
+        RAISE EXCEPTION 'version % of the guard is installed, and the caller needs version %', guard.version(), p_version
+            USING ERRCODE = '42883';
+    END IF;
+    RETURN true;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.require_version(int) IS
+'Returns true, or raises 42883 (undefined_function) if the installed guard is older than p_version. The packages call it within
+their claim. Otherwise a handler could run, and only then find that its response cannot be stored.';
+
+-- This lists only errors. Business outcomes are returned as data, so they have
+-- no SQLSTATE.
+CREATE OR REPLACE FUNCTION guard.sqlstates()
+RETURNS TABLE (sqlstate text, name text, meaning text)
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN QUERY VALUES
+        ('IK001', 'invalid_scope', 'the scope is null, empty or longer than 255 characters'),
+        ('IK002', 'invalid_key', 'the key is null, empty or longer than 255 characters'),
+        ('IK003', 'invalid_request_path', 'the request path is null, empty or longer than 2048 characters'),
+        ('IK004', 'invalid_request_hash', 'the request hash is not 32 bytes'),
+        ('IK005', 'invalid_lease', 'the lease is not above 0 and at most 1 day'),
+        ('IK006', 'invalid_ttl', 'the time to live is shorter than the lease or longer than 3650 days'),
+        ('IK007', 'invalid_fence', 'the fence is null'),
+        ('IK008', 'invalid_status', 'the response status is not 100 to 599'),
+        ('IK009', 'invalid_headers', 'the response headers are not a JSON object'),
+        ('IK010', 'contention', 'other transactions changed the key too often during one claim; try again'),
+        ('IK011', 'invalid_purge', 'a parameter of purge or schedule_purge is out of range'),
+        ('IK012', 'pg_cron_missing', 'pg_cron is not in this database; the hint says what to do'),
+        ('IK013', 'citus_missing', 'Citus is not in this database; the hint says what to do'),
+        ('IK014', 'invalid_operation', 'a parameter of an operator''s function is out of range'),
+        ('IK015', 'scope_shared', 'the key given to once belongs to a request'),
+        ('IK016', 'invalid_transaction', 'the transaction state is not none, open, committing or ended'),
+        ('IK017', 'invalid_token', 'the claim token is not 16 bytes, or the ticket is not one of start or enter_request'),
+        ('IK018', 'invalid_result', 'the result is not by_status, success, failure, no_effect or unknown'),
+        ('IK019', 'not_stored', 'the response was not stored, so the transaction must not commit'),
+        ('IK020', 'invalid_note', 'the note is not a JSON object of at most 2048 bytes'),
+        ('IK021', 'invalid_reconciling', 'a verdict, its ticket or the step of a reference is invalid'),
+        ('IK101', 'invalid_charge', 'a parameter of a payments function is out of range'),
+        ('IK102', 'journal_is_append_only', 'the journal refuses UPDATE, DELETE and TRUNCATE'),
+        ('IK103', 'order_has_charges', 'an order that has charges cannot be deleted'),
+        ('IK104', 'numbers_taken', 'both numbers for a new charge are other charges'' numbers');
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.sqlstates() IS
+'Lists the SQLSTATEs of class IK that payonce''s functions raise, each with its name and meaning.';
+
+-- The number is GuardVersion in sql/sql.go.
+CREATE OR REPLACE FUNCTION guard.version()
+RETURNS int
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN 16;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.version() IS
+'The version of the installed guard. An install never replaces a newer one.';
+
+-- Raises an error if an argument of a claim is invalid. A function call is slow, so most callers first test their
+-- arguments in one cheap expression. They call this function only if that test fails.
+CREATE OR REPLACE FUNCTION guard.check_claim(
+    p_scope        text,
+    p_key          text,
+    p_request_path text,
+    p_request_hash bytea,
+    p_lease        interval,
+    p_ttl          interval
+)
+RETURNS void
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF p_scope IS NULL OR char_length(p_scope) NOT BETWEEN 1 AND 255 THEN
+        RAISE EXCEPTION 'p_scope must have 1 to 255 characters' USING ERRCODE = 'IK001';
+    END IF;
+    IF p_key IS NULL OR char_length(p_key) NOT BETWEEN 1 AND 255 THEN
+        RAISE EXCEPTION 'p_key must have 1 to 255 characters' USING ERRCODE = 'IK002';
+    END IF;
+    IF p_request_path IS NULL OR char_length(p_request_path) NOT BETWEEN 1 AND 2048 THEN
+        RAISE EXCEPTION 'p_request_path must have 1 to 2048 characters' USING ERRCODE = 'IK003';
+    END IF;
+    IF p_request_hash IS NULL OR octet_length(p_request_hash) <> 32 THEN
+        RAISE EXCEPTION 'p_request_hash must be a SHA-256, 32 bytes' USING ERRCODE = 'IK004';
+    END IF;
+    IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
+        RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
+    END IF;
+    -- PostgreSQL counts a month as 30 days when it compares intervals, but as a calendar month
+    -- when it adds one to a timestamp. The limit is therefore checked in both ways.
+    IF p_ttl IS NULL OR p_ttl < p_lease OR p_ttl > interval '3650 days'
+        OR timestamp 'epoch' + p_ttl > timestamp 'epoch' + interval '10 years'
+    THEN
+        RAISE EXCEPTION 'p_ttl must be at least p_lease and at most 3650 days' USING ERRCODE = 'IK006';
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.check_claim(text, text, text, bytea, interval, interval) IS
+'Internal: raises IK001 to IK006 for invalid arguments of a claim.';
+
+CREATE OR REPLACE FUNCTION guard.check_holder(p_scope text, p_key text, p_fence bigint)
+RETURNS void
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF p_scope IS NULL OR char_length(p_scope) NOT BETWEEN 1 AND 255 THEN
+        RAISE EXCEPTION 'p_scope must have 1 to 255 characters' USING ERRCODE = 'IK001';
+    END IF;
+    IF p_key IS NULL OR char_length(p_key) NOT BETWEEN 1 AND 255 THEN
+        RAISE EXCEPTION 'p_key must have 1 to 255 characters' USING ERRCODE = 'IK002';
+    END IF;
+    IF p_fence IS NULL THEN
+        RAISE EXCEPTION 'p_fence must be the number that claim gave' USING ERRCODE = 'IK007';
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.check_holder(text, text, bigint) IS
+'Internal: raises IK001, IK002 or IK007 for an invalid scope, key or fencing token.';
+
+-- Finds the lease holder's row in transactions above READ COMMITTED.
+--
+-- Under SERIALIZABLE a lookup locks a whole index page, so transactions on different keys would fail each other with
+-- 40001. This function therefore finds the row with INSERT ... ON CONFLICT, whose unique check takes no such lock. It
+-- returns the row's ctid, so that the caller needs no index lookup either. If a claim committed after this
+-- transaction's snapshot, the unique check raises 40001, whereas a lookup would miss the key.
+CREATE OR REPLACE FUNCTION guard.holder_row(p_scope text, p_key text, p_fence bigint)
+RETURNS tid
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_address tid;
+    v_created timestamptz;
+BEGIN
+    INSERT INTO guard.idempotency_keys AS k (
+        scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
+    VALUES (
+        p_scope, p_key, '-', decode(repeat('00', 32), 'hex'), p_fence,
+        '-infinity', '-infinity', '-infinity', '-infinity')
+    ON CONFLICT (scope, key) DO UPDATE
+       SET fence = k.fence
+     WHERE k.fence = p_fence
+       AND k.completed_at IS NULL
+    RETURNING k.ctid, k.created_at INTO v_address, v_created;
+
+    -- The key did not exist, so delete the placeholder row.
+    IF v_created = '-infinity' THEN
+        DELETE FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address;
+        RETURN '(0,0)'::tid;
+    END IF;
+    RETURN v_address;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.holder_row(text, text, bigint) IS
+'Internal: locks the uncompleted row with this fencing token and returns its ctid. Returns null for another row, and (0,0) for none.';
+
+-- An attempt usually ends long before its lease does, so a client should retry after a second at most.
+CREATE OR REPLACE FUNCTION guard.retry_after_ms(p_lease_left interval)
+RETURNS int
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN least(greatest(ceil(extract(epoch FROM p_lease_left) * 1000), 1), 1000)::int;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.retry_after_ms(interval) IS
+'Internal: how many milliseconds a client should wait after a conflict, from 1 to 1000.';
+
+CREATE OR REPLACE FUNCTION guard.state(
+    p_completed_at timestamptz,
+    p_lease_until  timestamptz,
+    p_expires_at   timestamptz,
+    p_now          timestamptz
+)
+RETURNS text
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF p_completed_at IS NULL THEN
+        RETURN CASE WHEN p_lease_until > p_now THEN 'held' ELSE 'in_doubt' END;
+    END IF;
+    RETURN CASE WHEN p_expires_at > p_now THEN 'completed' ELSE 'expired' END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.state(timestamptz, timestamptz, timestamptz, timestamptz) IS
+'Internal: held, in_doubt, completed or expired, as inspect and stats report it.';
+
+-- Reports the size of the key table, even to a caller that has no access to the table. stats and the install script use it.
+CREATE OR REPLACE FUNCTION guard.table_pages()
+RETURNS bigint
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN pg_relation_size('guard.idempotency_keys') / current_setting('block_size')::bigint;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.table_pages() IS
+'Internal: the size of the key table in pages.';
+
+CREATE OR REPLACE FUNCTION guard.is_held(p_scope text, p_key text)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now  timestamptz := clock_timestamp();
+    v_held boolean;
+BEGIN
+    SELECT k.completed_at IS NULL AND greatest(k.lease_until, r.lease_until) > v_now INTO v_held
+      FROM guard.idempotency_keys AS k
+      LEFT JOIN guard.renewals AS r ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+     WHERE k.scope = p_scope AND k.key = p_key;
+    RETURN coalesce(v_held, false);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.is_held(text, text) IS
+'Returns true if the key is claimed, not completed and within its lease.';
+
+-- Claims a key inside the caller's transaction, with advisory locks instead of a row.
+-- Locks: the advisory locks of lock_key, until the transaction ends. It leaves no row changed or locked.
+CREATE OR REPLACE FUNCTION guard.enter_request(
+    p_scope            text,
+    p_key              text,
+    p_target           text,
+    p_request_hash     bytea,
+    p_previous_hash    bytea DEFAULT NULL,
+    p_lease_seconds    double precision DEFAULT 60,
+    p_ttl_seconds      double precision DEFAULT 86400,
+    -- A parameter's default is evaluated in the caller's context, so current_schema() here sees the
+    -- application's search_path.
+    p_schema           text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
+    OUT outcome        text,
+    OUT status         int,
+    OUT headers        text,
+    OUT body           bytea,
+    OUT ticket         text,
+    OUT recovered      boolean,
+    OUT downstream_key text,
+    OUT confirm        boolean
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '250ms'
+AS $function$
+DECLARE
+    v_now    timestamptz := clock_timestamp();
+    v_locked boolean;
+    v_path   text;
+    v_row    guard.idempotency_keys;
+    v_claim  guard.result;
+BEGIN
+    IF ('' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_request_hash) = 32
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000) IS NOT TRUE
+    THEN
+        PERFORM guard.check_claim(
+            p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target), p_request_hash => p_request_hash,
+            p_lease => make_interval(secs => least(coalesce(p_lease_seconds, 0), p_ttl_seconds)), p_ttl => make_interval(secs => p_ttl_seconds));
+    END IF;
+    v_locked := guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'take');
+
+    -- Fast paths for a new key and for a replay. They give the same result as preview_claim, but write nothing, so
+    -- PostgreSQL assigns no transaction ID.
+    IF v_locked AND octet_length(p_target) <= 2048 AND current_setting('transaction_isolation') = 'read committed'
+        AND current_setting('transaction_read_only') = 'off'
+    THEN
+        -- This lookup needs READ COMMITTED, so that it sees what the previous holder of the key's lock committed. At a
+        -- higher isolation level, the snapshot may be older than that commit. The function then calls preview_claim
+        -- instead, whose INSERT conflicts even with a row that the snapshot hides.
+        SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+        IF NOT FOUND THEN
+            outcome := 'claimed';
+            status := 0;
+            headers := '{}';
+            recovered := false;
+            downstream_key := guard.downstream_key(p_scope, p_key, p_target, p_request_hash);
+        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
+            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
+        THEN
+            outcome := 'replay';
+            status := v_row.response_status;
+            headers := coalesce(v_row.response_headers::text, '{}');
+            body := v_row.response_body;
+            recovered := false;
+        END IF;
+    END IF;
+
+    IF outcome IS NULL THEN
+        v_path := guard.request_path(p_target);
+        IF v_locked THEN
+            v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash,
+                                           make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds), p_schema);
+        ELSE
+            v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
+        END IF;
+        v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
+        outcome := v_claim.outcome;
+        status := coalesce(v_claim.response_status, 0);
+        headers := coalesce(v_claim.response_headers::text, '{}');
+        body := v_claim.response_body;
+        recovered := v_claim.recovered;
+        downstream_key := guard.find_downstream_key(p_scope, p_key, v_path, p_request_hash, p_previous_hash, recovered);
+    END IF;
+
+    confirm := current_setting('synchronous_standby_names') <> '';
+    IF outcome = 'claimed' THEN
+        ticket := encode(int8send((date_part('epoch', v_now) * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex')
+            || coalesce('00' || encode(convert_to(p_schema, 'UTF8'), 'hex'), '');
+        RETURN;
+    END IF;
+    ticket := '';
+    downstream_key := '';
+    confirm := confirm AND outcome = 'replay';
+    IF confirm THEN -- see claim_key
+        PERFORM pg_logical_emit_message(true, 'payonce', '');
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.enter_request(text, text, text, bytea, bytea, double precision, double precision, text) IS
+'Claims the key of an HTTP request inside the transaction that does its work. It stores nothing: the claim is a lock, which
+ends with the transaction or after one to two leases. Prefer open_request, whose row outlives a crash or a lost connection.
+Above READ COMMITTED, this call also takes the transaction''s snapshot.
+The arguments, the outcomes and downstream_key are those of open_request. After claimed, set a savepoint, run the handler and
+pass ticket to store_request. After any other outcome, end the transaction. p_schema defaults to the caller''s current_schema();
+null turns that check off.
+recovered means that an earlier durable claim did not finish. confirm means that the server has a synchronous standby: send
+the response, also a replay, only after this transaction has committed without a warning about that standby.
+Raises IK001 to IK006 for invalid arguments, 25006 instead of claiming a key in a read-only transaction, and 55P03 after
+waiting 250 ms for a lock.';
+
+-- Locks: the key's row until the transaction ends.
+CREATE OR REPLACE FUNCTION guard.record_claim(
+    p_scope         text,
+    p_key           text,
+    p_ticket        text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_has_effects   boolean DEFAULT true,
+    p_previous_hash bytea DEFAULT NULL,
+    p_lease_seconds double precision DEFAULT 60,
+    p_ttl_seconds   double precision DEFAULT 86400,
+    OUT ok          boolean
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '2s'
+AS $function$
+DECLARE
+    v_claim guard.result;
+BEGIN
+    v_claim := guard.claim_ticket(p_scope, p_key, p_ticket, p_target, p_request_hash, p_previous_hash, p_lease_seconds, p_ttl_seconds);
+    ok := CASE WHEN v_claim.fence IS NULL THEN false
+               WHEN NOT p_has_effects THEN guard.hold(p_scope => p_scope, p_key => p_key, p_fence => v_claim.fence)
+               ELSE guard.record_commit(p_scope => p_scope, p_key => p_key, p_fence => v_claim.fence::text) END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.record_claim(text, text, text, text, bytea, boolean, bytea, double precision, double precision) IS
+'Writes the claim of enter_request as an unfinished row. Call it just before a commit that does not store the response. After
+that commit, a failure or crash leaves the key in doubt. With p_has_effects = false it only holds the key, as hold_request does.
+Returns false if another attempt has the key: roll back in that case. The request still ends with store_request.
+Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 2 s for a lock.';
+
+-- Ends a request that began with enter_request.
+-- Locks: the key's row. If another attempt has stored its response but not yet committed, this call waits for it.
+CREATE OR REPLACE FUNCTION guard.store_request(
+    p_scope         text,
+    p_key           text,
+    p_ticket        text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_status        int,
+    p_headers       text,
+    p_body          bytea,
+    p_result        text DEFAULT 'by_status',
+    p_transaction   text DEFAULT 'open',
+    p_store_408     boolean DEFAULT false,
+    p_previous_hash bytea DEFAULT NULL,
+    p_lease_seconds double precision DEFAULT 60,
+    p_ttl_seconds   double precision DEFAULT 86400,
+    OUT outcome     text,
+    OUT status      int,
+    OUT headers     text,
+    OUT body        bytea
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET lock_timeout = '2s'
+AS $function$
+DECLARE
+    v_now     timestamptz := clock_timestamp();
+    v_headers jsonb := p_headers::jsonb;
+    v_schema  text := CASE WHEN octet_length(p_ticket) > 32 THEN convert_from(decode(substr(p_ticket, 35), 'hex'), 'UTF8') END;
+    v_token   bytea;
+    v_claim   guard.result;
+BEGIN
+    -- A fast path for a successful response to a new key. If two attempts get here, the primary key lets only
+    -- one of them insert its row.
+    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
+        AND p_transaction IN ('committing', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) >= 32
+        AND '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
+        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
+    THEN
+        INSERT INTO guard.idempotency_keys AS k (
+            scope, key, request_path, request_hash, fence, response_status, response_headers, response_body,
+            locked_at, lease_until, completed_at, created_at, expires_at, claim_token, app_schema)
+        VALUES (
+            p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint, p_status, v_headers, p_body,
+            v_now, v_now, v_now, v_now, v_now + make_interval(secs => p_ttl_seconds), decode(left(p_ticket, 32), 'hex'),
+            v_schema)
+        ON CONFLICT (scope, key) DO NOTHING;
+        IF FOUND THEN
+            outcome := 'completed';
+            status := 0;
+            headers := '{}';
+            RETURN;
+        END IF;
+    END IF;
+
+    IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
+        AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
+    THEN
+        -- This attempt has failed, and its advisory locks on the key have been released or have lapsed. A retry has
+        -- locked the key since, and may still succeed. Claiming the key to store the failure would shut that retry
+        -- out. So store the failure only if no new claim is needed, because this attempt has already written the key's
+        -- row. The row then has this attempt's claim token.
+        v_token := decode(left(p_ticket, 32), 'hex');
+        SELECT k.fence INTO v_claim.fence
+          FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key AND k.claim_token = v_token;
+        p_transaction := CASE p_transaction WHEN 'none' THEN 'ended' ELSE p_transaction END;
+    ELSE
+        v_claim := guard.claim_ticket(p_scope, p_key, p_ticket, p_target, p_request_hash, p_previous_hash, p_lease_seconds, p_ttl_seconds);
+    END IF;
+    -- v_claim.fence is null if this attempt does not own the key's row. Pass 0 then, which is never a valid fencing
+    -- token, so that close_request treats the key as taken over by another attempt.
+    SELECT c.outcome, c.status, c.headers, c.body INTO outcome, status, headers, body
+      FROM guard.close_request(
+               p_scope => p_scope, p_key => p_key, p_fence => coalesce(v_claim.fence, 0)::text, p_recovered => v_claim.recovered IS TRUE,
+               p_target => p_target, p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
+               p_result => p_result, p_transaction => p_transaction, p_store_408 => p_store_408, p_ttl_seconds => p_ttl_seconds,
+               p_schema => v_schema) AS c;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.store_request(text, text, text, text, bytea, int, text, bytea, text, text, boolean, bytea, double precision, double precision) IS
+'Ends a request that enter_request claimed, and takes the same request, lease and TTL. It is safe to repeat, on any connection.
+p_result and the outcomes are those of close_request. p_transaction is one of:
+  open        The handler succeeded, and its rows are in this transaction. Commit only if the outcome is completed.
+  committing  The same, but any other outcome raises IK019. COMMIT can therefore be sent without waiting for the result.
+  ended       The handler''s rows are rolled back. Roll back to the savepoint, which keeps duplicates out, then call this and commit.
+  none        The same, for a handler that did its work outside the transaction. An error is treated as unknown.
+If open does not complete, or if a call or its commit fails, roll back and call again with ended (or none) in a new transaction.
+That call also returns completed if a commit that seemed lost went through.
+Raises the errors of enter_request and close_request, IK017 for an invalid ticket, and 55P03 after waiting 2 s for a lock.';
+
+-- De-duplicates a webhook, queue message or job inside the caller's transaction.
+-- Locks: the key's row, if the result is true. A concurrent duplicate then waits until the caller's transaction ends.
+CREATE OR REPLACE FUNCTION guard.once(p_scope text, p_key text, p_ttl interval DEFAULT '30 days')
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_claim guard.result;
+BEGIN
+    v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => 'once', p_request_hash => sha256(''),
+                           p_lease => interval '1 second', p_ttl => p_ttl);
+    IF v_claim.outcome = 'replay' THEN
+        RETURN false;
+    END IF;
+    -- The key was not claimed by guard.once, but by other work such as a request. Raise an error, because returning
+    -- false would make the caller drop a message that was never processed.
+    IF v_claim.outcome <> 'claimed' OR v_claim.recovered THEN
+        RAISE EXCEPTION 'this key belongs to a request: give once a scope of its own' USING ERRCODE = 'IK015';
+    END IF;
+    PERFORM guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_claim.fence,
+                           p_status => 204, p_headers => NULL, p_body => NULL);
+    RETURN true;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.once(text, text, interval) IS
+'True the first time a key is seen, false for a duplicate within p_ttl (1 second to 3650 days). Call it in the transaction
+that does the work: a rollback forgets the key. Raises IK001, IK002, IK006, and IK015 if a request uses the key.';
+
+CREATE OR REPLACE FUNCTION guard.build_search(p_text text)
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_values jsonb := jsonb_build_array(p_text);
+    v_pair   text[] := regexp_match(p_text, '^([A-Za-z0-9_-]+): +(.+)$');
+    v_where  text;
+BEGIN
+    IF p_text ~ '^(-|)(0|[1-9][0-9]{0,39})([.][0-9]{1,20}|)$' THEN
+        v_values := v_values || to_jsonb(p_text::numeric);
+    END IF;
+    -- A scope of several parts is a JSON array. It is compared as text, because any scope may begin with a bracket.
+    v_where := format($$k.scope = %1$L OR k.key = %1$L OR starts_with(k.scope, '["') AND strpos(k.scope, %2$L) > 0
+                        OR jsonb_path_match(k.note, '$.** == $wanted[*]', %3$L)$$,
+                      p_text, to_json(p_text), jsonb_build_object('wanted', v_values));
+    IF replace(p_text, '-', '') ~* '^[0-9a-f]{12}8[0-9a-f]{19}$' THEN -- a UUID of version 8
+        RETURN v_where || format(' OR guard.sent_downstream_key(k.scope, k.key, k.request_path, k.request_hash) = %L',
+                                 replace(p_text, '-', '')::uuid);
+    END IF;
+
+    -- The proxy's scope ends with a hash of a header's name and value, or of a JWT's issuer and subject.
+    IF v_pair IS NULL THEN
+        v_pair := coalesce(regexp_match(p_text, '^([^ ]+) (.+)$'), ARRAY['', p_text]);
+    ELSE
+        v_pair[1] := initcap(v_pair[1] COLLATE "C");
+    END IF;
+    RETURN v_where || format($$ OR starts_with(k.scope, 'proxy/') AND right(k.scope, 64) = %L$$, encode(sha256(
+        convert_to(concat(octet_length(v_pair[1]), ':', v_pair[1], octet_length(v_pair[2]), ':', v_pair[2]), 'UTF8')
+    ), 'hex'));
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.build_search(text) IS
+'Internal: the condition on a key k with which operator_find searches for a text.';
+
+CREATE OR REPLACE FUNCTION guard.check_operator(p_actor text, p_reason text)
+RETURNS void
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
+        RAISE EXCEPTION 'p_actor must name who does it, in 1 to 255 characters' USING ERRCODE = 'IK014';
+    END IF;
+    IF p_reason IS NULL OR char_length(btrim(p_reason)) NOT BETWEEN 1 AND 1000 THEN
+        RAISE EXCEPTION 'p_reason must say why, in 1 to 1000 characters' USING ERRCODE = 'IK014';
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.check_operator(text, text) IS
+'Internal: raises IK014 unless the name and the reason fit the operators'' log.';
+
+-- The header of guard.stats explains why enable_bitmapscan is off.
+CREATE OR REPLACE FUNCTION guard.count_doubts(
+    OUT without_note       bigint,
+    OUT without_note_since timestamptz,
+    OUT notes_overdue      bigint,
+    OUT dropped            bigint
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+SET enable_bitmapscan = off
+AS $function$
+DECLARE
+    v_now       timestamptz := clock_timestamp();
+    v_due       timestamptz := v_now - interval '15 minutes';
+    -- A verdict is possible an hour after the deadline, and the final one after a day. Each may wait an hour for its
+    -- look-up, and gets one more try.
+    v_undecided timestamptz := v_now - interval '3 hours';
+    v_final     timestamptz := v_now - interval '26 hours';
+BEGIN
+    SELECT count(*), min(k.created_at) INTO without_note, without_note_since
+      FROM guard.idempotency_keys AS k
+      LEFT JOIN guard.renewals AS r
+        ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+     WHERE k.response_status IS NULL AND k.note IS NULL
+       AND (greatest(k.lease_until, r.lease_until) <= v_now OR k.locked_at > k.created_at);
+    SELECT count(*) INTO notes_overdue
+      FROM guard.idempotency_keys AS k
+     WHERE k.note IS NOT NULL
+       AND (greatest(k.due_at, k.deadline) < v_due
+            OR k.deadline < CASE WHEN k.verdict IS NULL THEN v_undecided ELSE v_final END);
+    SELECT count(*) INTO dropped FROM guard.dropped_doubts AS d;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.count_doubts() IS
+'Counts the doubt that needs a person. without_note counts the keys in doubt that no reconciler will settle, even
+while a retry holds them, and without_note_since is their earliest first attempt. notes_overdue counts the keys that
+no reconciler has fetched for 15 minutes, or whose verdict has been possible for two hours. dropped counts the records
+of doubt that no key shows any more.';
+
+CREATE OR REPLACE FUNCTION guard.inspect(p_scope text, p_key text)
+RETURNS TABLE (
+    scope            text,
+    key              text,
+    state            text,
+    request_path     text,
+    request_hash     bytea,
+    fence            bigint,
+    response_status  int,
+    response_headers jsonb,
+    response_bytes   int,
+    locked_at        timestamptz,
+    lease_until      timestamptz,
+    completed_at     timestamptz,
+    created_at       timestamptz,
+    expires_at       timestamptz
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now timestamptz := clock_timestamp();
+BEGIN
+    RETURN QUERY
+    SELECT k.scope, k.key,
+           guard.state(p_completed_at => k.completed_at, p_lease_until => greatest(k.lease_until, r.lease_until),
+                       p_expires_at => CASE WHEN k.note IS NULL THEN k.expires_at ELSE 'infinity' END, p_now => v_now),
+           k.request_path, k.request_hash, k.fence, k.response_status, k.response_headers,
+           octet_length(k.response_body), k.locked_at, greatest(k.lease_until, r.lease_until),
+           k.completed_at, k.created_at, k.expires_at
+      FROM guard.idempotency_keys AS k
+      LEFT JOIN guard.renewals AS r ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+     WHERE k.scope = p_scope AND k.key = p_key;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.inspect(text, text) IS
+'Returns one key without its stored body, or no row. The state is held (an attempt is running), in_doubt (the lease ended
+without a response), completed, or expired (completed and past its TTL).';
+
+CREATE OR REPLACE FUNCTION guard.operator_describe(p_scope text, p_key text)
+RETURNS TABLE (downstream_key text, note jsonb, verdict text, deadline timestamptz)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+ROWS 1
+AS $function$
+DECLARE
+    v_row guard.idempotency_keys;
+BEGIN
+    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+    IF FOUND THEN
+        RETURN QUERY
+        SELECT guard.sent_downstream_key(p_scope, p_key, v_row.request_path, v_row.request_hash),
+               v_row.note, v_row.verdict, v_row.deadline;
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_describe(text, text) IS
+'Returns what inspect omits, or no row: the downstream key that the handler got, and the note, verdict and deadline.';
+
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.operator_erase_note(p_scope text, p_key text, p_actor text, p_reason text)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now timestamptz := clock_timestamp();
+    v_row guard.idempotency_keys;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
+    PERFORM guard.check_operator(p_actor, p_reason);
+    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key FOR UPDATE;
+    IF v_row.note IS NULL THEN
+        RETURN false;
+    END IF;
+    IF guard.is_held(p_scope, p_key) THEN
+        RAISE EXCEPTION 'an attempt is running; erase the note when it has ended' USING ERRCODE = 'IK014';
+    END IF;
+    -- The note kept retries from running, and has_effects now does. The log needs a fencing token of its own.
+    UPDATE guard.idempotency_keys AS k
+       SET note = NULL, has_effects = true, fence = k.fence + 1, claim_token = NULL
+     WHERE k.scope = p_scope AND k.key = p_key;
+    INSERT INTO guard.operator_log AS l (scope, key, fence, action, actor, reason, forced, at)
+    VALUES (p_scope, p_key, v_row.fence + 1, 'erase_note', btrim(p_actor), btrim(p_reason), false, v_now);
+    RAISE WARNING 'this key had a note, and will no longer be reconciled';
+    RETURN true;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_erase_note(text, text, text, text) IS
+'Deletes a key''s note, and records p_actor and p_reason in guard.operator_log. The key is then no longer reconciled. Returns
+false if there is no note. Raises IK001, IK002 and IK014 for invalid arguments, and IK014 while an attempt holds the key.';
+
+-- No index serves p_text, p_route or p_status, because every claim would pay for it. p_scope, the times and the states
+-- of unfinished work do use indexes.
+CREATE OR REPLACE FUNCTION guard.operator_find(
+    p_text   text DEFAULT NULL,
+    p_state  text DEFAULT NULL,
+    p_scope  text DEFAULT NULL,
+    p_prefix text DEFAULT NULL,
+    p_route  text DEFAULT NULL,
+    p_status text DEFAULT NULL,
+    p_from   timestamptz DEFAULT NULL,
+    p_until  timestamptz DEFAULT NULL,
+    p_limit  int DEFAULT 100
+)
+RETURNS TABLE (
+    scope           text,
+    key             text,
+    state           text,
+    request_path    text,
+    fence           bigint,
+    response_status int,
+    created_at      timestamptz,
+    lease_until     timestamptz,
+    completed_at    timestamptz,
+    expires_at      timestamptz,
+    downstream_key  text,
+    note            jsonb,
+    verdict         text,
+    deadline        timestamptz
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+AS $function$
+-- The query is dynamic, so that each combination of filters gets its own plan.
+-- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
+DECLARE
+    v_now   timestamptz := clock_timestamp();
+    v_where text;
+    v_state text;
+BEGIN
+    IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 100000 THEN
+        RAISE EXCEPTION 'p_limit must be 1 to 100000' USING ERRCODE = 'IK014';
+    END IF;
+    IF p_status !~* '^[1-5]([0-9][0-9]|xx)$' THEN
+        RAISE EXCEPTION 'p_status must be a status such as 500, or a class such as 5xx' USING ERRCODE = 'IK014';
+    END IF;
+    -- These conditions repeat those of guard.state, in a form that can use an index.
+    v_state := format(CASE coalesce(p_state, '')
+        WHEN '' THEN 'true'
+        WHEN 'held' THEN 'k.response_status IS NULL AND k.lease_until > %L'
+        WHEN 'in_doubt' THEN 'k.response_status IS NULL AND k.lease_until <= %L'
+        WHEN 'completed' THEN 'k.completed_at IS NOT NULL AND (k.expires_at > %L OR k.note IS NOT NULL)'
+        WHEN 'expired' THEN 'k.response_status IS NOT NULL AND k.expires_at <= %L AND k.note IS NULL'
+        WHEN 'unsettled' THEN '(k.response_status IS NULL OR k.note IS NOT NULL AND k.verdict IS NULL)'
+                              ' AND (k.completed_at IS NOT NULL OR k.lease_until <= %L)'
+        WHEN 'dropped' THEN 'true' END, v_now);
+    IF v_state IS NULL THEN
+        RAISE EXCEPTION 'p_state must be held, in_doubt, completed, expired, unsettled or dropped'
+            USING ERRCODE = 'IK014';
+    END IF;
+    p_route := replace(replace(replace(replace(p_route, '!', '!!'), '%', '!%'), '_', '!_'), '*', '%');
+    -- A null argument makes its condition null, which concat_ws leaves out. A query string begins at chr(63).
+    v_where := concat_ws(' AND ', 'true',
+        CASE WHEN p_text <> '' THEN '(' || guard.build_search(p_text) || ')' END,
+        'k.scope = ' || quote_literal(p_scope),
+        'starts_with(k.key, ' || quote_literal(p_prefix) || ')',
+        $$split_part(k.request_path, chr(63), 1) LIKE $$ || quote_literal(regexp_replace(p_route, '^/', '% /'))
+            || $$ ESCAPE '!'$$,
+        'k.response_status::text LIKE ' || quote_literal(translate(p_status, 'xX', '__')),
+        'k.created_at >= ' || quote_literal(p_from),
+        'k.created_at < ' || quote_literal(p_until));
+
+    RETURN QUERY EXECUTE format($query$
+        SELECT k.scope, k.key,
+               CASE WHEN k.is_dropped THEN 'dropped'
+                    ELSE guard.state(k.completed_at, k.lease_until,
+                                     CASE WHEN k.note IS NULL THEN k.expires_at ELSE 'infinity' END, %1$L) END,
+               k.request_path, k.fence, k.response_status, k.created_at, k.lease_until, k.completed_at, k.expires_at,
+               guard.sent_downstream_key(k.scope, k.key, k.request_path, k.request_hash), k.note, k.verdict, k.deadline
+          FROM ((SELECT *
+                   FROM (SELECT k.scope, k.key, k.request_path, k.request_hash, k.fence, k.response_status,
+                                k.created_at, greatest(k.lease_until, r.lease_until) AS lease_until, k.completed_at,
+                                k.expires_at, k.note, k.verdict, k.deadline, false AS is_dropped
+                           FROM guard.idempotency_keys AS k
+                           LEFT JOIN guard.renewals AS r
+                             ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+                        ) AS k
+                  WHERE %2$s AND %3$s ORDER BY k.created_at DESC LIMIT %4$s)
+                UNION ALL
+                (SELECT *
+                   FROM (SELECT d.scope, d.key, d.request_path, d.request_hash, d.fence, NULL::int AS response_status,
+                                d.first_attempt_at AS created_at, d.dropped_at AS lease_until,
+                                NULL::timestamptz AS completed_at, d.dropped_at AS expires_at, NULL::jsonb AS note,
+                                d.reason, NULL::timestamptz AS deadline, true AS is_dropped
+                           FROM guard.dropped_doubts AS d) AS k
+                  WHERE %2$s ORDER BY k.created_at DESC LIMIT %5$s)) AS k
+         ORDER BY k.created_at DESC, k.scope, k.key, k.is_dropped
+         LIMIT %6$s
+        $query$, v_now, v_where, v_state,
+        -- LIMIT 0 leaves a table out. Citus refuses a constant false beside an outer join.
+        CASE p_state WHEN 'dropped' THEN 0 ELSE p_limit END,
+        CASE WHEN p_state NOT IN ('', 'dropped') THEN 0 ELSE p_limit END, p_limit);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_find(text, text, text, text, text, text, timestamptz, timestamptz, int) IS
+'Finds the newest p_limit keys (1 to 100000), with their downstream keys and notes. A null filter matches every key.
+  p_text    A key, a scope or one of its parts, a value in a note, or a downstream key. For the proxy''s scopes, it is
+            "Header-Name: value", or a JWT''s issuer and subject with a space between them.
+  p_state   A state of inspect; unsettled (in doubt, or with a note and no verdict); or dropped. A dropped row records
+            doubt that its key no longer shows. Its verdict is purged, overwritten or covered, and expires_at says when.
+  p_route   A path with or without its method, in which * stands for any text.
+  p_status  The stored status, such as 500 or 5xx.
+p_from and p_until bound the time of the first attempt. Without them, p_scope or p_state, it may read every key.
+Raises IK014 for invalid arguments.';
+
+-- Deletes a completed key, or all completed keys of a scope, for an operator.
+-- Locks: the rows that it deletes. If another transaction has changed one of them, this call waits for it to end.
+CREATE OR REPLACE FUNCTION guard.operator_forget(
+    p_scope        text,
+    p_key          text,
+    p_actor        text,
+    p_reason       text,
+    p_whole_scope  boolean DEFAULT false,
+    OUT forgotten  bigint,
+    OUT unfinished bigint
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET plan_cache_mode = force_custom_plan
+AS $function$
+BEGIN
+    -- Deleting every key of a scope needs p_whole_scope. A null p_key is not enough, because an
+    -- unset variable in a script also arrives as null.
+    IF p_whole_scope AND p_key IS NOT NULL THEN
+        RAISE EXCEPTION 'p_key must be null if p_whole_scope is set' USING ERRCODE = 'IK014';
+    END IF;
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => CASE WHEN p_whole_scope THEN '*' ELSE p_key END, p_fence => 0);
+    PERFORM guard.check_operator(p_actor, p_reason);
+
+    IF EXISTS (SELECT 1 FROM guard.idempotency_keys AS k
+                WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key) AND k.completed_at IS NOT NULL AND k.note IS NOT NULL)
+    THEN
+        RAISE WARNING 'a forgotten key had a note, and will no longer be reconciled';
+    END IF;
+    -- Log each deletion under the key's fencing token plus one. The token itself is already in operator_log if an
+    -- operator resolved the key earlier.
+    WITH deleted AS (
+        DELETE FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key) AND k.completed_at IS NOT NULL
+        RETURNING k.scope, k.key, k.fence
+    )
+    INSERT INTO guard.operator_log AS l (scope, key, fence, action, actor, reason, forced, at)
+    SELECT d.scope, d.key, d.fence + 1, 'forget', btrim(p_actor), btrim(p_reason), false, statement_timestamp()
+      FROM deleted AS d;
+    GET DIAGNOSTICS forgotten = ROW_COUNT;
+
+    SELECT count(*) INTO unfinished
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_forget(text, text, text, text, boolean) IS
+'Deletes a completed key and its stored response, so that a retry does the work again. With p_whole_scope and a null p_key, it
+deletes every completed key of the scope. Each deleted key is recorded in guard.operator_log with p_actor and p_reason.
+forgotten counts them. unfinished counts the keys that stay because they are running or in doubt; see operator_take.
+Raises IK001, IK002 and IK014 for invalid arguments.';
+
+CREATE OR REPLACE FUNCTION guard.operator_history(p_scope text, p_key text)
+RETURNS TABLE (
+    at     timestamptz,
+    action text,
+    actor  text,
+    reason text,
+    forced boolean,
+    fence  bigint
+)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    RETURN QUERY
+    SELECT l.at, l.action, l.actor, l.reason, l.forced, l.fence
+      FROM guard.operator_log AS l
+     WHERE l.scope = p_scope AND l.key = p_key
+     ORDER BY l.fence;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_history(text, text) IS
+'Lists which operators took this key over or forgot it, when and why, oldest first. The entries outlive the key.';
+
+-- Lists keys for an operator. To be fast, it needs the indexes whose definitions are in guard.missing_indexes. The
+-- header of guard.stats explains why enable_bitmapscan is off.
+CREATE OR REPLACE FUNCTION guard.operator_list(
+    p_scope      text DEFAULT NULL,
+    p_prefix     text DEFAULT NULL,
+    p_state      text DEFAULT NULL,
+    p_older_than interval DEFAULT NULL,
+    p_limit      int DEFAULT 100
+)
+RETURNS TABLE (
+    scope           text,
+    key             text,
+    state           text,
+    request_path    text,
+    fence           bigint,
+    response_status int,
+    created_at      timestamptz,
+    lease_until     timestamptz,
+    completed_at    timestamptz,
+    expires_at      timestamptz
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+SET enable_bitmapscan = off
+AS $function$
+-- The query is dynamic, so that each combination of filters gets its own plan.
+-- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
+DECLARE
+    -- If fewer keys than this match the scope and prefix, they are all read and sorted. Otherwise matches are common
+    -- enough that a scan from the newest key backwards finds them quickly.
+    c_few   CONSTANT int := 10000;
+    v_now   timestamptz := clock_timestamp();
+    v_where text := 'true';
+    v_few   text;
+    v_count bigint;
+BEGIN
+    IF p_state NOT IN ('held', 'in_doubt', 'completed', 'expired') THEN
+        RAISE EXCEPTION 'p_state must be held, in_doubt, completed or expired, or null for all' USING ERRCODE = 'IK014';
+    END IF;
+    IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 100000 THEN
+        RAISE EXCEPTION 'p_limit must be 1 to 100000' USING ERRCODE = 'IK014';
+    END IF;
+    IF p_scope IS NOT NULL THEN
+        v_where := v_where || format(' AND k.scope COLLATE "POSIX" = %L', p_scope);
+    END IF;
+    IF p_older_than IS NOT NULL THEN
+        v_where := v_where || format(' AND k.created_at <= %L', v_now - p_older_than);
+    END IF;
+    -- These conditions repeat those of guard.state, in a form that can use an index.
+    v_where := v_where || CASE p_state
+        WHEN 'held' THEN format(' AND k.response_status IS NULL AND greatest(k.lease_until, r.lease_until) > %L', v_now)
+        WHEN 'in_doubt' THEN format(' AND k.response_status IS NULL AND greatest(k.lease_until, r.lease_until) <= %L', v_now)
+        WHEN 'completed' THEN format(' AND k.completed_at IS NOT NULL AND (k.expires_at > %L OR k.note IS NOT NULL)', v_now)
+        WHEN 'expired' THEN format(' AND k.response_status IS NOT NULL AND k.expires_at <= %L AND k.note IS NULL', v_now)
+        ELSE '' END;
+    IF p_prefix <> '' THEN
+        -- k.key || '' cannot use an index. With plain k.key, the planner might scan the whole primary key index to
+        -- find the prefix.
+        v_where := v_where || format($$ AND starts_with(k.key || '', %L)$$, p_prefix);
+    END IF;
+    IF guard.is_distributed() THEN
+        -- Skip the recursive query below, which Citus cannot run across shards.
+        --
+        -- The scope filter above uses COLLATE, which keeps Citus from picking a single shard. So if a scope is given,
+        -- add a plain k.scope = ... too. Citus then reads only that scope's shard.
+        v_where := v_where || coalesce(' AND k.scope = ' || quote_literal(p_scope), '');
+    ELSIF p_scope IS NOT NULL OR p_prefix <> '' THEN
+        -- The primary key is (scope, key), so keys with the same prefix are adjacent only within a scope. Search the
+        -- scopes one by one.
+        v_few := format($query$
+            WITH RECURSIVE scopes (scope) AS (
+                SELECT coalesce(%1$L, (SELECT min(k.scope) FROM guard.idempotency_keys AS k))
+                UNION ALL
+                SELECT (SELECT min(k.scope) FROM guard.idempotency_keys AS k WHERE k.scope > s.scope)
+                  FROM scopes AS s
+                 WHERE s.scope IS NOT NULL AND %1$L IS NULL)
+            SELECT k.*
+              FROM scopes AS s,
+                   LATERAL (SELECT k.{columns} FROM guard.idempotency_keys AS k
+                             WHERE k.scope = s.scope AND starts_with(k.key, %2$L) OFFSET 0) AS k
+            $query$, p_scope, coalesce(p_prefix, ''));
+        EXECUTE format('SELECT count(*) FROM (%s LIMIT %s) AS f', replace(v_few, '{columns}', 'key'), c_few) INTO v_count;
+        v_few := replace(v_few, '{columns}', '*');
+    END IF;
+
+    RETURN QUERY EXECUTE format($query$
+        SELECT k.scope, k.key,
+               guard.state(p_completed_at => k.completed_at, p_lease_until => k.held_until,
+                           p_expires_at => CASE WHEN k.note IS NULL THEN k.expires_at ELSE 'infinity' END, p_now => %L),
+               k.request_path, k.fence, k.response_status, k.created_at, k.held_until, k.completed_at, k.expires_at
+          FROM (SELECT k.*, greatest(k.lease_until, r.lease_until) AS held_until
+                  FROM %s AS k
+                  LEFT JOIN guard.renewals AS r
+                    ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+                 WHERE %s ORDER BY %s LIMIT %s) AS k
+         ORDER BY k.created_at DESC, k.scope, k.key
+        $query$, v_now, CASE WHEN v_count < c_few THEN '(' || v_few || ')' ELSE 'guard.idempotency_keys' END, v_where,
+        CASE p_state WHEN 'expired' THEN 'k.expires_at DESC' ELSE 'k.created_at DESC, k.scope, k.key' END, p_limit);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_list(text, text, text, interval, int) IS
+'Lists the newest p_limit keys (1 to 100000) for an operator. It filters by scope, key prefix, state (held, in_doubt, completed
+or expired) and minimum age; a null filter matches every key. For the state expired, it returns the keys that expired last.
+Raises IK014 for invalid arguments.';
+
+-- Takes an unfinished key over, so that an operator can release or resolve it.
+-- Locks: the key's row, whatever the outcome. If another transaction has changed the row, this call waits for it to
+-- end.
+CREATE OR REPLACE FUNCTION guard.operator_take(
+    p_scope     text,
+    p_key       text,
+    p_action    text,
+    p_actor     text,
+    p_reason    text,
+    p_force     boolean DEFAULT false,
+    p_lease     interval DEFAULT '60 seconds',
+    OUT outcome text,
+    OUT fence   bigint
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_row guard.idempotency_keys;
+    v_now timestamptz;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
+    IF p_action IS NULL OR p_action NOT IN ('release', 'resolve') THEN
+        RAISE EXCEPTION 'p_action must be release or resolve' USING ERRCODE = 'IK014';
+    END IF;
+    PERFORM guard.check_operator(p_actor, p_reason);
+    IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
+        RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
+    END IF;
+
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key
+       FOR UPDATE;
+    IF NOT FOUND THEN
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
+            PERFORM pg_logical_emit_message(true, 'payonce', '');
+        END IF;
+        outcome := 'gone';
+        RETURN;
+    END IF;
+    IF v_row.completed_at IS NOT NULL THEN
+        outcome := 'completed';
+        RETURN;
+    END IF;
+    v_now := clock_timestamp();
+    v_row.lease_until := greatest(v_row.lease_until, guard.find_renewal(p_scope, p_key, nullif(v_row.fence, v_row.abandoned_fence)));
+    IF v_row.lease_until > v_now AND p_force IS NOT TRUE THEN
+        outcome := 'held';
+        RETURN;
+    END IF;
+
+    IF p_action = 'release' AND v_row.note IS NOT NULL THEN
+        RAISE WARNING 'this key had a note, and will no longer be reconciled';
+        v_row.note := NULL;
+        v_row.has_effects := true; -- in case the operator does not go on to release it
+    END IF;
+
+    -- Keep the TTL that the original claim requested.
+    UPDATE guard.idempotency_keys AS k
+       SET fence = k.fence + 1,
+           claim_token = NULL,
+           note = v_row.note,
+           has_effects = v_row.has_effects,
+           locked_at = v_now,
+           lease_until = v_now + p_lease,
+           expires_at = v_now + greatest(v_row.expires_at - v_row.locked_at, p_lease)
+     WHERE k.scope = p_scope AND k.key = p_key
+    RETURNING k.fence INTO fence;
+    INSERT INTO guard.operator_log AS l (scope, key, fence, action, actor, reason, forced, at)
+    VALUES (p_scope, p_key, fence, p_action, btrim(p_actor), btrim(p_reason), v_row.lease_until > v_now, v_now);
+    outcome := 'taken';
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_take(text, text, text, text, text, boolean, interval) IS
+'Takes an unfinished key over for an operator, who then calls release, complete or abandon with the returned fence. The
+earlier holder''s fencing token becomes stale. The outcome is one of:
+  taken      p_action (release or resolve), p_actor and p_reason are recorded in guard.operator_log.
+  held       An attempt is running and p_force is not set. Nothing changed.
+  completed  The key already has a response. Nothing changed.
+  gone       The key does not exist.
+The action release drops a note, with a warning. After resolve, a key with a note is still reconciled.
+Raises IK001, IK002, IK005 and IK014 for invalid arguments.';
+
+-- Locks: the same as operator_take.
+CREATE OR REPLACE FUNCTION guard.operator_take_attempt(
+    p_scope     text,
+    p_key       text,
+    p_fence     bigint,
+    p_action    text,
+    p_actor     text,
+    p_reason    text,
+    p_force     boolean DEFAULT false,
+    OUT outcome text,
+    OUT fence   bigint
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_row guard.idempotency_keys;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key FOR UPDATE;
+    IF NOT FOUND THEN
+        outcome := 'gone';
+    ELSIF v_row.completed_at IS NULL AND v_row.fence <> p_fence THEN
+        outcome := 'stale';
+    ELSE
+        SELECT t.outcome, t.fence INTO outcome, fence
+          FROM guard.operator_take(p_scope, p_key, p_action, p_actor, p_reason, p_force) AS t;
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.operator_take_attempt(text, text, bigint, text, text, text, boolean) IS
+'The same as operator_take, for the attempt that the operator examined. p_fence is the fence that inspect showed. If another
+attempt has run since, the outcome is stale and nothing changes.';
+
+-- The proxy derives its downstream key itself, with another formula than the packages. This function has a copy of it.
+CREATE OR REPLACE FUNCTION guard.sent_downstream_key(
+    p_scope        text,
+    p_key          text,
+    p_request_path text,
+    p_request_hash bytea
+)
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_part  text;
+    v_parts text := '';
+    v_bytes bytea;
+BEGIN
+    IF p_scope !~ '^proxy/[^/]+/(header/|jwt/|fixed/|several/|anonymous$)' THEN
+        RETURN guard.downstream_key(p_scope, p_key, p_request_path, p_request_hash);
+    END IF;
+    FOREACH v_part IN ARRAY ARRAY[p_scope, p_key, p_request_path, encode(p_request_hash, 'hex')] LOOP
+        v_parts := v_parts || octet_length(v_part)::text || ':' || v_part;
+    END LOOP;
+    v_bytes := convert_to(encode(sha256(convert_to(v_parts, 'UTF8')), 'hex'), 'UTF8');
+    v_bytes := substr(sha256(decode(repeat('00', 16), 'hex') || v_bytes), 1, 16);
+    v_bytes := set_byte(v_bytes, 6, 128 + get_byte(v_bytes, 6) % 16); -- the UUID's version
+    v_bytes := set_byte(v_bytes, 8, 128 + get_byte(v_bytes, 8) % 64); -- and its variant
+    RETURN encode(v_bytes, 'hex')::uuid::text;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.sent_downstream_key(text, text, text, bytea) IS
+'Internal: the downstream key that a package or the proxy gave to the handler of a request.';
+
+-- Unfinished keys are always counted exactly, through their partial index. Completed keys are counted exactly if the
+-- table has at most c_pages pages. In a larger table, at most c_expired expired keys are counted, and the other figures
+-- are estimates.
+--
+-- enable_bitmapscan is off because, between vacuums, the index of unfinished keys has a dead entry for every completed
+-- request. A plain index scan marks each such entry as dead and skips it from then on. A bitmap scan would read all
+-- their rows on every call.
+CREATE OR REPLACE FUNCTION guard.stats()
+RETURNS TABLE (
+    total                 bigint,
+    held                  bigint,
+    in_doubt              bigint,
+    completed             bigint,
+    expired               bigint,
+    oldest_expired_at     timestamptz,
+    oldest_lease_past_due timestamptz,
+    in_doubt_since        timestamptz
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET jit = off
+SET enable_bitmapscan = off
+AS $function$
+DECLARE
+    c_pages   CONSTANT int := 4096;
+    c_expired CONSTANT int := 20000;
+    v_now     timestamptz := clock_timestamp();
+    v_pages   bigint := guard.table_pages();
+    v_density float8;
+BEGIN
+    SELECT count(*) FILTER (WHERE k.lease_until > v_now),
+           count(*) FILTER (WHERE k.lease_until <= v_now),
+           min(k.lease_until) FILTER (WHERE k.lease_until <= v_now),
+           -- in_doubt_since also covers a key that was taken over, while its new attempt runs.
+           min(k.created_at) FILTER (WHERE k.lease_until <= v_now OR k.locked_at > k.created_at)
+      INTO held, in_doubt, oldest_lease_past_due, in_doubt_since
+      FROM (SELECT k.created_at, k.locked_at, greatest(k.lease_until, r.lease_until) AS lease_until
+              FROM guard.idempotency_keys AS k
+              LEFT JOIN guard.renewals AS r
+                ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+             WHERE k.response_status IS NULL) AS k;
+
+    SELECT min(k.expires_at) INTO oldest_expired_at
+      FROM guard.idempotency_keys AS k
+     WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now AND k.note IS NULL;
+
+    -- Keys per page at the last VACUUM or ANALYZE; null before the first one.
+    SELECT c.reltuples / c.relpages INTO v_density
+      FROM pg_class AS c
+     WHERE c.oid = 'guard.idempotency_keys'::regclass AND c.relpages > 0 AND c.reltuples > 0;
+    IF v_pages <= c_pages OR v_density IS NULL THEN
+        SELECT count(*) FILTER (WHERE k.expires_at > v_now OR k.note IS NOT NULL),
+               count(*) FILTER (WHERE k.expires_at <= v_now AND k.note IS NULL)
+          INTO completed, expired
+          FROM guard.idempotency_keys AS k
+         WHERE k.completed_at IS NOT NULL;
+    ELSE
+        SELECT count(*) INTO expired
+          FROM (SELECT 1 FROM guard.idempotency_keys AS k
+                 WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now AND k.note IS NULL
+                 LIMIT c_expired) AS e;
+        IF expired = c_expired THEN
+            SELECT greatest(expired, (v_pages * v_density * count(*) FILTER (WHERE b.bound <= v_now) / greatest(count(*), 1))::bigint)
+              INTO expired
+              FROM pg_stats AS s,
+                   unnest(s.histogram_bounds::text::timestamptz[]) AS b (bound)
+             WHERE s.schemaname = 'guard' AND s.tablename = 'idempotency_keys' AND s.attname = 'expires_at';
+        END IF;
+        completed := greatest((v_pages * v_density)::bigint - held - in_doubt - expired, 0);
+    END IF;
+    total := held + in_doubt + completed + expired;
+    RETURN NEXT;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.stats() IS
+'Counts the keys, in total and by state. It also returns when the oldest expired key expired, when the oldest lease ended
+without a response, and since when a key has been in doubt, even if a retry now holds it. held and in_doubt are exact.
+completed and total are estimates if the table exceeds 32 MB, and so is expired above 20,000.';
+
+CREATE OR REPLACE FUNCTION guard.build_response(
+    p_outcome   text,
+    p_status    int,
+    p_headers   text,
+    p_body      bytea,
+    OUT status  int,
+    OUT headers text,
+    OUT body    text
+)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_problem jsonb;
+BEGIN
+    IF p_outcome = 'replay' THEN
+        status := p_status;
+        headers := (p_headers::jsonb || '{"Idempotency-Replayed": "true"}')::text;
+        body := coalesce(convert_from(p_body, 'UTF8'), '');
+        RETURN;
+    END IF;
+    v_problem := guard.get_contract() -> p_outcome;
+    status := (v_problem ->> 'status')::int;
+    headers := jsonb_strip_nulls(jsonb_build_object(
+        'Content-Type', 'application/problem+json', 'Retry-After', nullif(v_problem ->> 'retry_after', '0')))::text;
+    body := (v_problem - 'retry_after')::text;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.build_response(text, int, text, bytea) IS
+'Internal: the HTTP response for a replay of the given response, or for the refusal that p_outcome names.';
+
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.finish(
+    p_ticket    text,
+    p_status    int,
+    p_body      text DEFAULT '',
+    p_headers   text DEFAULT '{"Content-Type": "application/json"}',
+    p_result    text DEFAULT 'by_status',
+    OUT status  int,
+    OUT headers text,
+    OUT body    text
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_ticket jsonb := guard.parse_ticket(p_ticket);
+    v_closed record;
+BEGIN
+    IF (p_status BETWEEN 100 AND 599) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_status must be 100 to 599' USING ERRCODE = 'IK008';
+    END IF;
+    -- The work is already done, so accept every spelling of "nothing". PHP encodes an empty map as [].
+    status := p_status;
+    headers := CASE WHEN p_headers NOT IN ('', '[]', 'null') THEN p_headers ELSE '{}' END;
+    body := coalesce(p_body, '');
+    -- The caller's transaction may contain its order. Only an error keeps a second order from committing.
+    IF guard.classify_result(p_result, p_status, false) = 'success' THEN
+        IF NOT guard.hold(v_ticket ->> 'scope', v_ticket ->> 'key', (v_ticket ->> 'fence')::bigint) THEN
+            RAISE EXCEPTION 'this attempt no longer holds its key, so its transaction must not commit'
+                USING ERRCODE = 'IK019';
+        END IF;
+    END IF;
+    SELECT * INTO v_closed
+      FROM guard.close_request(
+               v_ticket ->> 'scope', v_ticket ->> 'key', v_ticket ->> 'fence', (v_ticket ->> 'recovered')::boolean,
+               v_ticket ->> 'target', decode(v_ticket ->> 'hash', 'hex'), status, headers, convert_to(body, 'UTF8'),
+               p_result, p_recovers => (v_ticket ->> 'recovers')::boolean,
+               p_ttl_seconds => (v_ticket ->> 'ttl')::float8, p_schema => v_ticket ->> 'schema');
+    IF v_closed.outcome NOT IN ('completed', 'released', 'abandoned') THEN
+        SELECT * INTO status, headers, body
+          FROM guard.build_response(v_closed.outcome, v_closed.status, v_closed.headers, v_closed.body);
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.finish(text, int, text, text, text) IS
+'Ends a request that start claimed, and returns the status, headers and body to send after the commit. Call it in the
+transaction that writes the work''s rows. p_headers is a JSON object of strings. p_result is that of close_request: by
+default, a success or a decline is stored, and a 5xx leaves the key in doubt.
+A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the
+stored response. Raises IK008, IK009, IK017 and IK018 for invalid arguments.';
+
+-- Generated from clients/contract.json by "make generate". Do not edit.
+CREATE OR REPLACE FUNCTION guard.get_contract()
+RETURNS jsonb
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN $json${
+        "conflict": {
+            "code": "key_in_progress",
+            "detail": "Retry the same request with the same key.",
+            "retry": "same_key",
+            "retry_after": 1,
+            "status": 409,
+            "title": "A request with this key is being worked on",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#key_in_progress"
+        },
+        "failed": {
+            "code": "internal_error",
+            "detail": "The server's log has the reason.",
+            "retry": "same_key",
+            "retry_after": 0,
+            "status": 500,
+            "title": "Something failed on our side",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#internal_error"
+        },
+        "in_doubt": {
+            "code": "outcome_unknown",
+            "detail": "An earlier attempt did not finish. Retry later with the same key.",
+            "retry": "same_key",
+            "retry_after": 60,
+            "status": 409,
+            "title": "Whether the work was done is not known",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#outcome_unknown"
+        },
+        "key_invalid": {
+            "code": "idempotency_key_invalid",
+            "detail": "Use a UUID, for example.",
+            "retry": "changed_request",
+            "retry_after": 0,
+            "status": 400,
+            "title": "The Idempotency-Key is not 1 to 255 printable ASCII characters",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_invalid"
+        },
+        "key_missing": {
+            "code": "idempotency_key_missing",
+            "detail": "Send a random key, such as a UUID, and reuse it for retries.",
+            "retry": "changed_request",
+            "retry_after": 0,
+            "status": 400,
+            "title": "The Idempotency-Key header is missing",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_missing"
+        },
+        "key_parameters": "^(\u003f:; *[a-z*][a-z0-9_.*-]*(\u003f:=(\u003f:-\u003f[0-9]{1,12}\\.[0-9]{1,3}|@\u003f-\u003f[0-9]{1,15}|\"(\u003f:[ !#-\\[\\]-~]|\\\\[\"\\\\])*\"|[A-Za-z*][!#$%\u0026'*+.^_\\x60|~0-9A-Za-z:/-]*|:[A-Za-z0-9+/=]*:|\\\u003f[01]|%\"(\u003f:[ !#$\u0026-~]|%[0-9a-f]{2})*\"))\u003f)*$",
+        "mismatch": {
+            "code": "key_reused",
+            "detail": "The first request with this key may have succeeded. To get its response, repeat it unchanged. Use a new key only for a new operation.",
+            "retry": "never",
+            "retry_after": 0,
+            "status": 422,
+            "title": "This key was used with another request",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#key_reused"
+        },
+        "mismatch_in_doubt": {
+            "code": "key_reused",
+            "detail": "The first request with this key did not finish, and may have done its work. Repeat it unchanged. Do not send it under a new key.",
+            "retry": "never",
+            "retry_after": 0,
+            "status": 422,
+            "title": "This key was used with another request",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#key_reused"
+        },
+        "other_schema": {
+            "code": "key_reused",
+            "detail": "The first request with this key may have succeeded. Use a new key only for a new operation.",
+            "retry": "never",
+            "retry_after": 0,
+            "status": 422,
+            "title": "This key was used with another request",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#key_reused"
+        },
+        "scope_missing": {
+            "code": "scope_missing",
+            "detail": "The caller was not identified. Authenticate and retry.",
+            "retry": "changed_request",
+            "retry_after": 0,
+            "status": 400,
+            "title": "The request does not tell whose key it has",
+            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#scope_missing"
+        }
+    }$json$::jsonb;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.get_contract() IS
+'Internal: the refusals and the grammar of a key''s parameters, which start shares with the packages.';
+
+-- Reads the header as the packages do: a bare value, or a quoted string of RFC 9651 with optional parameters.
+CREATE OR REPLACE FUNCTION guard.parse_key(p_header text)
+RETURNS text
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_key   text := p_header;
+    v_parts text[];
+BEGIN
+    IF octet_length(p_header) > 1000 THEN
+        RETURN NULL;
+    ELSIF starts_with(p_header, '"') THEN
+        v_parts := regexp_match(p_header, E'^"(([^"\\\\]|\\\\["\\\\])*)"(.*)$');
+        v_key := CASE WHEN length(v_parts[3]) <= 255 AND v_parts[3] ~ (guard.get_contract() ->> 'key_parameters')
+                      THEN regexp_replace(v_parts[1], E'\\\\(.)', E'\\1', 'g') END;
+    END IF;
+    RETURN CASE WHEN v_key ~ '^[ -~]+$' AND length(v_key) <= 255 THEN v_key END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.parse_key(text) IS
+'Internal: the key in an Idempotency-Key header, or null if the header is invalid.';
+
+CREATE OR REPLACE FUNCTION guard.parse_ticket(p_ticket text)
+RETURNS jsonb
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF (p_ticket LIKE '{"key": "%"fence": "%"scope": "%"recovered": %}') IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_ticket must be the ticket that guard.start returned; without one, do not do the work'
+            USING ERRCODE = 'IK017';
+    END IF;
+    RETURN p_ticket::jsonb;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.parse_ticket(text) IS 'Internal: the fields of a ticket of start.';
+
+-- The limit of ten leases is what lets a reconciler assume that an attempt has ended.
+-- Locks: the same as renew_request.
+CREATE OR REPLACE FUNCTION guard.renew(p_ticket text)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_ticket jsonb := guard.parse_ticket(p_ticket);
+    v_left   float8 := date_part('epoch', (v_ticket ->> 'deadline')::timestamptz - clock_timestamp());
+BEGIN
+    IF v_left <= 0 THEN
+        RETURN false;
+    END IF;
+    RETURN guard.renew_request(v_ticket ->> 'scope', v_ticket ->> 'key', v_ticket ->> 'fence',
+                               least((v_ticket ->> 'lease')::float8, v_left));
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.renew(text) IS
+'Holds the key of a ticket of start for another lease from now. Call it in autocommit mode, every third of a lease.
+Returns false once ten leases have passed since start. It does not tell whether the caller still holds the key.';
+
+-- A procedure that commits can neither be SECURITY DEFINER nor set its search_path, so this one qualifies every name.
+-- Its results are INOUT parameters with defaults, because CALL would need a placeholder for each OUT parameter.
+CREATE OR REPLACE PROCEDURE guard.start(
+    p_scope              text,
+    p_idempotency_key    text,
+    p_target             text,
+    p_request            text,
+    p_attempt            uuid,
+    p_note               text DEFAULT NULL,
+    p_recovers           boolean DEFAULT false,
+    p_lease_seconds      double precision DEFAULT 60,
+    p_ttl_seconds        double precision DEFAULT 86400,
+    INOUT ticket         text DEFAULT NULL,
+    INOUT downstream_key text DEFAULT NULL,
+    INOUT check_first    boolean DEFAULT NULL,
+    INOUT status         int DEFAULT NULL,
+    INOUT headers        text DEFAULT NULL,
+    INOUT body           text DEFAULT NULL
+)
+LANGUAGE plpgsql
+SECURITY INVOKER
+AS $procedure$
+BEGIN
+    -- This block only improves an error message. Its COMMIT always fails, but with this text only if the caller has a
+    -- transaction. On a server with another language, the next COMMIT refuses that caller.
+    BEGIN
+        PERFORM 'pragma:disable:check'; -- plpgsql_check reports that failure
+        COMMIT;
+    EXCEPTION
+        WHEN invalid_transaction_termination THEN
+            IF SQLERRM OPERATOR(pg_catalog.=) 'invalid transaction termination' THEN
+                RAISE EXCEPTION 'call guard.start in autocommit mode: its claim must commit before the work begins'
+                    USING ERRCODE = '2D000';
+            END IF;
+    END;
+    -- Above READ COMMITTED, a concurrent duplicate could get 40001 instead of a response.
+    COMMIT;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    SELECT * INTO ticket, downstream_key, check_first, status, headers, body
+      FROM guard.start_in_transaction(p_scope, p_idempotency_key, p_target, p_request, p_attempt, p_note, p_recovers,
+                                      p_lease_seconds, p_ttl_seconds);
+    COMMIT;
+END;
+$procedure$;
+
+COMMENT ON PROCEDURE guard.start IS
+'Claims the key of a request, and commits. CALL it in autocommit mode. If ticket is null, send status, headers (a JSON
+object) and body: they are a replay or a refusal. Otherwise do the work, and pass ticket to finish.
+p_scope identifies the caller. p_idempotency_key is the header as it arrived. p_target is the method, path and query, and
+p_request is the body; a retry must repeat both. p_attempt is a new UUID for each call, so that no cache can answer it.
+p_note and p_recovers are those of open_request_with_note, and so are the results downstream_key and check_first.
+Raises 2D000 inside a transaction, and IK001, IK003, IK005, IK006, IK017 and IK020 for invalid arguments.';
+
+-- Locks: the same as open_request_with_note.
+CREATE OR REPLACE FUNCTION guard.start_in_transaction(
+    p_scope            text,
+    p_idempotency_key  text,
+    p_target           text,
+    p_request          text,
+    p_attempt          uuid,
+    p_note             text DEFAULT NULL,
+    p_recovers         boolean DEFAULT false,
+    p_lease_seconds    double precision DEFAULT 60,
+    p_ttl_seconds      double precision DEFAULT 86400,
+    p_schema           text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
+    OUT ticket         text,
+    OUT downstream_key text,
+    OUT check_first    boolean,
+    OUT status         int,
+    OUT headers        text,
+    OUT body           text
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_key     text := guard.parse_key(p_idempotency_key);
+    v_hash    bytea := sha256(convert_to(coalesce(p_request, ''), 'UTF8'));
+    v_outcome text := CASE WHEN p_idempotency_key IS NULL THEN 'key_missing'
+                           WHEN v_key IS NULL THEN 'key_invalid'
+                           WHEN coalesce(p_scope, '') = '' THEN 'scope_missing' END;
+    v_claim   record;
+    v_stored  bytea;
+BEGIN
+    IF p_attempt IS NULL THEN
+        RAISE EXCEPTION 'p_attempt must be a new UUID for each call' USING ERRCODE = 'IK017';
+    ELSIF coalesce(p_target, '') = '' THEN
+        RAISE EXCEPTION 'p_target must be the method and path, such as POST /charges' USING ERRCODE = 'IK003';
+    ELSIF (p_lease_seconds BETWEEN 0.001 AND 86400) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_lease_seconds must be 0.001 to 86400' USING ERRCODE = 'IK005';
+    ELSIF (p_ttl_seconds BETWEEN p_lease_seconds AND 315360000) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_ttl_seconds must be at least the lease and at most 3650 days' USING ERRCODE = 'IK006';
+    END IF;
+    p_recovers := p_recovers IS TRUE;
+    IF v_outcome IS NULL THEN
+        BEGIN
+            SELECT * INTO v_claim
+              FROM guard.open_request_with_note(
+                       p_scope, v_key, p_target, v_hash, p_token => uuid_send(p_attempt), p_recovers => p_recovers,
+                       p_lease_seconds => p_lease_seconds, p_ttl_seconds => p_ttl_seconds, p_schema => p_schema,
+                       p_note => p_note);
+            v_outcome := CASE WHEN v_claim.outcome = 'mismatch' AND v_claim.in_doubt THEN 'mismatch_in_doubt'
+                              ELSE v_claim.outcome END;
+        EXCEPTION
+            WHEN lock_not_available OR SQLSTATE 'IK010' THEN
+                v_outcome := 'conflict';
+        END;
+    END IF;
+
+    IF v_outcome = 'claimed' THEN
+        downstream_key := v_claim.downstream_key;
+        check_first := v_claim.check_first;
+        ticket := jsonb_build_object(
+            'scope', p_scope, 'key', v_key, 'fence', v_claim.fence, 'recovered', v_claim.recovered, 'target', p_target,
+            'hash', encode(v_hash, 'hex'), 'recovers', p_recovers, 'lease', p_lease_seconds, 'ttl', p_ttl_seconds,
+            'schema', p_schema, 'deadline', clock_timestamp() + make_interval(secs => 10 * p_lease_seconds))::text;
+        RETURN;
+    ELSIF v_outcome = 'replay' THEN
+        status := v_claim.status;
+        headers := v_claim.headers;
+        v_stored := v_claim.body;
+    END IF;
+    SELECT * INTO status, headers, body FROM guard.build_response(v_outcome, status, headers, v_stored);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.start_in_transaction IS
+'The same as start, as a function that does not commit. Use it only if all the work is in this transaction, because a
+rollback forgets the key. A concurrent duplicate waits for 250 ms, and then gets a 409 response. On Citus, it waits
+until this transaction ends.';
+
+-- pg_cron lives in the one database that cron.database_name names:
+-- https://github.com/citusdata/pg_cron#setting-up-pg_cron
+CREATE OR REPLACE FUNCTION guard.cron_place(OUT place text, OUT database text)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF EXISTS (SELECT FROM pg_extension AS e WHERE e.extname = 'pg_cron') THEN
+        place := 'here';
+        database := current_database()::text;
+        RETURN;
+    END IF;
+    -- pg_settings hides the setting if pg_cron is not loaded, or if the role lacks pg_read_all_settings. But every role
+    -- can see pg_cron's process in pg_stat_activity. That process runs as the bootstrap superuser, OID 10, so no other
+    -- user's session can imitate it.
+    database := coalesce(
+        (SELECT s.setting FROM pg_settings AS s WHERE s.name = 'cron.database_name'),
+        (SELECT a.datname FROM pg_stat_activity AS a
+          WHERE a.application_name = 'pg_cron scheduler' AND a.usesysid = 10 LIMIT 1));
+    -- While pg_cron's process is still starting, neither source above finds it. A permission error on
+    -- reading its setting then shows that pg_cron is loaded.
+    IF database IS NULL THEN
+        BEGIN
+            PERFORM current_setting('cron.database_name', true);
+        EXCEPTION
+            WHEN insufficient_privilege THEN
+                place := 'elsewhere';
+                RETURN;
+        END;
+    END IF;
+    place := CASE
+        WHEN database IS NULL THEN 'not_loaded'
+        WHEN database = current_database() THEN 'not_created'
+        ELSE 'elsewhere'
+    END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.cron_place() IS
+'Internal: returns where pg_cron is: here, elsewhere (in another database), not_created (CREATE EXTENSION has not run) or
+not_loaded (not in shared_preload_libraries). While pg_cron starts, an owner who may not read its setting gets elsewhere
+and a null database, even if it is this one.';
+
+-- A procedure that commits can neither be SECURITY DEFINER nor set its search_path. This one therefore runs with its
+-- caller's privileges, qualifies every name, and leaves all access to the table to purge_batch.
+CREATE OR REPLACE PROCEDURE guard.purge(
+    p_batch          int DEFAULT 100,
+    p_max_batches    int DEFAULT NULL,
+    p_in_doubt_grace interval DEFAULT '30 days',
+    p_share          float8 DEFAULT NULL
+)
+LANGUAGE plpgsql
+SECURITY INVOKER
+AS $procedure$
+DECLARE
+    -- The purge counts as behind if clearing the backlog with pauses would take longer than c_behind. It then works
+    -- without pauses, in batches of c_large keys.
+    c_behind CONSTANT pg_catalog.interval := '1 minute'::pg_catalog.interval;
+    c_large  CONSTANT pg_catalog.int4 := 5000;
+    c_share  CONSTANT pg_catalog.float8 := 0.05::pg_catalog.float8;
+    v_behind pg_catalog.bool := false;
+    v_size   pg_catalog.int4;
+    v_left   pg_catalog.int8 := p_batch::pg_catalog.int8 OPERATOR(pg_catalog.*) p_max_batches;
+    v_from   pg_catalog.timestamptz := '-infinity'::pg_catalog.timestamptz;
+    v_batch  record;
+    v_began  pg_catalog.timestamptz := pg_catalog.clock_timestamp();
+    -- v_mark is an earlier position of the purge, and v_marked is when the purge reached it. Together they measure how
+    -- fast the purge advances.
+    v_mark   pg_catalog.timestamptz;
+    v_marked pg_catalog.timestamptz;
+    -- Stop before the caller's statement_timeout would raise an error.
+    v_limit  pg_catalog.interval := pg_catalog.current_setting('statement_timeout')::pg_catalog.interval;
+    v_end    pg_catalog.timestamptz := pg_catalog.statement_timestamp() OPERATOR(pg_catalog.+) (CASE
+        WHEN v_limit OPERATOR(pg_catalog.>) '0'::pg_catalog.interval THEN v_limit OPERATOR(pg_catalog.*) 0.6::pg_catalog.float8
+        ELSE '100 years'::pg_catalog.interval END);
+    v_share  pg_catalog.float8;
+BEGIN
+    IF p_batch IS NULL OR p_batch OPERATOR(pg_catalog.<) 1 OR p_batch OPERATOR(pg_catalog.>) 100000 THEN
+        RAISE EXCEPTION 'p_batch must be 1 to 100000' USING ERRCODE = 'IK011';
+    END IF;
+    IF p_max_batches OPERATOR(pg_catalog.<) 1 THEN
+        RAISE EXCEPTION 'p_max_batches must be at least 1, or null for no bound' USING ERRCODE = 'IK011';
+    END IF;
+    IF p_in_doubt_grace IS NULL OR p_in_doubt_grace OPERATOR(pg_catalog.<) '0'::pg_catalog.interval THEN
+        RAISE EXCEPTION 'p_in_doubt_grace must not be negative' USING ERRCODE = 'IK011';
+    END IF;
+    IF NOT (p_share OPERATOR(pg_catalog.>) 0.0::pg_catalog.float8 AND p_share OPERATOR(pg_catalog.<=) 1.0::pg_catalog.float8) THEN
+        RAISE EXCEPTION 'p_share must be above 0 and at most 1, or null to let it choose' USING ERRCODE = 'IK011';
+    END IF;
+    -- Override the default isolation level. Above READ COMMITTED a concurrent claim could end the purge with 40001.
+    COMMIT;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    LOOP
+        v_size := LEAST(CASE WHEN v_behind THEN GREATEST(p_batch, c_large) ELSE p_batch END, v_left)::pg_catalog.int4;
+        SELECT b.deleted, b.last INTO v_batch
+          FROM guard.purge_batch(p_batch => v_size, p_from => v_from, p_in_doubt_grace => p_in_doubt_grace) AS b;
+        COMMIT;
+        SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+        v_left := v_left OPERATOR(pg_catalog.-) v_batch.deleted;
+        EXIT WHEN v_batch.deleted OPERATOR(pg_catalog.<) v_size OR v_left OPERATOR(pg_catalog.<=) 0::pg_catalog.int8;
+        IF pg_catalog.clock_timestamp() OPERATOR(pg_catalog.>) v_end THEN
+            RAISE NOTICE 'stopped before statement_timeout (%) would end the purge; call it again for the rest', v_limit;
+            EXIT;
+        END IF;
+
+        -- Pause, because claims need the same disk and CPU. The pause is proportional to the time that the batch took.
+        -- It is limited to 5 seconds, because a batch that only waited for the disk took long without causing much
+        -- load.
+        v_share := COALESCE(p_share, CASE WHEN v_behind THEN 1.0::pg_catalog.float8 ELSE c_share END);
+        IF v_share OPERATOR(pg_catalog.<) 1.0::pg_catalog.float8 THEN
+            PERFORM pg_catalog.pg_sleep(LEAST(
+                5.0::pg_catalog.float8,
+                pg_catalog.date_part('epoch', v_end OPERATOR(pg_catalog.-) pg_catalog.clock_timestamp()),
+                pg_catalog.date_part('epoch', pg_catalog.clock_timestamp() OPERATOR(pg_catalog.-) v_began)
+                OPERATOR(pg_catalog.*) (1.0::pg_catalog.float8 OPERATOR(pg_catalog.-) v_share) OPERATOR(pg_catalog./) v_share));
+        END IF;
+        v_began := pg_catalog.clock_timestamp();
+
+        CONTINUE WHEN v_batch.last IS NULL;
+        v_from := v_batch.last;
+        IF p_share IS NULL AND v_behind THEN
+            v_behind := v_from OPERATOR(pg_catalog.<) (v_began OPERATOR(pg_catalog.-) c_behind);
+        ELSIF p_share IS NULL AND v_marked IS NULL THEN
+            v_mark := v_from;
+            v_marked := v_began;
+        ELSIF p_share IS NULL AND v_began OPERATOR(pg_catalog.>) (v_marked OPERATOR(pg_catalog.+) '0.5 s'::pg_catalog.interval) THEN
+            -- The purge is behind if, at its current rate, it cannot clear the backlog within c_behind.
+            v_behind := (v_began OPERATOR(pg_catalog.-) v_from) OPERATOR(pg_catalog.>) (
+                c_behind OPERATOR(pg_catalog.*) (
+                    pg_catalog.date_part('epoch', v_from OPERATOR(pg_catalog.-) v_mark) OPERATOR(pg_catalog./)
+                    pg_catalog.date_part('epoch', v_began OPERATOR(pg_catalog.-) v_marked) OPERATOR(pg_catalog.-) 1.0::pg_catalog.float8));
+            v_mark := v_from;
+            v_marked := v_began;
+        END IF;
+    END LOOP;
+END;
+$procedure$;
+
+COMMENT ON PROCEDURE guard.purge(int, int, interval, float8) IS
+'Deletes expired keys. A key in doubt stays for a further p_in_doubt_grace, and then leaves a record in
+guard.dropped_doubts for 90 days. A key within its lease, or with a note, is never deleted.
+Call it outside a transaction: it commits after every p_batch rows (100 by default, 1 to 100000). It skips locked rows and
+stops before a statement_timeout. p_max_batches limits one call; null means no limit.
+p_share is the fraction of the time that it works (more than 0, at most 1); it pauses after each batch to make room for
+claims. With null it works a twentieth of the time, or without pause and in batches of 5000 if that would not catch up
+within a minute. No result of claim depends on whether it has run. Raises IK011 for invalid arguments.';
+
+-- Each batch continues where the previous one ended. Deleted rows stay in the index until a vacuum, so a scan from the
+-- start would read them again. The header of stats explains why enable_bitmapscan is off.
+-- Locks: the deleted rows, until the caller commits. It skips locked rows.
+CREATE OR REPLACE FUNCTION guard.purge_batch(
+    p_batch          int,
+    p_from           timestamptz,
+    p_in_doubt_grace interval,
+    OUT deleted      int,
+    OUT last         timestamptz
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+AS $function$
+-- @plpgsql_check_options: other_warnings = off, extra_warnings = off
+DECLARE
+    v_now   timestamptz := clock_timestamp();
+    v_rows  tid[];
+    v_error text;
+    v_whole boolean;
+BEGIN
+    IF guard.is_distributed() THEN
+        PERFORM 'pragma:disable:check'; -- plpgsql_check runs without Citus
+        -- Citus cannot lock rows across shards, so each shard commits a batch of its own. The next batch starts from
+        -- the position of the shard that is furthest behind. A worker that is down is left out.
+        SELECT coalesce(sum((b.batch ->> 0)::int), 0), min((b.batch ->> 1)::timestamptz) FILTER (WHERE (b.batch ->> 0)::int = p_batch),
+               CASE WHEN NOT bool_or(s.success) THEN min(s.result) END, bool_and(s.success)
+          INTO deleted, last, v_error, v_whole
+          FROM run_command_on_shards('guard.idempotency_keys', format($query$
+                   WITH gone AS (
+                       DELETE FROM %%1$s WHERE ctid = ANY (ARRAY(
+                           SELECT ctid FROM %%1$s WHERE response_status IS NOT NULL AND expires_at BETWEEN %2$L AND %3$L AND note IS NULL
+                            ORDER BY expires_at LIMIT %1$s FOR UPDATE SKIP LOCKED))
+                       RETURNING expires_at)
+                   SELECT jsonb_build_array(count(*), max(expires_at)) FROM gone
+               $query$, p_batch, to_jsonb(p_from) ->> 0, to_jsonb(v_now) ->> 0)) AS s,
+               LATERAL (SELECT CASE WHEN s.success THEN s.result::jsonb END) AS b (batch);
+        IF v_error IS NOT NULL THEN
+            RAISE EXCEPTION 'no shard could be purged: %', v_error USING ERRCODE = '57P03';
+        END IF;
+        IF v_whole AND deleted < p_batch THEN
+            deleted := deleted + guard.purge_doubts(p_batch - deleted, p_in_doubt_grace, v_now);
+        END IF;
+        RETURN;
+    END IF;
+    WITH due AS (
+        SELECT k.ctid AS address, k.expires_at
+          FROM guard.idempotency_keys AS k
+         WHERE k.response_status IS NOT NULL
+           AND k.expires_at >= p_from
+           AND k.expires_at <= v_now
+           AND k.note IS NULL
+         ORDER BY k.expires_at
+         LIMIT p_batch
+           FOR UPDATE SKIP LOCKED
+    )
+    SELECT coalesce(array_agg(due.address), '{}'), max(due.expires_at) INTO v_rows, last
+      FROM due;
+    DELETE FROM guard.idempotency_keys AS k
+     WHERE k.ctid = ANY (v_rows);
+    deleted := cardinality(v_rows);
+    IF deleted < p_batch THEN
+        deleted := deleted + guard.purge_doubts(p_batch - deleted, p_in_doubt_grace, v_now);
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.purge_batch(int, timestamptz, interval) IS
+'Internal: deletes at most p_batch keys that expired at p_from or later, oldest first, for the procedure purge. Returns how many
+it deleted and when the last of them expired. On Citus, p_batch applies to each shard.';
+
+-- A key in doubt shows that work may have happened, so it is kept for a grace period after it expires. There are few
+-- such keys. Each row is first found and then locked, because Citus cannot lock rows across shards.
+-- Locks: the deleted rows, until the caller commits. It skips locked rows.
+CREATE OR REPLACE FUNCTION guard.purge_doubts(p_batch int, p_grace interval, p_now timestamptz)
+RETURNS int
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET jit = off
+AS $function$
+DECLARE
+    c_records CONSTANT int := 10000;
+    v_before  timestamptz := p_now - p_grace;
+    v_deleted int := 0;
+    v_scope   text;
+    v_key     text;
+    v_fence   bigint;
+BEGIN
+    FOR v_scope, v_key IN
+        SELECT k.scope, k.key
+          FROM guard.idempotency_keys AS k
+         WHERE k.response_status IS NULL AND k.note IS NULL AND k.expires_at <= v_before
+    LOOP
+        SELECT nullif(k.fence, k.abandoned_fence) INTO v_fence
+          FROM guard.idempotency_keys AS k
+         WHERE k.scope = v_scope AND k.key = v_key
+           AND k.completed_at IS NULL AND k.note IS NULL AND k.expires_at <= v_before AND k.lease_until <= p_now
+           FOR UPDATE SKIP LOCKED;
+        CONTINUE WHEN NOT FOUND;
+        CONTINUE WHEN guard.find_renewal(v_scope, v_key, v_fence) > p_now;
+        PERFORM guard.record_dropped_doubt(v_scope, v_key, 'purged');
+        DELETE FROM guard.idempotency_keys AS k WHERE k.scope = v_scope AND k.key = v_key;
+        v_deleted := v_deleted + 1;
+        IF v_deleted = p_batch THEN
+            RETURN v_deleted;
+        END IF;
+    END LOOP;
+
+    -- The hour keeps this transaction from locking the renewal of a handler that was only paused.
+    v_before := p_now - interval '1 hour';
+    FOR v_scope, v_key, v_fence IN
+        SELECT r.scope, r.key, r.fence FROM guard.renewals AS r WHERE r.lease_until <= v_before LIMIT c_records
+    LOOP
+        -- IS TRUE leaves the planner only the primary key.
+        PERFORM 1 FROM guard.renewals AS r
+          WHERE r.scope = v_scope AND r.key = v_key AND r.fence = v_fence AND (r.lease_until <= v_before) IS TRUE
+            FOR UPDATE SKIP LOCKED;
+        CONTINUE WHEN NOT FOUND;
+        DELETE FROM guard.renewals AS r WHERE r.scope = v_scope AND r.key = v_key AND r.fence = v_fence;
+    END LOOP;
+
+    v_before := p_now - interval '90 days';
+    FOR v_scope, v_key, v_fence IN
+        SELECT d.scope, d.key, d.fence FROM guard.dropped_doubts AS d WHERE d.dropped_at <= v_before LIMIT c_records
+    LOOP
+        PERFORM 1 FROM guard.dropped_doubts AS d
+          WHERE d.scope = v_scope AND d.key = v_key AND d.fence = v_fence
+            FOR UPDATE SKIP LOCKED;
+        CONTINUE WHEN NOT FOUND;
+        DELETE FROM guard.dropped_doubts AS d WHERE d.scope = v_scope AND d.key = v_key AND d.fence = v_fence;
+    END LOOP;
+    RETURN v_deleted;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.purge_doubts(int, interval, timestamptz) IS
+'Internal: deletes at most p_batch unfinished keys for purge_batch, and returns how many. If none are left, it also deletes old
+renewals and records of dropped doubt.';
+
+-- Locks: the same as purge_batch.
+CREATE OR REPLACE FUNCTION guard.purge_expired()
+RETURNS int
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN (guard.purge_batch(p_batch => 1000, p_from => '-infinity', p_in_doubt_grace => '30 days')).deleted;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.purge_expired() IS
+'Deletes at most 1000 of the keys that purge would delete (on Citus, per shard), and returns their number. Commit and
+repeat until it returns 0. Unlike purge, it also works inside a transaction.';
+
+-- This reads pg_cron's whole run log, so it is too slow to call for each request.
+CREATE OR REPLACE FUNCTION guard.purge_job()
+RETURNS TABLE (
+    extension    text,
+    database     text,
+    schedule     text,
+    active       boolean,
+    last_status  text,
+    last_message text,
+    last_run_at  timestamptz,
+    log_rows     bigint
+)
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    SELECT c.place, c.database INTO extension, database FROM guard.cron_place() AS c;
+    IF extension = 'here' AND has_schema_privilege('cron', 'USAGE') THEN
+        EXECUTE format($query$
+            SELECT j.schedule, j.active, r.status, r.return_message, coalesce(r.end_time, r.start_time),
+                   (SELECT count(*)
+                      FROM cron.job_run_details AS d
+                      JOIN cron.job AS o ON o.jobid = d.jobid
+                     WHERE o.jobname IN (%1$L, %2$L) AND o.username = j.username)
+              FROM cron.job AS j
+              LEFT JOIN LATERAL (
+                   SELECT d.status, d.return_message, d.start_time, d.end_time
+                     FROM cron.job_run_details AS d
+                    WHERE d.jobid = j.jobid AND d.status IN ('succeeded', 'failed')
+                    ORDER BY d.runid DESC
+                    LIMIT 1) AS r ON true
+             WHERE j.jobname = %1$L AND j.username = current_user
+            $query$, guard.purge_job_name(), 'payonce-purge-log')
+           INTO schedule, active, last_status, last_message, last_run_at, log_rows;
+    END IF;
+    RETURN NEXT;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.purge_job() IS
+'Reports on the job that schedule_purge created. extension is here, elsewhere, not_created or not_loaded. With elsewhere,
+look for the job in the returned database, which is null if the owner of this schema may not read that setting.
+schedule is null if there is no job, and active shows whether pg_cron runs it. last_status (succeeded or failed),
+last_message and last_run_at describe the newest finished run; pg_cron before 1.6.3 records no time if it cannot connect.
+log_rows counts the rows that both jobs have in pg_cron''s run log.';
+
+-- pg_cron replaces a job that has the same name and owner, so each schema needs a name of its own. Releases before
+-- 0.7.0 used payonce-purge for any schema, so an existing job is recognized by its command.
+CREATE OR REPLACE FUNCTION guard.purge_job_name()
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    c_short CONSTANT text := 'payonce-purge';
+    c_long  CONSTANT text := c_short || '/' || 'guard';
+    v_owner text := current_user::text;
+    v_ours  boolean;
+    v_long  boolean;
+BEGIN
+    EXECUTE format('SELECT bool_or(strpos(j.command, %L) > 0) FILTER (WHERE j.jobname = %L), bool_or(j.jobname = %L)'
+                   ' FROM cron.job AS j WHERE j.username = %L', ' guard.purge(', c_short, c_long, v_owner)
+       INTO v_ours, v_long;
+    -- If the short name is free, only the schema with the default name takes it.
+    RETURN CASE WHEN coalesce(v_ours, v_long IS NOT TRUE AND c_long = 'payonce-purge/guard') THEN c_short
+                ELSE c_long END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.purge_job_name() IS
+'Internal: the name of this schema''s pg_cron job. pg_cron must be in this database.';
+
+-- The job belongs to the owner of this schema, whoever calls. Statements on schema cron are
+-- dynamic, because the extension may be missing.
+CREATE OR REPLACE FUNCTION guard.schedule_purge(p_schedule text DEFAULT '0 3 * * *')
+RETURNS bigint
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+-- plpgsql_check cannot see that the dynamic statements write.
+-- @plpgsql_check_options: performance_warnings = off
+DECLARE
+    -- The purge and the cleanup of its run log are separate jobs, because purge commits and must be a statement of its
+    -- own. The cleanup deletes log rows by age. pg_cron before 1.6.3 records no time for a run that could not connect,
+    -- so those rows are deleted once 10,000 newer runs have followed.
+    c_trim     CONSTANT text :=
+        'DELETE FROM cron.job_run_details AS d USING cron.job AS j '
+        'WHERE j.jobid = d.jobid AND j.jobname LIKE ''payonce-purge%'' '
+        'AND (coalesce(d.end_time, d.start_time) < now() - interval ''7 days'' '
+        'OR (d.start_time IS NULL AND d.status = ''failed'' '
+        'AND d.runid < (SELECT max(r.runid) - 10000 FROM cron.job_run_details AS r)))';
+    c_trim_at  CONSTANT text := '17 4 * * *';
+    v_place    text;
+    v_database text;
+    v_name     text;
+    v_job      bigint;
+BEGIN
+    IF p_schedule IS NULL OR p_schedule = '' THEN
+        RAISE EXCEPTION 'p_schedule must be a cron schedule' USING ERRCODE = 'IK011';
+    END IF;
+
+    SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
+    CASE v_place
+        WHEN 'elsewhere' THEN
+            -- Job names are unique per user across the cluster, so the name includes the database, and the schema
+            -- unless that has its default name. Only a superuser may schedule a job for another role, and a job of the
+            -- superuser's own would run the owner's code with superuser rights. The hint therefore switches to the
+            -- owner's role before it schedules the jobs.
+            RAISE EXCEPTION 'pg_cron is not in database %: nothing is scheduled', current_database()
+                USING ERRCODE = 'IK012',
+                      HINT = concat_ws(E'\n',
+                          coalesce(
+                              'Run in database ' || quote_ident(v_database) || ', as an administrator:',
+                              format('Where cron.database_name is %s, run CREATE EXTENSION pg_cron here. Otherwise '
+                                     'run in the database that it names, as an administrator:', current_database())),
+                          (SELECT format('ALTER ROLE %I LOGIN;', current_user)
+                             FROM pg_roles AS r WHERE r.rolname = current_user AND NOT r.rolcanlogin),
+                          format('GRANT USAGE ON SCHEMA cron TO %I;', current_user),
+                          format('GRANT EXECUTE ON FUNCTION cron.schedule_in_database TO %I;', current_user),
+                          format('SET ROLE %I;', current_user),
+                          format('SELECT cron.schedule_in_database(%L, %L, %L, %L);',
+                                 concat('payonce-purge-', current_database(), nullif('/' || 'guard', '/guard')),
+                                 p_schedule, 'CALL guard.purge()', current_database()),
+                          format('SELECT cron.schedule(%L, %L, %L);', 'payonce-purge-log', c_trim_at, c_trim),
+                          'RESET ROLE;');
+        WHEN 'not_created' THEN
+            RAISE EXCEPTION 'pg_cron is not in database %: nothing is scheduled', current_database()
+                USING ERRCODE = 'IK012', HINT = 'Run here, as an administrator: CREATE EXTENSION pg_cron;';
+        WHEN 'not_loaded' THEN
+            RAISE EXCEPTION 'pg_cron is not loaded by this server: nothing is scheduled'
+                USING ERRCODE = 'IK012',
+                      HINT = format('Install it, set shared_preload_libraries = ''pg_cron'' and '
+                                    'cron.database_name = %L, restart, and run here: CREATE EXTENSION pg_cron;',
+                                    current_database());
+        ELSE
+            NULL;
+    END CASE;
+
+    IF NOT has_schema_privilege('cron', 'USAGE') THEN
+        RAISE EXCEPTION 'role %, which owns the guard, may not use pg_cron', current_user
+            USING ERRCODE = 'insufficient_privilege',
+                  HINT = format('Run as an administrator: GRANT USAGE ON SCHEMA cron TO %I;', current_user);
+    END IF;
+    IF NOT (SELECT r.rolcanlogin FROM pg_roles AS r WHERE r.rolname = current_user) THEN
+        RAISE EXCEPTION 'role %, which owns the guard and would run the job, may not log in', current_user
+            USING ERRCODE = 'insufficient_privilege',
+                  HINT = format('Run as an administrator: ALTER ROLE %I LOGIN;', current_user);
+    END IF;
+
+    v_name := guard.purge_job_name();
+    -- Scheduling an inactive job again does not reactivate it.
+    EXECUTE format('SELECT count(cron.unschedule(j.jobid)) FROM cron.job AS j'
+                   ' WHERE j.jobname IN (%L, %L) AND j.username = current_user AND NOT j.active',
+                   v_name, 'payonce-purge-log');
+    EXECUTE format('SELECT cron.schedule(%L, %L, %L)', 'payonce-purge-log', c_trim_at, c_trim);
+    EXECUTE format('SELECT cron.schedule(%L, %L, %L)', v_name, p_schedule, 'CALL guard.purge()') INTO v_job;
+    RETURN v_job;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.schedule_purge(text) IS
+'Makes pg_cron call guard.purge() as the owner of this schema, and delete that job''s run log after 7 days. p_schedule is a
+cron expression, in GMT unless cron.timezone is set; the default is 03:00 every night. Call it again to change the schedule.
+Returns the ID of the job, which is named payonce-purge, or payonce-purge/SCHEMA if the schema has another name.
+The owner needs LOGIN, and USAGE on schema cron.
+Raises IK011 for an empty schedule, 22023 for an invalid one, and IK012 if pg_cron is not in this database. The hint of
+IK012 has the statements to run.';
+
+CREATE OR REPLACE FUNCTION guard.unschedule_purge()
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+-- plpgsql_check cannot see that the dynamic statements write.
+-- @plpgsql_check_options: performance_warnings = off
+DECLARE
+    v_place    text;
+    v_database text;
+    v_name     text;
+    v_log      text;
+    v_done     boolean;
+BEGIN
+    SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
+    IF v_place = 'elsewhere' THEN
+        RAISE EXCEPTION 'pg_cron is not in database %: its jobs are out of reach', current_database()
+            USING ERRCODE = 'IK012',
+                  HINT = concat_ws(E'\n',
+                      format('Run in the database that cron.database_name names (%s), as %I or a superuser:',
+                             coalesce(v_database, 'unknown to the owner of the guard'), current_user),
+                      format('SELECT cron.unschedule(jobid) FROM cron.job WHERE database = %L AND command = %L;',
+                             current_database(), 'CALL guard.purge()'));
+    END IF;
+    IF v_place <> 'here' OR NOT has_schema_privilege('cron', 'USAGE') THEN
+        RETURN false;
+    END IF;
+
+    v_name := guard.purge_job_name();
+    -- All guards of one owner share the job that trims the run log, so only the last one removes it.
+    EXECUTE format('SELECT %1$L WHERE NOT EXISTS (SELECT FROM cron.job AS j WHERE j.username = current_user'
+                   ' AND starts_with(j.jobname, %2$L) AND j.jobname NOT IN (%1$L, %3$L))',
+                   'payonce-purge-log', 'payonce-purge', v_name)
+       INTO v_log;
+    EXECUTE format('DELETE FROM cron.job_run_details AS d USING cron.job AS j'
+                   ' WHERE j.jobid = d.jobid AND j.jobname IN (%L, %L) AND j.username = current_user',
+                   v_name, v_log);
+    EXECUTE format('SELECT count(cron.unschedule(j.jobid)) > 0 FROM cron.job AS j'
+                   ' WHERE j.jobname IN (%L, %L) AND j.username = current_user',
+                   v_name, v_log)
+       INTO v_done;
+    RETURN v_done;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.unschedule_purge() IS
+'Removes the jobs of schedule_purge and their run log. Returns false if there were none. Raises IK012 if pg_cron is in
+another database; the hint has the statement to run there.';
+
+-- A first attempt's success leaves nothing to reconcile. A retry's success does, because the attempt before it may
+-- have charged too.
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.drop_note(p_scope text, p_key text, p_fence bigint)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_address tid;
+BEGIN
+    IF current_setting('transaction_isolation') = 'serializable' THEN
+        PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        UPDATE guard.idempotency_keys AS k
+           SET note = NULL
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address
+           AND (k.note IS NOT NULL AND k.created_at = k.locked_at) IS TRUE;
+    ELSE
+        -- IS TRUE keeps the planner from choosing the partial index of noted keys (see missing_indexes).
+        UPDATE guard.idempotency_keys AS k
+           SET note = NULL
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = p_fence
+           AND k.completed_at IS NULL
+           AND (k.note IS NOT NULL AND k.created_at = k.locked_at) IS TRUE;
+    END IF;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.drop_note(text, text, bigint) IS
+'Internal: drops the note if the caller holds the key and is its first attempt.';
+
+-- Locks: the key's row, until the transaction ends. It waits for a handler that is committing.
+CREATE OR REPLACE FUNCTION guard.lock_doubt(
+    p_scope              text,
+    p_key                text,
+    p_ticket             text DEFAULT NULL,
+    p_schema             text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
+    OUT outcome          text,
+    OUT target           text,
+    OUT note             text,
+    OUT downstream_key   text,
+    OUT first_attempt_at double precision,
+    OUT status           int,
+    OUT headers          text,
+    OUT body             bytea
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_row guard.idempotency_keys;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
+    IF p_ticket !~ '^[0-9]+:(early|quiet|final)$' THEN
+        RAISE EXCEPTION 'p_ticket must be the ticket that next_doubt returned, or null' USING ERRCODE = 'IK021';
+    END IF;
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key
+       FOR NO KEY UPDATE;
+    outcome := CASE
+        WHEN v_row.app_schema IS NOT NULL AND v_row.app_schema IS DISTINCT FROM p_schema THEN 'other_schema'
+        WHEN v_row.note IS NULL AND p_ticket IS NULL THEN 'no_note'
+        WHEN v_row.note IS NULL OR v_row.fence::text <> split_part(p_ticket, ':', 1) THEN 'stale'
+        ELSE 'locked' END;
+    IF outcome IN ('other_schema', 'stale') THEN
+        v_row := NULL;
+    END IF;
+    target := coalesce(v_row.request_path, '');
+    note := v_row.note::text;
+    downstream_key := coalesce(guard.downstream_key(p_scope, p_key, target, v_row.request_hash), '');
+    first_attempt_at := coalesce(date_part('epoch', v_row.created_at), 0);
+    status := coalesce(v_row.response_status, 0);
+    headers := coalesce(v_row.response_headers::text, '{}');
+    body := v_row.response_body;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.lock_doubt(text, text, text, text) IS
+'Locks a key, first in the transaction that records its charge. A webhook passes no ticket. status is 0 unless the key has a
+stored response, which its client may have seen. The outcome is one of:
+  locked        Write your rows, and call settle_doubt.
+  no_note       Without a ticket: the key does not exist or needs no verdict. Record the charge if it is new.
+  stale         The key was claimed or settled after the hand-out. Roll back.
+  other_schema  The key belongs to another tenant. Roll back.
+Raises IK001, IK002 and IK021 for invalid arguments.';
+
+-- Citus cannot lock rows across shards, so a key is first found and then locked. A held key is never updated, because
+-- that could fail its handler's commit. The header of stats explains why enable_bitmapscan is off.
+-- Locks: the row that it hands out. It skips locked rows.
+CREATE OR REPLACE FUNCTION guard.next_doubt(
+    p_match  text DEFAULT '{}',
+    p_schema text DEFAULT coalesce(pg_catalog.current_schema()::text, '')
+)
+RETURNS TABLE (
+    scope            text,
+    key              text,
+    target           text,
+    note             text,
+    downstream_key   text,
+    first_attempt_at double precision,
+    ticket           text
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_hashjoin = off
+SET enable_mergejoin = off
+SET enable_sort = off
+SET plan_cache_mode = force_custom_plan
+SET jit = off
+AS $function$
+DECLARE
+    v_match   jsonb := guard.read_note(coalesce(p_match, '{}'), 'p_match');
+    v_now     timestamptz := clock_timestamp();
+    v_schema  text;
+    v_skipped int;
+    v_scope   text;
+    v_key     text;
+    v_seen    guard.idempotency_keys;
+    v_row     guard.idempotency_keys;
+    v_due     timestamptz;
+BEGIN
+    -- Keys that were claimed without a schema are a second range of the index. The two ranges take turns at random, so
+    -- that a backlog in one cannot block the other.
+    FOREACH v_schema IN ARRAY CASE WHEN random() < 0.5 THEN ARRAY[p_schema, NULL] ELSE ARRAY[NULL, p_schema] END LOOP
+        v_skipped := 0;
+        LOOP
+            SELECT k.scope, k.key, k.fence, k.due_at, k.lease_until
+              INTO v_scope, v_key, v_seen.fence, v_seen.due_at, v_seen.lease_until
+              FROM guard.idempotency_keys AS k
+              LEFT JOIN guard.renewals AS r
+                ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
+             WHERE k.note IS NOT NULL AND k.due_at <= v_now AND k.note @> v_match
+               AND (k.app_schema COLLATE "C" = v_schema OR v_schema IS NULL AND k.app_schema IS NULL)
+               AND (k.completed_at IS NOT NULL OR greatest(k.lease_until, r.lease_until) <= v_now)
+             ORDER BY k.app_schema COLLATE "C", k.due_at
+             LIMIT 1 OFFSET v_skipped;
+            EXIT WHEN NOT FOUND;
+
+            SELECT * INTO v_row
+              FROM guard.idempotency_keys AS k
+             WHERE k.scope = v_scope AND k.key = v_key
+               FOR NO KEY UPDATE SKIP LOCKED;
+            IF NOT FOUND THEN
+                v_skipped := v_skipped + 1;
+            ELSIF v_row.note IS NOT NULL
+                AND (v_row.fence, v_row.due_at, v_row.lease_until) = (v_seen.fence, v_seen.due_at, v_seen.lease_until)
+            THEN
+                v_due := v_now + least(1 << least(coalesce(v_row.lookups, 0), 6), 60) * interval '1 minute';
+                UPDATE guard.idempotency_keys AS k
+                   SET due_at = v_due, lookups = coalesce(k.lookups, 0) + 1
+                 WHERE k.scope = v_scope AND k.key = v_key;
+                scope := v_scope;
+                key := v_key;
+                target := v_row.request_path;
+                note := v_row.note::text;
+                downstream_key := guard.downstream_key(scope, key, target, v_row.request_hash);
+                first_attempt_at := date_part('epoch', v_row.created_at);
+                -- What a look-up proves depends on when it began, not on when its verdict arrives.
+                ticket := v_row.fence::text || ':' || CASE WHEN v_now >= v_row.deadline + interval '24 hours' THEN 'final'
+                                                           WHEN v_now >= v_row.deadline + interval '1 hour' THEN 'quiet'
+                                                           ELSE 'early' END;
+                RETURN NEXT;
+                RETURN;
+            END IF;
+        END LOOP;
+    END LOOP;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.next_doubt(text, text) IS
+'Hands out one key with a note that is due for reconciling, or no row. Call it at READ COMMITTED and commit. Then ask the provider,
+and pass ticket to lock_doubt and settle_doubt in one transaction. If the result is unknown, do nothing: the key is handed out
+again after 1, 2, 4 and at most 60 minutes. A key is first due one lease after its claim, and never while an attempt holds it.
+The note must contain the JSON object p_match, and the key must have been claimed under p_schema or without a schema.
+first_attempt_at is in seconds since 1970. The three functions need a grant of their own. Raises IK020 for an invalid p_match.';
+
+-- The error does not quote the text, which may be personal data.
+CREATE OR REPLACE FUNCTION guard.read_note(p_text text, p_name text)
+RETURNS jsonb
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_note jsonb;
+BEGIN
+    IF octet_length(p_text) > 2048 THEN
+        RAISE EXCEPTION '% has % bytes, and the limit is 2048', p_name, octet_length(p_text) USING ERRCODE = 'IK020';
+    END IF;
+    BEGIN
+        v_note := p_text::jsonb;
+    EXCEPTION WHEN data_exception THEN
+        v_note := NULL;
+    END;
+    IF jsonb_typeof(v_note) IS DISTINCT FROM 'object' THEN
+        RAISE EXCEPTION '% must be a JSON object without NUL characters', p_name USING ERRCODE = 'IK020';
+    END IF;
+    -- jsonb writes every digit of a number such as 1e100000.
+    IF octet_length(v_note::text) > 8192 THEN
+        RAISE EXCEPTION '% has numbers with too many digits', p_name USING ERRCODE = 'IK020';
+    END IF;
+    RETURN v_note;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.read_note(text, text) IS
+'Internal: parses the note that was passed as the argument p_name. Raises IK020.';
+
+-- The formula must never change, or a provider would mistake a retry for a new payment. Each package has a copy.
+CREATE OR REPLACE FUNCTION guard.reference(p_downstream_key text, p_step text)
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_digest    bytea := sha256(convert_to(p_downstream_key || ':' || p_step, 'UTF8'));
+    v_reference text := '';
+BEGIN
+    IF ('' NOT IN (p_downstream_key, p_step)) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_downstream_key and p_step must not be null or empty' USING ERRCODE = 'IK021';
+    END IF;
+    FOR v_i IN 0..19 LOOP
+        v_reference := v_reference || substr('0123456789ABCDEFGHJKMNPQRSTVWXYZ', get_byte(v_digest, v_i) % 32 + 1, 1);
+    END LOOP;
+    RETURN v_reference;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.reference(text, text) IS
+'Returns 20 capital letters and digits that identify one provider call, and are the same for every attempt at a request. Give
+each call its own p_step, such as charge or refund-1. Environments that share a provider account put their name in p_step.
+Raises IK021 for an empty argument.';
+
+-- Locks: the same as lock_doubt.
+CREATE OR REPLACE FUNCTION guard.settle_doubt(
+    p_scope     text,
+    p_key       text,
+    p_ticket    text,
+    p_verdict   text,
+    p_status    int,
+    p_headers   text,
+    p_body      bytea,
+    p_schema    text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
+    OUT outcome text
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_stage text := split_part(p_ticket, ':', 2);
+    v_row   guard.idempotency_keys;
+    v_kept  timestamptz;
+BEGIN
+    IF (p_verdict = 'paid' OR p_verdict IN ('unpaid', 'closed') AND p_ticket IS NOT NULL) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_verdict must be paid, or with a ticket unpaid or closed' USING ERRCODE = 'IK021';
+    END IF;
+    outcome := (guard.lock_doubt(p_scope, p_key, p_ticket, p_schema)).outcome;
+    IF outcome <> 'locked' THEN
+        RETURN;
+    END IF;
+    -- A call may still be on its way to the provider, or missing from its look-up.
+    IF p_verdict = 'unpaid' AND v_stage = 'early' THEN
+        outcome := 'too_early';
+        RETURN;
+    END IF;
+
+    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+    -- This never replaces a stored response.
+    PERFORM guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence,
+                           p_status => p_status, p_headers => p_headers::jsonb, p_body => p_body);
+    v_kept := clock_timestamp() + interval '720 hours';
+    -- A hand-out's pause stays, or repeated webhooks could keep one key ahead of all others.
+    v_row.due_at := greatest(v_row.due_at, v_row.deadline + interval '24 hours');
+    IF v_stage = 'final' THEN
+        v_row.note := NULL;
+    END IF;
+    -- With a new fencing token, an attempt that is still running cannot take this response for its own and commit.
+    UPDATE guard.idempotency_keys AS k
+       SET fence = k.fence + 1,
+           claim_token = NULL,
+           verdict = p_verdict,
+           note = v_row.note,
+           due_at = v_row.due_at,
+           lookups = NULL,
+           expires_at = greatest(k.expires_at, v_kept)
+     WHERE k.scope = p_scope AND k.key = p_key;
+    outcome := 'settled';
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.settle_doubt(text, text, text, text, int, text, bytea, text) IS
+'Gives the verdict on a key, in the transaction of lock_doubt. The response is stored unless the key has one, and is replayed for
+at least 30 days. p_headers is a JSON object or null. p_verdict is one of:
+  paid    The provider has a charge, which this transaction records. Pass a success only if the order is fulfilled.
+  unpaid  The provider has no charge. Pass a decline. It needs a hand-out an hour after the deadline, which is ten leases after
+          the last claim.
+  closed  The same, but the reference can never be paid, so there is no wait.
+Commit if the outcome is settled or no_note. Roll back if it is too_early, stale or other_schema.
+A day after the deadline, the key is handed out again, to find late charges. The verdict on that hand-out drops the note.
+Raises the errors of lock_doubt and complete, and IK021 for another verdict.';
+
+-- Detects that the database may have lost commits. The unlogged table guard.continuity has one row. In it, stamp is
+-- a copy of the row's own xmin, lineage names the cluster and timeline, and started_at is when PostgreSQL started.
+-- Commits may be lost if that row
+--   - is missing: a crash, promotion or physical restore has emptied the unlogged table;
+--   - has an xmin that differs from its stamp: restoring a dump has inserted the row again, with a new xmin;
+--   - has another lineage: this is a promoted standby or another cluster;
+--   - was written before the last restart, on storage where the row would survive a crash or a snapshot restore.
+--
+-- Locks: the row of guard.continuity, only after a restart or a loss. Concurrent callers all get the same time of
+-- detection.
+CREATE OR REPLACE FUNCTION guard.detect_loss()
+RETURNS timestamptz
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_at       timestamptz;
+    v_row      guard.continuity;
+    v_emptied  boolean;
+    v_replaced boolean;
+    v_survives boolean;
+BEGIN
+    SELECT c.loss_detected_at INTO v_at
+      FROM guard.continuity AS c WHERE c.only_row AND c.xmin = c.stamp AND c.started_at = pg_postmaster_start_time();
+    IF FOUND THEN
+        RETURN v_at;
+    END IF;
+    INSERT INTO guard.continuity (only_row, stamp) VALUES (true, '0') ON CONFLICT (only_row) DO NOTHING;
+    v_emptied := FOUND;
+    SELECT * INTO STRICT v_row FROM guard.continuity AS c WHERE c.only_row FOR UPDATE;
+    SELECT NOT v_emptied AND c.xmin <> c.stamp INTO v_replaced FROM guard.continuity AS c WHERE c.only_row;
+    IF NOT v_replaced AND v_row.started_at = pg_postmaster_start_time() THEN -- another caller was first
+        RETURN v_row.loss_detected_at;
+    END IF;
+
+    v_replaced := v_replaced OR (v_row.lineage <> guard.get_lineage()) IS TRUE;
+    -- A crash normally empties guard.continuity, but the row survives on Aurora and on services that turn unlogged
+    -- tables into logged ones. A crash then looks like a clean restart, so every restart counts as a possible loss.
+    SELECT c.relpersistence <> 'u' OR (guard.detect_platform() = 'aurora') IS TRUE INTO v_survives
+      FROM pg_class AS c WHERE c.oid = 'guard.continuity'::regclass;
+    IF v_emptied OR v_replaced OR v_survives AND v_row.started_at IS NOT NULL THEN
+        v_row.loss_detected_at := clock_timestamp();
+        v_row.restart_only := NOT v_replaced;
+    END IF;
+    PERFORM guard.mark_loss(p_at => v_row.loss_detected_at);
+    UPDATE guard.continuity AS c SET restart_only = v_row.restart_only WHERE c.only_row;
+    RETURN v_row.loss_detected_at;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.detect_loss() IS
+'Returns when a possible loss of commits (a promotion, restore or crash) was first detected, or null. Records a new one.';
+
+-- Detects Aurora and Neon. Both replace PostgreSQL's storage with their own, so their commits are durable even if
+-- fsync is off. Some Aurora versions hide the function aurora_version from the catalog, so the setting rds.extensions
+-- is checked too.
+CREATE OR REPLACE FUNCTION guard.detect_platform()
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF to_regproc('aurora_version') IS NOT NULL OR strpos(current_setting('rds.extensions', true), 'aurora_stat_utils') > 0 THEN
+        RETURN 'aurora';
+    END IF;
+    RETURN CASE WHEN current_setting('neon.timeline_id', true) <> '' THEN 'neon' END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.detect_platform() IS
+'Internal: aurora, neon, or null for any other server.';
+
+-- Identifies the cluster and its timeline. A restore into another cluster changes the system identifier. A promotion
+-- or a point-in-time recovery changes the timeline.
+--
+-- If a managed service refuses to report either value, the result has the word "unknown" as its timeline. For example,
+-- Aurora refuses to report the WAL position, which gives the timeline, unless wal_level is logical.
+CREATE OR REPLACE FUNCTION guard.get_lineage()
+RETURNS text
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_system   text;
+    v_timeline text;
+BEGIN
+    BEGIN
+        SELECT s.system_identifier::text INTO v_system FROM pg_control_system() AS s;
+        -- Read the timeline from the WAL file name, because the control file shows a new timeline only after the next
+        -- checkpoint.
+        v_timeline := left(pg_walfile_name(pg_current_wal_lsn()), 8);
+    EXCEPTION WHEN OTHERS THEN
+        v_timeline := 'unknown';
+    END;
+    RETURN concat(v_system, '/', v_timeline);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.get_lineage() IS
+'Internal: SYSTEM IDENTIFIER/TIMELINE, as far as this server tells.';
+
+-- Reports whether a possible loss of commits was detected within the last p_ttl. guard.claim does not make this check,
+-- because only some callers need it. Also, on Citus, guard.claim runs on a worker, and this check must read the
+-- coordinator's guard.continuity.
+CREATE OR REPLACE FUNCTION guard.is_recovering(p_ttl interval DEFAULT '24 hours')
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    RETURN coalesce(guard.detect_loss() + p_ttl > clock_timestamp(), false);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.is_recovering(interval) IS
+'True for p_ttl after a possible loss of commits. A key that looks new may then have been used: treat it as recovered.';
+
+-- Locks: the continuity row.
+CREATE OR REPLACE FUNCTION guard.mark_loss(p_at timestamptz)
+RETURNS void
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_lineage text := guard.get_lineage();
+BEGIN
+    INSERT INTO guard.continuity (only_row, stamp) VALUES (true, '0') ON CONFLICT (only_row) DO UPDATE SET stamp = excluded.stamp;
+    -- detect_loss expects stamp to equal the row's xmin, so copy the xmin that the statement above gave the row.
+    -- pg_current_xact_id() would be wrong inside a savepoint, where xmin is the subtransaction's ID.
+    UPDATE guard.continuity AS c
+       SET stamp = c.xmin, loss_detected_at = p_at, started_at = pg_postmaster_start_time(), lineage = v_lineage, restart_only = false
+     WHERE c.only_row;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.mark_loss(timestamptz) IS
+'For the owner: records a loss of commits that cannot be detected, or ends the recovery window if p_at is null.';
+
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.release(p_scope text, p_key text, p_fence bigint)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_address tid;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        DELETE FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address
+           AND (k.note IS NULL OR k.created_at = k.locked_at);
+    ELSE
+        DELETE FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = p_fence
+           AND k.completed_at IS NULL
+           AND (k.note IS NULL OR k.created_at = k.locked_at);
+    END IF;
+    RETURN FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.release(text, text, bigint) IS
+'Deletes the key, so that a retry runs as a new request. Call it only if the work certainly had no effect; otherwise call abandon.
+Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
+A key with a note is released only by its first attempt.
+Raises IK001, IK002 and IK007 for invalid arguments.';
 
 -- Locks: the key's row. Waits for a claim that is still being committed.
 CREATE OR REPLACE FUNCTION guard.cancel_request(p_scope text, p_key text, p_token bytea, OUT ok boolean)
@@ -1614,2352 +4590,6 @@ COMMENT ON FUNCTION guard.renew_request(text, text, text, double precision) IS
 'Holds a claimed key for at least p_lease_seconds from now. Call it on another connection than the handler''s transaction.
 Unlike extend_request, it cannot make that transaction fail, and it does not tell whether the caller still holds the key: ok is
 always true. It has no effect after the attempt was ended or taken over. Raises IK001, IK002, IK005 and IK007.';
-
--- Earlier releases of the packages call this. Locks: the same as open_request.
-CREATE OR REPLACE FUNCTION guard.begin_request(
-    p_scope              text,
-    p_key                text,
-    p_target             text,
-    p_request_hash       bytea,
-    p_previous_hash      bytea DEFAULT NULL,
-    p_recovers           boolean DEFAULT false,
-    p_lease              interval DEFAULT '60 seconds',
-    p_ttl                interval DEFAULT '24 hours',
-    OUT outcome          text,
-    OUT fence            bigint,
-    OUT recovered        boolean,
-    OUT downstream_key   text,
-    OUT response_status  int,
-    OUT response_headers jsonb,
-    OUT response_body    bytea
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET lock_timeout = '250ms'
-AS $function$
-DECLARE
-    v_path  text := guard.request_path(p_target);
-    v_claim guard.result;
-BEGIN
-    -- The old packages that call this function set p_recovers for two kinds of route: those that can recover an
-    -- unfinished attempt, and those that run in one transaction. A server with a newer package may run the second kind
-    -- through enter_request, which takes advisory locks instead of writing a row for the key. Such a server may be
-    -- running this same request, so check those locks.
-    IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
-        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
-    END IF;
-    v_claim := coalesce(v_claim, guard.claim_key(
-        p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-        p_lease => least(p_lease, p_ttl), p_ttl => p_ttl, p_previous_hash => p_previous_hash,
-        p_retry => CASE WHEN p_recovers THEN 'unless_noted' ELSE 'never' END));
-    outcome := v_claim.outcome;
-    fence := v_claim.fence;
-    recovered := v_claim.recovered;
-    response_status := v_claim.response_status;
-    response_headers := v_claim.response_headers;
-    response_body := v_claim.response_body;
-    IF outcome = 'claimed' THEN
-        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval) IS
-'An earlier form of open_request, with the same outcomes. It takes no claim token, and claims an unfinished key again only if
-p_recovers is set and the key has no note. End the request with finish_request.';
-
--- Earlier releases of the packages call this.
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.finish_request(
-    p_scope        text,
-    p_key          text,
-    p_fence        bigint,
-    p_recovered    boolean,
-    p_target       text,
-    p_request_hash bytea,
-    p_status       int,
-    p_headers      jsonb,
-    p_body         bytea,
-    p_no_effect    boolean DEFAULT false,
-    p_transaction  text DEFAULT 'none',
-    p_recovers     boolean DEFAULT false,
-    p_store_408    boolean DEFAULT false,
-    p_ttl          interval DEFAULT '24 hours'
-)
-RETURNS guard.result
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    -- Callers of finish_request expect the lease to end after a timeout status (408, 503 or 504). But if p_recovers is
-    -- true (the route can recover an unfinished attempt), end_request keeps the lease for these statuses. Passing
-    -- 'unknown' as p_result makes end_request end the lease.
-    RETURN guard.end_request(
-        p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
-        p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
-        p_result => CASE WHEN p_no_effect THEN 'no_effect'
-                         WHEN p_recovers AND (p_status IN (503, 504) OR p_status = 408 AND p_store_408 IS NOT TRUE) THEN 'unknown'
-                         ELSE 'by_status' END,
-        p_transaction => p_transaction, p_recovers => p_recovers, p_store_408 => p_store_408, p_ttl => p_ttl);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.finish_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, boolean, text, boolean, boolean, interval) IS
-'An earlier form of close_request, with the same outcomes. The result is no_effect if p_no_effect is set, and by_status
-otherwise. It never keeps the lease after a 408, 503 or 504.';
-
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.extend(p_scope text, p_key text, p_fence bigint, p_lease interval)
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_now     timestamptz;
-    v_address tid;
-BEGIN
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-    IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
-        RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
-    END IF;
-    -- Wait for the lock before reading the clock, so that the wait does not shorten the lease.
-    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
-        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        v_now := clock_timestamp();
-        UPDATE guard.idempotency_keys AS k
-           SET lease_until = v_now + p_lease
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.ctid = v_address;
-        RETURN FOUND;
-    END IF;
-    IF NOT guard.hold(p_scope => p_scope, p_key => p_key, p_fence => p_fence) THEN
-        RETURN false;
-    END IF;
-    v_now := clock_timestamp();
-    UPDATE guard.idempotency_keys AS k
-       SET lease_until = v_now + p_lease
-     WHERE k.scope = p_scope AND k.key = p_key;
-    RETURN FOUND;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.extend(text, text, bigint, interval) IS
-'Makes the lease end p_lease from now (more than 0, at most 1 day). This also works after the lease has expired, unless the key
-was taken over. Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
-Stop working in that case. Raises IK001, IK002, IK005 and IK007 for invalid arguments.';
-
-CREATE OR REPLACE FUNCTION guard.build_search(p_text text)
-RETURNS text
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    v_values jsonb := jsonb_build_array(p_text);
-    v_pair   text[] := regexp_match(p_text, '^([A-Za-z0-9_-]+): +(.+)$');
-    v_where  text;
-BEGIN
-    IF p_text ~ '^(-|)(0|[1-9][0-9]{0,39})([.][0-9]{1,20}|)$' THEN
-        v_values := v_values || to_jsonb(p_text::numeric);
-    END IF;
-    -- A scope of several parts is a JSON array. It is compared as text, because any scope may begin with a bracket.
-    v_where := format($$k.scope = %1$L OR k.key = %1$L OR starts_with(k.scope, '["') AND strpos(k.scope, %2$L) > 0
-                        OR jsonb_path_match(k.note, '$.** == $wanted[*]', %3$L)$$,
-                      p_text, to_json(p_text), jsonb_build_object('wanted', v_values));
-    IF replace(p_text, '-', '') ~* '^[0-9a-f]{12}8[0-9a-f]{19}$' THEN -- a UUID of version 8
-        RETURN v_where || format(' OR guard.sent_downstream_key(k.scope, k.key, k.request_path, k.request_hash) = %L',
-                                 replace(p_text, '-', '')::uuid);
-    END IF;
-
-    -- The proxy's scope ends with a hash of a header's name and value, or of a JWT's issuer and subject.
-    IF v_pair IS NULL THEN
-        v_pair := coalesce(regexp_match(p_text, '^([^ ]+) (.+)$'), ARRAY['', p_text]);
-    ELSE
-        v_pair[1] := initcap(v_pair[1] COLLATE "C");
-    END IF;
-    RETURN v_where || format($$ OR starts_with(k.scope, 'proxy/') AND right(k.scope, 64) = %L$$, encode(sha256(
-        convert_to(concat(octet_length(v_pair[1]), ':', v_pair[1], octet_length(v_pair[2]), ':', v_pair[2]), 'UTF8')
-    ), 'hex'));
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.build_search(text) IS
-'Internal: the condition on a key k with which operator_find searches for a text.';
-
--- The header of guard.stats explains why enable_bitmapscan is off.
-CREATE OR REPLACE FUNCTION guard.count_doubts(
-    OUT without_note       bigint,
-    OUT without_note_since timestamptz,
-    OUT notes_overdue      bigint,
-    OUT dropped            bigint
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-SET enable_bitmapscan = off
-AS $function$
-DECLARE
-    v_now       timestamptz := clock_timestamp();
-    v_due       timestamptz := v_now - interval '15 minutes';
-    -- A verdict is possible an hour after the deadline, and the final one after a day. Each may wait an hour for its
-    -- look-up, and gets one more try.
-    v_undecided timestamptz := v_now - interval '3 hours';
-    v_final     timestamptz := v_now - interval '26 hours';
-BEGIN
-    SELECT count(*), min(k.created_at) INTO without_note, without_note_since
-      FROM guard.idempotency_keys AS k
-      LEFT JOIN guard.renewals AS r
-        ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
-     WHERE k.response_status IS NULL AND k.note IS NULL
-       AND (greatest(k.lease_until, r.lease_until) <= v_now OR k.locked_at > k.created_at);
-    SELECT count(*) INTO notes_overdue
-      FROM guard.idempotency_keys AS k
-     WHERE k.note IS NOT NULL
-       AND (greatest(k.due_at, k.deadline) < v_due
-            OR k.deadline < CASE WHEN k.verdict IS NULL THEN v_undecided ELSE v_final END);
-    SELECT count(*) INTO dropped FROM guard.dropped_doubts AS d;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.count_doubts() IS
-'Counts the doubt that needs a person. without_note counts the keys in doubt that no reconciler will settle, even
-while a retry holds them, and without_note_since is their earliest first attempt. notes_overdue counts the keys that
-no reconciler has fetched for 15 minutes, or whose verdict has been possible for two hours. dropped counts the records
-of doubt that no key shows any more.';
-
-CREATE OR REPLACE FUNCTION guard.operator_describe(p_scope text, p_key text)
-RETURNS TABLE (downstream_key text, note jsonb, verdict text, deadline timestamptz)
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-ROWS 1
-AS $function$
-DECLARE
-    v_row guard.idempotency_keys;
-BEGIN
-    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
-    IF FOUND THEN
-        RETURN QUERY
-        SELECT guard.sent_downstream_key(p_scope, p_key, v_row.request_path, v_row.request_hash),
-               v_row.note, v_row.verdict, v_row.deadline;
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.operator_describe(text, text) IS
-'Returns what inspect omits, or no row: the downstream key that the handler got, and the note, verdict and deadline.';
-
--- No index serves p_text, p_route or p_status, because every claim would pay for it. p_scope, the times and the states
--- of unfinished work do use indexes.
-CREATE OR REPLACE FUNCTION guard.operator_find(
-    p_text   text DEFAULT NULL,
-    p_state  text DEFAULT NULL,
-    p_scope  text DEFAULT NULL,
-    p_prefix text DEFAULT NULL,
-    p_route  text DEFAULT NULL,
-    p_status text DEFAULT NULL,
-    p_from   timestamptz DEFAULT NULL,
-    p_until  timestamptz DEFAULT NULL,
-    p_limit  int DEFAULT 100
-)
-RETURNS TABLE (
-    scope           text,
-    key             text,
-    state           text,
-    request_path    text,
-    fence           bigint,
-    response_status int,
-    created_at      timestamptz,
-    lease_until     timestamptz,
-    completed_at    timestamptz,
-    expires_at      timestamptz,
-    downstream_key  text,
-    note            jsonb,
-    verdict         text,
-    deadline        timestamptz
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $function$
--- The query is dynamic, so that each combination of filters gets its own plan.
--- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
-DECLARE
-    v_now   timestamptz := clock_timestamp();
-    v_where text;
-    v_state text;
-BEGIN
-    IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 100000 THEN
-        RAISE EXCEPTION 'p_limit must be 1 to 100000' USING ERRCODE = 'IK014';
-    END IF;
-    IF p_status !~* '^[1-5]([0-9][0-9]|xx)$' THEN
-        RAISE EXCEPTION 'p_status must be a status such as 500, or a class such as 5xx' USING ERRCODE = 'IK014';
-    END IF;
-    -- These conditions repeat those of guard.state, in a form that can use an index.
-    v_state := format(CASE coalesce(p_state, '')
-        WHEN '' THEN 'true'
-        WHEN 'held' THEN 'k.response_status IS NULL AND k.lease_until > %L'
-        WHEN 'in_doubt' THEN 'k.response_status IS NULL AND k.lease_until <= %L'
-        WHEN 'completed' THEN 'k.completed_at IS NOT NULL AND (k.expires_at > %L OR k.note IS NOT NULL)'
-        WHEN 'expired' THEN 'k.response_status IS NOT NULL AND k.expires_at <= %L AND k.note IS NULL'
-        WHEN 'unsettled' THEN '(k.response_status IS NULL OR k.note IS NOT NULL AND k.verdict IS NULL)'
-                              ' AND (k.completed_at IS NOT NULL OR k.lease_until <= %L)'
-        WHEN 'dropped' THEN 'true' END, v_now);
-    IF v_state IS NULL THEN
-        RAISE EXCEPTION 'p_state must be held, in_doubt, completed, expired, unsettled or dropped'
-            USING ERRCODE = 'IK014';
-    END IF;
-    p_route := replace(replace(replace(replace(p_route, '!', '!!'), '%', '!%'), '_', '!_'), '*', '%');
-    -- A null argument makes its condition null, which concat_ws leaves out. A query string begins at chr(63).
-    v_where := concat_ws(' AND ', 'true',
-        CASE WHEN p_text <> '' THEN '(' || guard.build_search(p_text) || ')' END,
-        'k.scope = ' || quote_literal(p_scope),
-        'starts_with(k.key, ' || quote_literal(p_prefix) || ')',
-        $$split_part(k.request_path, chr(63), 1) LIKE $$ || quote_literal(regexp_replace(p_route, '^/', '% /'))
-            || $$ ESCAPE '!'$$,
-        'k.response_status::text LIKE ' || quote_literal(translate(p_status, 'xX', '__')),
-        'k.created_at >= ' || quote_literal(p_from),
-        'k.created_at < ' || quote_literal(p_until));
-
-    RETURN QUERY EXECUTE format($query$
-        SELECT k.scope, k.key,
-               CASE WHEN k.is_dropped THEN 'dropped'
-                    ELSE guard.state(k.completed_at, k.lease_until,
-                                     CASE WHEN k.note IS NULL THEN k.expires_at ELSE 'infinity' END, %1$L) END,
-               k.request_path, k.fence, k.response_status, k.created_at, k.lease_until, k.completed_at, k.expires_at,
-               guard.sent_downstream_key(k.scope, k.key, k.request_path, k.request_hash), k.note, k.verdict, k.deadline
-          FROM ((SELECT *
-                   FROM (SELECT k.scope, k.key, k.request_path, k.request_hash, k.fence, k.response_status,
-                                k.created_at, greatest(k.lease_until, r.lease_until) AS lease_until, k.completed_at,
-                                k.expires_at, k.note, k.verdict, k.deadline, false AS is_dropped
-                           FROM guard.idempotency_keys AS k
-                           LEFT JOIN guard.renewals AS r
-                             ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
-                        ) AS k
-                  WHERE %2$s AND %3$s ORDER BY k.created_at DESC LIMIT %4$s)
-                UNION ALL
-                (SELECT *
-                   FROM (SELECT d.scope, d.key, d.request_path, d.request_hash, d.fence, NULL::int AS response_status,
-                                d.first_attempt_at AS created_at, d.dropped_at AS lease_until,
-                                NULL::timestamptz AS completed_at, d.dropped_at AS expires_at, NULL::jsonb AS note,
-                                d.reason, NULL::timestamptz AS deadline, true AS is_dropped
-                           FROM guard.dropped_doubts AS d) AS k
-                  WHERE %2$s ORDER BY k.created_at DESC LIMIT %5$s)) AS k
-         ORDER BY k.created_at DESC, k.scope, k.key, k.is_dropped
-         LIMIT %6$s
-        $query$, v_now, v_where, v_state,
-        -- LIMIT 0 leaves a table out. Citus refuses a constant false beside an outer join.
-        CASE p_state WHEN 'dropped' THEN 0 ELSE p_limit END,
-        CASE WHEN p_state NOT IN ('', 'dropped') THEN 0 ELSE p_limit END, p_limit);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.operator_find(text, text, text, text, text, text, timestamptz, timestamptz, int) IS
-'Finds the newest p_limit keys (1 to 100000), with their downstream keys and notes. A null filter matches every key.
-  p_text    A key, a scope or one of its parts, a value in a note, or a downstream key. For the proxy''s scopes, it is
-            "Header-Name: value", or a JWT''s issuer and subject with a space between them.
-  p_state   A state of inspect; unsettled (in doubt, or with a note and no verdict); or dropped. A dropped row records
-            doubt that its key no longer shows. Its verdict is purged, overwritten or covered, and expires_at says when.
-  p_route   A path with or without its method, in which * stands for any text.
-  p_status  The stored status, such as 500 or 5xx.
-p_from and p_until bound the time of the first attempt. Without them, p_scope or p_state, it may read every key.
-Raises IK014 for invalid arguments.';
-
--- The proxy derives its downstream key itself, with another formula than the packages. This function has a copy of it.
-CREATE OR REPLACE FUNCTION guard.sent_downstream_key(
-    p_scope        text,
-    p_key          text,
-    p_request_path text,
-    p_request_hash bytea
-)
-RETURNS text
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_part  text;
-    v_parts text := '';
-    v_bytes bytea;
-BEGIN
-    IF p_scope !~ '^proxy/[^/]+/(header/|jwt/|fixed/|several/|anonymous$)' THEN
-        RETURN guard.downstream_key(p_scope, p_key, p_request_path, p_request_hash);
-    END IF;
-    FOREACH v_part IN ARRAY ARRAY[p_scope, p_key, p_request_path, encode(p_request_hash, 'hex')] LOOP
-        v_parts := v_parts || octet_length(v_part)::text || ':' || v_part;
-    END LOOP;
-    v_bytes := convert_to(encode(sha256(convert_to(v_parts, 'UTF8')), 'hex'), 'UTF8');
-    v_bytes := substr(sha256(decode(repeat('00', 16), 'hex') || v_bytes), 1, 16);
-    v_bytes := set_byte(v_bytes, 6, 128 + get_byte(v_bytes, 6) % 16); -- the UUID's version
-    v_bytes := set_byte(v_bytes, 8, 128 + get_byte(v_bytes, 8) % 64); -- and its variant
-    RETURN encode(v_bytes, 'hex')::uuid::text;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.sent_downstream_key(text, text, text, bytea) IS
-'Internal: the downstream key that a package or the proxy gave to the handler of a request.';
-
--- Identifies the cluster and its timeline. A restore into another cluster changes the system identifier. A promotion
--- or a point-in-time recovery changes the timeline.
---
--- If a managed service refuses to report either value, the result has the word "unknown" as its timeline. For example,
--- Aurora refuses to report the WAL position, which gives the timeline, unless wal_level is logical.
-CREATE OR REPLACE FUNCTION guard.get_lineage()
-RETURNS text
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    v_system   text;
-    v_timeline text;
-BEGIN
-    BEGIN
-        SELECT s.system_identifier::text INTO v_system FROM pg_control_system() AS s;
-        -- Read the timeline from the WAL file name, because the control file shows a new timeline only after the next
-        -- checkpoint.
-        v_timeline := left(pg_walfile_name(pg_current_wal_lsn()), 8);
-    EXCEPTION WHEN OTHERS THEN
-        v_timeline := 'unknown';
-    END;
-    RETURN concat(v_system, '/', v_timeline);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.get_lineage() IS
-'Internal: SYSTEM IDENTIFIER/TIMELINE, as far as this server tells.';
-
--- Locks: the key's row until the transaction ends, so no takeover can come between this check and the caller's writes.
-CREATE OR REPLACE FUNCTION guard.hold(p_scope text, p_key text, p_fence bigint)
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
-        PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        RETURN coalesce(guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence) <> '(0,0)', false);
-    END IF;
-    PERFORM 1
-       FROM guard.idempotency_keys AS k
-      WHERE k.scope = p_scope AND k.key = p_key
-        AND k.fence = p_fence
-        AND k.completed_at IS NULL
-        FOR NO KEY UPDATE;
-    IF FOUND THEN
-        RETURN true;
-    END IF;
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-    RETURN false;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.hold(text, text, bigint) IS
-'Checks that the caller still holds the key, and blocks takeovers until the current transaction ends. Call it first in a
-transaction that writes results. Returns false if the fencing token is stale or the key is completed or deleted.
-Raises IK001, IK002 and IK007 for invalid arguments.';
-
--- Finds the lease holder's row in transactions above READ COMMITTED.
---
--- Under SERIALIZABLE a lookup locks a whole index page, so transactions on different keys would fail each other with
--- 40001. This function therefore finds the row with INSERT ... ON CONFLICT, whose unique check takes no such lock. It
--- returns the row's ctid, so that the caller needs no index lookup either. If a claim committed after this
--- transaction's snapshot, the unique check raises 40001, whereas a lookup would miss the key.
-CREATE OR REPLACE FUNCTION guard.holder_row(p_scope text, p_key text, p_fence bigint)
-RETURNS tid
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_address tid;
-    v_created timestamptz;
-BEGIN
-    INSERT INTO guard.idempotency_keys AS k (
-        scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
-    VALUES (
-        p_scope, p_key, '-', decode(repeat('00', 32), 'hex'), p_fence,
-        '-infinity', '-infinity', '-infinity', '-infinity')
-    ON CONFLICT (scope, key) DO UPDATE
-       SET fence = k.fence
-     WHERE k.fence = p_fence
-       AND k.completed_at IS NULL
-    RETURNING k.ctid, k.created_at INTO v_address, v_created;
-
-    -- The key did not exist, so delete the placeholder row.
-    IF v_created = '-infinity' THEN
-        DELETE FROM guard.idempotency_keys AS k
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.ctid = v_address;
-        RETURN '(0,0)'::tid;
-    END IF;
-    RETURN v_address;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.holder_row(text, text, bigint) IS
-'Internal: locks the uncompleted row with this fencing token and returns its ctid. Returns null for another row, and (0,0) for none.';
-
-CREATE OR REPLACE FUNCTION guard.inspect(p_scope text, p_key text)
-RETURNS TABLE (
-    scope            text,
-    key              text,
-    state            text,
-    request_path     text,
-    request_hash     bytea,
-    fence            bigint,
-    response_status  int,
-    response_headers jsonb,
-    response_bytes   int,
-    locked_at        timestamptz,
-    lease_until      timestamptz,
-    completed_at     timestamptz,
-    created_at       timestamptz,
-    expires_at       timestamptz
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_now timestamptz := clock_timestamp();
-BEGIN
-    RETURN QUERY
-    SELECT k.scope, k.key,
-           guard.state(p_completed_at => k.completed_at, p_lease_until => greatest(k.lease_until, r.lease_until),
-                       p_expires_at => CASE WHEN k.note IS NULL THEN k.expires_at ELSE 'infinity' END, p_now => v_now),
-           k.request_path, k.request_hash, k.fence, k.response_status, k.response_headers,
-           octet_length(k.response_body), k.locked_at, greatest(k.lease_until, r.lease_until),
-           k.completed_at, k.created_at, k.expires_at
-      FROM guard.idempotency_keys AS k
-      LEFT JOIN guard.renewals AS r ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
-     WHERE k.scope = p_scope AND k.key = p_key;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.inspect(text, text) IS
-'Returns one key without its stored body, or no row. The state is held (an attempt is running), in_doubt (the lease ended
-without a response), completed, or expired (completed and past its TTL).';
-
--- PostgreSQL evaluates a parameter's default as the caller, so p_role is the caller's role and not the owner's.
-CREATE OR REPLACE FUNCTION guard.check_installation(p_role text DEFAULT current_user)
-RETURNS TABLE (code text, severity text, problem text, remedy text)
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-AS $function$
-DECLARE
-    c_schema  CONSTANT text := 'guard';
-    -- A nightly purge may miss one run.
-    c_overdue CONSTANT interval := interval '2 days';
-    v_indexes text := (SELECT string_agg(m.m || ';', ' ') FROM guard.missing_indexes() AS m);
-    v_denied  text[];
-    v_open    text[];
-    v_expired timestamptz;
-BEGIN
-    SELECT array_agg(a.name ORDER BY a.name) INTO v_denied
-      FROM guard.list_access() AS a
-     WHERE a.access = 'service'
-       AND NOT (has_schema_privilege(p_role, c_schema, 'USAGE')
-                AND has_function_privilege(p_role, a.routine, 'EXECUTE'));
-    SELECT array_agg(o.name ORDER BY o.name) INTO v_open
-      FROM (SELECT p.proname::text FROM pg_proc AS p
-             WHERE p.pronamespace = c_schema::regnamespace AND p.prosecdef
-               AND has_function_privilege('public', p.oid, 'EXECUTE')
-            UNION ALL
-            SELECT c.relname::text FROM pg_class AS c
-             WHERE c.relnamespace = c_schema::regnamespace AND c.relkind = 'r'
-               AND has_table_privilege('public', c.oid, 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE')) AS o (name);
-    -- Without its index, this query would read the whole table.
-    IF v_indexes IS NULL THEN
-        SELECT min(k.expires_at) INTO v_expired
-          FROM guard.idempotency_keys AS k
-         WHERE k.response_status IS NOT NULL AND k.expires_at < now() - c_overdue AND k.note IS NULL;
-    END IF;
-
-    RETURN QUERY
-    SELECT f.name, f.level, f.finding, f.advice
-      FROM guard.purge_job() AS job, LATERAL (VALUES
-        (v_denied IS NOT NULL, 'grants_missing', 'error',
-         format('The role %I may not call %s of the guard''s routines, such as guard.%s.',
-                p_role, cardinality(v_denied), v_denied[1]),
-         format('Run as the owner: SELECT guard.grant_access(%L);', p_role)),
-        (v_open IS NOT NULL, 'open_to_public', 'error',
-         format('PUBLIC has privileges on %s of the guard''s objects, such as guard.%s.',
-                cardinality(v_open), v_open[1]),
-         'Run the guard''s install script again.'),
-        (current_setting('synchronous_commit') = 'off', 'synchronous_commit_off', 'warning',
-         'synchronous_commit is off, so a crash can lose a claim, and its retry then charges again.',
-         'Set synchronous_commit = on for the connections that call the guard.'),
-        (current_setting('fsync') = 'off' AND guard.detect_platform() IS NULL, 'fsync_off', 'warning',
-         'fsync is off, so a power failure can lose keys.', 'Set fsync = on in production.'),
-        (current_setting('full_page_writes') = 'off' AND guard.detect_platform() IS NULL,
-         'full_page_writes_off', 'warning', 'full_page_writes is off, so a power failure can corrupt keys.',
-         'Set full_page_writes = on, unless the file system prevents partial writes.'),
-        ((SELECT c.relpersistence = 'u' FROM pg_class AS c WHERE c.oid = 'guard.idempotency_keys'::regclass),
-         'keys_unlogged', 'warning', 'The table of keys is unlogged, so a crash empties it.',
-         'Run as the owner: ALTER TABLE guard.idempotency_keys SET LOGGED;'),
-        (v_indexes IS NOT NULL, 'indexes_missing', 'warning',
-         'An index is missing, so purging and listing keys read the whole table.',
-         'Run as the owner, outside a transaction: ' || v_indexes),
-        (v_expired IS NOT NULL, 'not_purged', 'warning',
-         format('Nothing has purged a key that expired %s days ago.', date_part('day', now() - v_expired)),
-         'Schedule your package''s purge, or CALL guard.purge(), at least daily.'),
-        (job.last_status = 'failed' OR NOT job.active, 'purge_job_failing', 'warning',
-         CASE WHEN job.active THEN format('The last purge by pg_cron failed: %s.', btrim(job.last_message, chr(10)))
-              ELSE 'The purge job of pg_cron is inactive.' END,
-         CASE WHEN job.active THEN 'If it cannot connect, set cron.use_background_workers = on, or provide a .pgpass.'
-              ELSE 'Run as the owner: SELECT guard.schedule_purge();' END)
-      ) AS f (applies, name, level, finding, advice)
-     WHERE f.applies;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.check_installation(text) IS
-'Returns one row for each problem of this installation, with its remedy. It checks the settings of the current session,
-and the grants of p_role, which is the caller by default. The codes, by severity:
-  error    grants_missing, open_to_public
-  warning  synchronous_commit_off, fsync_off, full_page_writes_off, keys_unlogged, indexes_missing, purge_job_failing,
-           not_purged (a key expired more than two days ago)';
-
-CREATE OR REPLACE FUNCTION guard.grant_access(p_role text, p_access text DEFAULT 'service')
-RETURNS void
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    v_routine regprocedure;
-BEGIN
-    -- This also refuses the name "public", which GRANT would read as every role.
-    IF NOT EXISTS (SELECT FROM pg_roles AS r WHERE r.rolname = p_role) THEN
-        RAISE EXCEPTION 'role % does not exist', p_role USING ERRCODE = 'IK014';
-    END IF;
-    FOR v_routine IN SELECT a.routine FROM guard.list_access() AS a WHERE a.access = p_access LOOP
-        EXECUTE format('GRANT EXECUTE ON ROUTINE %s TO %I', v_routine, p_role);
-    END LOOP;
-    IF NOT FOUND THEN
-        RAISE EXCEPTION 'p_access must be %',
-            (SELECT string_agg(DISTINCT a.access, ' or ') FROM guard.list_access() AS a) USING ERRCODE = 'IK014';
-    END IF;
-    EXECUTE format('GRANT USAGE ON SCHEMA guard TO %I', p_role);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.grant_access(text, text) IS
-'Lets a role use this installation, now and after upgrades. Call it as the owner. With the p_access service, the role can
-guard requests and purge. reconciler adds next_doubt, lock_doubt and settle_doubt, which can read every note.
-To take all access away, revoke USAGE on the schema.
-Raises IK014 for an unknown role or p_access.';
-
--- Decides who may call what. Only the owner may call a routine that is not listed here.
-CREATE OR REPLACE FUNCTION guard.list_access()
-RETURNS TABLE (access text, name text, routine regprocedure, is_entry boolean)
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-ROWS 50
-AS $function$
-BEGIN
-    RETURN QUERY
-    SELECT a.kind, p.proname::text COLLATE "default", p.oid::regprocedure, p.proname = ANY (a.entries)
-      FROM (VALUES
-               ('service', ARRAY['claim', 'open_request'], ARRAY[
-                   'start', 'start_in_transaction', 'finish', 'renew',
-                   'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'once',
-                   'close_request', 'record_commit', 'extend_request', 'renew_request', 'hold_request',
-                   'cancel_request', 'open_requests', 'close_requests', 'begin_request', 'finish_request',
-                   'enter_request', 'store_request', 'record_claim', 'pin_claim',
-                   'purge', 'purge_batch', 'purge_expired', 'purge_job', 'table_pages',
-                   'version', 'require_version', 'check_installation', 'stats', 'count_doubts', 'sqlstates',
-                   'detect_loss', 'is_recovering', 'is_distributed', 'open_request_with_note', 'reference']),
-               ('reconciler', ARRAY['next_doubt'], ARRAY['lock_doubt', 'settle_doubt'])
-           ) AS a (kind, entries, others)
-      JOIN pg_proc AS p ON p.pronamespace = 'guard'::regnamespace AND p.proname = ANY (a.entries || a.others)
-     WHERE p.prosecdef OR p.prokind = 'p'; -- This leaves out the stubs of retired functions.
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.list_access() IS
-'Internal: the routines of each kind of access. An upgrade takes a grant on an entry routine to mean that kind.';
-
--- Citus sends a whole function call to the worker that stores the key only if the call is alone in its transaction.
--- Code that would batch several calls therefore first asks is_distributed whether the keys are on workers.
-CREATE OR REPLACE FUNCTION guard.is_distributed()
-RETURNS boolean
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
--- @plpgsql_check_options: performance_warnings = off, extra_warnings = off, security_warnings = off, other_warnings = off
-BEGIN
-    IF to_regclass('pg_catalog.pg_dist_partition') IS NOT NULL THEN
-        PERFORM 'pragma:disable:check'; -- plpgsql_check runs without Citus
-        RETURN EXISTS (SELECT 1 FROM pg_dist_partition AS d WHERE d.logicalrelid = 'guard.idempotency_keys'::regclass);
-    END IF;
-    RETURN false;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.is_distributed IS
-'True if Citus has distributed the keys.';
-
-CREATE OR REPLACE FUNCTION guard.is_held(p_scope text, p_key text)
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_now  timestamptz := clock_timestamp();
-    v_held boolean;
-BEGIN
-    SELECT k.completed_at IS NULL AND greatest(k.lease_until, r.lease_until) > v_now INTO v_held
-      FROM guard.idempotency_keys AS k
-      LEFT JOIN guard.renewals AS r ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
-     WHERE k.scope = p_scope AND k.key = p_key;
-    RETURN coalesce(v_held, false);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.is_held(text, text) IS
-'Returns true if the key is claimed, not completed and within its lease.';
-
--- Reports whether a possible loss of commits was detected within the last p_ttl. guard.claim does not make this check,
--- because only some callers need it. Also, on Citus, guard.claim runs on a worker, and this check must read the
--- coordinator's guard.continuity.
-CREATE OR REPLACE FUNCTION guard.is_recovering(p_ttl interval DEFAULT '24 hours')
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    RETURN coalesce(guard.detect_loss() + p_ttl > clock_timestamp(), false);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.is_recovering(interval) IS
-'True for p_ttl after a possible loss of commits. A key that looks new may then have been used: treat it as recovered.';
-
--- Locks: the continuity row.
-CREATE OR REPLACE FUNCTION guard.mark_loss(p_at timestamptz)
-RETURNS void
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    v_lineage text := guard.get_lineage();
-BEGIN
-    INSERT INTO guard.continuity (only_row, stamp) VALUES (true, '0') ON CONFLICT (only_row) DO UPDATE SET stamp = excluded.stamp;
-    -- detect_loss expects stamp to equal the row's xmin, so copy the xmin that the statement above gave the row.
-    -- pg_current_xact_id() would be wrong inside a savepoint, where xmin is the subtransaction's ID.
-    UPDATE guard.continuity AS c
-       SET stamp = c.xmin, loss_detected_at = p_at, started_at = pg_postmaster_start_time(), lineage = v_lineage, restart_only = false
-     WHERE c.only_row;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.mark_loss(timestamptz) IS
-'For the owner: records a loss of commits that cannot be detected, or ends the recovery window if p_at is null.';
-
--- Returns the statements that build the key table's missing secondary indexes. Claims need none of these indexes. They
--- keep purge, stats, next_doubt and operator_list fast in a large table.
---
--- Building an index blocks claims unless it is built CONCURRENTLY, which a function cannot do. An install therefore
--- builds these indexes only if the table is small. For a large table, `payonce migrate` or an operator builds them.
---
--- A lookup of one key must always use the primary key, so these indexes are defined in ways that the planner cannot
--- use for such a lookup:
---   - The index of due keys requires a note, and no lookup states that condition plainly.
---   - Two other partial indexes have a condition on response_status. Lookups filter on completed_at instead, so the
---     planner cannot prove that the index condition holds.
---   - The remaining index stores the scope in the POSIX collation, and lookups use the C collation. Both sort alike, but
---     the planner uses an index only if its collation is the same as the query's.
---
--- No index is on an expression, because PostgreSQL would prepare that expression again for every INSERT of a key.
-CREATE OR REPLACE FUNCTION guard.missing_indexes()
-RETURNS SETOF text
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    RETURN QUERY
-    SELECT s.statement
-      FROM (VALUES
-               ('idempotency_keys_newest', '(created_at, scope COLLATE "POSIX")'),
-               ('idempotency_keys_open', '(created_at) WHERE response_status IS NULL'),
-               ('idempotency_keys_expiry', '(expires_at) WHERE response_status IS NOT NULL'),
-               ('idempotency_keys_due', '(app_schema COLLATE "C", due_at) WHERE note IS NOT NULL')
-           ) AS i (name, of),
-           LATERAL (SELECT (SELECT x.indisvalid
-                              FROM pg_index AS x
-                             WHERE x.indexrelid = to_regclass(format('guard.%I', i.name))) AS valid) AS v,
-           LATERAL (VALUES
-               -- A failed build leaves an invalid index with the same name.
-               (v.valid IS FALSE, format('DROP INDEX CONCURRENTLY guard.%I', i.name)),
-               (v.valid IS NOT TRUE, format('CREATE INDEX CONCURRENTLY %I ON guard.idempotency_keys %s', i.name, i.of))
-           ) AS s (due, statement)
-     WHERE s.due;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.missing_indexes() IS
-'Returns the statements that build any missing indexes, in order. Run each outside a transaction, as the owner of the schema.
-They do not block claims.';
-
--- De-duplicates a webhook, queue message or job inside the caller's transaction.
--- Locks: the key's row, if the result is true. A concurrent duplicate then waits until the caller's transaction ends.
-CREATE OR REPLACE FUNCTION guard.once(p_scope text, p_key text, p_ttl interval DEFAULT '30 days')
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_claim guard.result;
-BEGIN
-    v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => 'once', p_request_hash => sha256(''),
-                           p_lease => interval '1 second', p_ttl => p_ttl);
-    IF v_claim.outcome = 'replay' THEN
-        RETURN false;
-    END IF;
-    -- The key was not claimed by guard.once, but by other work such as a request. Raise an error, because returning
-    -- false would make the caller drop a message that was never processed.
-    IF v_claim.outcome <> 'claimed' OR v_claim.recovered THEN
-        RAISE EXCEPTION 'this key belongs to a request: give once a scope of its own' USING ERRCODE = 'IK015';
-    END IF;
-    PERFORM guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_claim.fence,
-                           p_status => 204, p_headers => NULL, p_body => NULL);
-    RETURN true;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.once(text, text, interval) IS
-'True the first time a key is seen, false for a duplicate within p_ttl (1 second to 3650 days). Call it in the transaction
-that does the work: a rollback forgets the key. Raises IK001, IK002, IK006, and IK015 if a request uses the key.';
-
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.operator_erase_note(p_scope text, p_key text, p_actor text, p_reason text)
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_now timestamptz := clock_timestamp();
-    v_row guard.idempotency_keys;
-BEGIN
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
-    PERFORM guard.check_operator(p_actor, p_reason);
-    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key FOR UPDATE;
-    IF v_row.note IS NULL THEN
-        RETURN false;
-    END IF;
-    IF guard.is_held(p_scope, p_key) THEN
-        RAISE EXCEPTION 'an attempt is running; erase the note when it has ended' USING ERRCODE = 'IK014';
-    END IF;
-    -- The note kept retries from running, and has_effects now does. The log needs a fencing token of its own.
-    UPDATE guard.idempotency_keys AS k
-       SET note = NULL, has_effects = true, fence = k.fence + 1, claim_token = NULL
-     WHERE k.scope = p_scope AND k.key = p_key;
-    INSERT INTO guard.operator_log AS l (scope, key, fence, action, actor, reason, forced, at)
-    VALUES (p_scope, p_key, v_row.fence + 1, 'erase_note', btrim(p_actor), btrim(p_reason), false, v_now);
-    RAISE WARNING 'this key had a note, and will no longer be reconciled';
-    RETURN true;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.operator_erase_note(text, text, text, text) IS
-'Deletes a key''s note, and records p_actor and p_reason in guard.operator_log. The key is then no longer reconciled. Returns
-false if there is no note. Raises IK001, IK002 and IK014 for invalid arguments, and IK014 while an attempt holds the key.';
-
--- Deletes a completed key, or all completed keys of a scope, for an operator.
--- Locks: the rows that it deletes. If another transaction has changed one of them, this call waits for it to end.
-CREATE OR REPLACE FUNCTION guard.operator_forget(
-    p_scope        text,
-    p_key          text,
-    p_actor        text,
-    p_reason       text,
-    p_whole_scope  boolean DEFAULT false,
-    OUT forgotten  bigint,
-    OUT unfinished bigint
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET plan_cache_mode = force_custom_plan
-AS $function$
-BEGIN
-    -- Deleting every key of a scope needs p_whole_scope. A null p_key is not enough, because an
-    -- unset variable in a script also arrives as null.
-    IF p_whole_scope AND p_key IS NOT NULL THEN
-        RAISE EXCEPTION 'p_key must be null if p_whole_scope is set' USING ERRCODE = 'IK014';
-    END IF;
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => CASE WHEN p_whole_scope THEN '*' ELSE p_key END, p_fence => 0);
-    PERFORM guard.check_operator(p_actor, p_reason);
-
-    IF EXISTS (SELECT 1 FROM guard.idempotency_keys AS k
-                WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key) AND k.completed_at IS NOT NULL AND k.note IS NOT NULL)
-    THEN
-        RAISE WARNING 'a forgotten key had a note, and will no longer be reconciled';
-    END IF;
-    -- Log each deletion under the key's fencing token plus one. The token itself is already in operator_log if an
-    -- operator resolved the key earlier.
-    WITH deleted AS (
-        DELETE FROM guard.idempotency_keys AS k
-         WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key) AND k.completed_at IS NOT NULL
-        RETURNING k.scope, k.key, k.fence
-    )
-    INSERT INTO guard.operator_log AS l (scope, key, fence, action, actor, reason, forced, at)
-    SELECT d.scope, d.key, d.fence + 1, 'forget', btrim(p_actor), btrim(p_reason), false, statement_timestamp()
-      FROM deleted AS d;
-    GET DIAGNOSTICS forgotten = ROW_COUNT;
-
-    SELECT count(*) INTO unfinished
-      FROM guard.idempotency_keys AS k
-     WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.operator_forget(text, text, text, text, boolean) IS
-'Deletes a completed key and its stored response, so that a retry does the work again. With p_whole_scope and a null p_key, it
-deletes every completed key of the scope. Each deleted key is recorded in guard.operator_log with p_actor and p_reason.
-forgotten counts them. unfinished counts the keys that stay because they are running or in doubt; see operator_take.
-Raises IK001, IK002 and IK014 for invalid arguments.';
-
-CREATE OR REPLACE FUNCTION guard.operator_history(p_scope text, p_key text)
-RETURNS TABLE (
-    at     timestamptz,
-    action text,
-    actor  text,
-    reason text,
-    forced boolean,
-    fence  bigint
-)
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    RETURN QUERY
-    SELECT l.at, l.action, l.actor, l.reason, l.forced, l.fence
-      FROM guard.operator_log AS l
-     WHERE l.scope = p_scope AND l.key = p_key
-     ORDER BY l.fence;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.operator_history(text, text) IS
-'Lists which operators took this key over or forgot it, when and why, oldest first. The entries outlive the key.';
-
--- Lists keys for an operator. To be fast, it needs the indexes whose definitions are in guard.missing_indexes. The
--- header of guard.stats explains why enable_bitmapscan is off.
-CREATE OR REPLACE FUNCTION guard.operator_list(
-    p_scope      text DEFAULT NULL,
-    p_prefix     text DEFAULT NULL,
-    p_state      text DEFAULT NULL,
-    p_older_than interval DEFAULT NULL,
-    p_limit      int DEFAULT 100
-)
-RETURNS TABLE (
-    scope           text,
-    key             text,
-    state           text,
-    request_path    text,
-    fence           bigint,
-    response_status int,
-    created_at      timestamptz,
-    lease_until     timestamptz,
-    completed_at    timestamptz,
-    expires_at      timestamptz
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-SET enable_bitmapscan = off
-AS $function$
--- The query is dynamic, so that each combination of filters gets its own plan.
--- @plpgsql_check_options: performance_warnings = off, extra_warnings = off
-DECLARE
-    -- If fewer keys than this match the scope and prefix, they are all read and sorted. Otherwise matches are common
-    -- enough that a scan from the newest key backwards finds them quickly.
-    c_few   CONSTANT int := 10000;
-    v_now   timestamptz := clock_timestamp();
-    v_where text := 'true';
-    v_few   text;
-    v_count bigint;
-BEGIN
-    IF p_state NOT IN ('held', 'in_doubt', 'completed', 'expired') THEN
-        RAISE EXCEPTION 'p_state must be held, in_doubt, completed or expired, or null for all' USING ERRCODE = 'IK014';
-    END IF;
-    IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 100000 THEN
-        RAISE EXCEPTION 'p_limit must be 1 to 100000' USING ERRCODE = 'IK014';
-    END IF;
-    IF p_scope IS NOT NULL THEN
-        v_where := v_where || format(' AND k.scope COLLATE "POSIX" = %L', p_scope);
-    END IF;
-    IF p_older_than IS NOT NULL THEN
-        v_where := v_where || format(' AND k.created_at <= %L', v_now - p_older_than);
-    END IF;
-    -- These conditions repeat those of guard.state, in a form that can use an index.
-    v_where := v_where || CASE p_state
-        WHEN 'held' THEN format(' AND k.response_status IS NULL AND greatest(k.lease_until, r.lease_until) > %L', v_now)
-        WHEN 'in_doubt' THEN format(' AND k.response_status IS NULL AND greatest(k.lease_until, r.lease_until) <= %L', v_now)
-        WHEN 'completed' THEN format(' AND k.completed_at IS NOT NULL AND (k.expires_at > %L OR k.note IS NOT NULL)', v_now)
-        WHEN 'expired' THEN format(' AND k.response_status IS NOT NULL AND k.expires_at <= %L AND k.note IS NULL', v_now)
-        ELSE '' END;
-    IF p_prefix <> '' THEN
-        -- k.key || '' cannot use an index. With plain k.key, the planner might scan the whole primary key index to
-        -- find the prefix.
-        v_where := v_where || format($$ AND starts_with(k.key || '', %L)$$, p_prefix);
-    END IF;
-    IF guard.is_distributed() THEN
-        -- Skip the recursive query below, which Citus cannot run across shards.
-        --
-        -- The scope filter above uses COLLATE, which keeps Citus from picking a single shard. So if a scope is given,
-        -- add a plain k.scope = ... too. Citus then reads only that scope's shard.
-        v_where := v_where || coalesce(' AND k.scope = ' || quote_literal(p_scope), '');
-    ELSIF p_scope IS NOT NULL OR p_prefix <> '' THEN
-        -- The primary key is (scope, key), so keys with the same prefix are adjacent only within a scope. Search the
-        -- scopes one by one.
-        v_few := format($query$
-            WITH RECURSIVE scopes (scope) AS (
-                SELECT coalesce(%1$L, (SELECT min(k.scope) FROM guard.idempotency_keys AS k))
-                UNION ALL
-                SELECT (SELECT min(k.scope) FROM guard.idempotency_keys AS k WHERE k.scope > s.scope)
-                  FROM scopes AS s
-                 WHERE s.scope IS NOT NULL AND %1$L IS NULL)
-            SELECT k.*
-              FROM scopes AS s,
-                   LATERAL (SELECT k.{columns} FROM guard.idempotency_keys AS k
-                             WHERE k.scope = s.scope AND starts_with(k.key, %2$L) OFFSET 0) AS k
-            $query$, p_scope, coalesce(p_prefix, ''));
-        EXECUTE format('SELECT count(*) FROM (%s LIMIT %s) AS f', replace(v_few, '{columns}', 'key'), c_few) INTO v_count;
-        v_few := replace(v_few, '{columns}', '*');
-    END IF;
-
-    RETURN QUERY EXECUTE format($query$
-        SELECT k.scope, k.key,
-               guard.state(p_completed_at => k.completed_at, p_lease_until => k.held_until,
-                           p_expires_at => CASE WHEN k.note IS NULL THEN k.expires_at ELSE 'infinity' END, p_now => %L),
-               k.request_path, k.fence, k.response_status, k.created_at, k.held_until, k.completed_at, k.expires_at
-          FROM (SELECT k.*, greatest(k.lease_until, r.lease_until) AS held_until
-                  FROM %s AS k
-                  LEFT JOIN guard.renewals AS r
-                    ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
-                 WHERE %s ORDER BY %s LIMIT %s) AS k
-         ORDER BY k.created_at DESC, k.scope, k.key
-        $query$, v_now, CASE WHEN v_count < c_few THEN '(' || v_few || ')' ELSE 'guard.idempotency_keys' END, v_where,
-        CASE p_state WHEN 'expired' THEN 'k.expires_at DESC' ELSE 'k.created_at DESC, k.scope, k.key' END, p_limit);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.operator_list(text, text, text, interval, int) IS
-'Lists the newest p_limit keys (1 to 100000) for an operator. It filters by scope, key prefix, state (held, in_doubt, completed
-or expired) and minimum age; a null filter matches every key. For the state expired, it returns the keys that expired last.
-Raises IK014 for invalid arguments.';
-
--- Takes an unfinished key over, so that an operator can release or resolve it.
--- Locks: the key's row, whatever the outcome. If another transaction has changed the row, this call waits for it to
--- end.
-CREATE OR REPLACE FUNCTION guard.operator_take(
-    p_scope     text,
-    p_key       text,
-    p_action    text,
-    p_actor     text,
-    p_reason    text,
-    p_force     boolean DEFAULT false,
-    p_lease     interval DEFAULT '60 seconds',
-    OUT outcome text,
-    OUT fence   bigint
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_row guard.idempotency_keys;
-    v_now timestamptz;
-BEGIN
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
-    IF p_action IS NULL OR p_action NOT IN ('release', 'resolve') THEN
-        RAISE EXCEPTION 'p_action must be release or resolve' USING ERRCODE = 'IK014';
-    END IF;
-    PERFORM guard.check_operator(p_actor, p_reason);
-    IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
-        RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
-    END IF;
-
-    SELECT * INTO v_row
-      FROM guard.idempotency_keys AS k
-     WHERE k.scope = p_scope AND k.key = p_key
-       FOR UPDATE;
-    IF NOT FOUND THEN
-        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
-            PERFORM pg_logical_emit_message(true, 'payonce', '');
-        END IF;
-        outcome := 'gone';
-        RETURN;
-    END IF;
-    IF v_row.completed_at IS NOT NULL THEN
-        outcome := 'completed';
-        RETURN;
-    END IF;
-    v_now := clock_timestamp();
-    v_row.lease_until := greatest(v_row.lease_until, guard.find_renewal(p_scope, p_key, nullif(v_row.fence, v_row.abandoned_fence)));
-    IF v_row.lease_until > v_now AND p_force IS NOT TRUE THEN
-        outcome := 'held';
-        RETURN;
-    END IF;
-
-    IF p_action = 'release' AND v_row.note IS NOT NULL THEN
-        RAISE WARNING 'this key had a note, and will no longer be reconciled';
-        v_row.note := NULL;
-        v_row.has_effects := true; -- in case the operator does not go on to release it
-    END IF;
-
-    -- Keep the TTL that the original claim requested.
-    UPDATE guard.idempotency_keys AS k
-       SET fence = k.fence + 1,
-           claim_token = NULL,
-           note = v_row.note,
-           has_effects = v_row.has_effects,
-           locked_at = v_now,
-           lease_until = v_now + p_lease,
-           expires_at = v_now + greatest(v_row.expires_at - v_row.locked_at, p_lease)
-     WHERE k.scope = p_scope AND k.key = p_key
-    RETURNING k.fence INTO fence;
-    INSERT INTO guard.operator_log AS l (scope, key, fence, action, actor, reason, forced, at)
-    VALUES (p_scope, p_key, fence, p_action, btrim(p_actor), btrim(p_reason), v_row.lease_until > v_now, v_now);
-    outcome := 'taken';
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.operator_take(text, text, text, text, text, boolean, interval) IS
-'Takes an unfinished key over for an operator, who then calls release, complete or abandon with the returned fence. The
-earlier holder''s fencing token becomes stale. The outcome is one of:
-  taken      p_action (release or resolve), p_actor and p_reason are recorded in guard.operator_log.
-  held       An attempt is running and p_force is not set. Nothing changed.
-  completed  The key already has a response. Nothing changed.
-  gone       The key does not exist.
-The action release drops a note, with a warning. After resolve, a key with a note is still reconciled.
-Raises IK001, IK002, IK005 and IK014 for invalid arguments.';
-
--- Locks: the same as operator_take.
-CREATE OR REPLACE FUNCTION guard.operator_take_attempt(
-    p_scope     text,
-    p_key       text,
-    p_fence     bigint,
-    p_action    text,
-    p_actor     text,
-    p_reason    text,
-    p_force     boolean DEFAULT false,
-    OUT outcome text,
-    OUT fence   bigint
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_row guard.idempotency_keys;
-BEGIN
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key FOR UPDATE;
-    IF NOT FOUND THEN
-        outcome := 'gone';
-    ELSIF v_row.completed_at IS NULL AND v_row.fence <> p_fence THEN
-        outcome := 'stale';
-    ELSE
-        SELECT t.outcome, t.fence INTO outcome, fence
-          FROM guard.operator_take(p_scope, p_key, p_action, p_actor, p_reason, p_force) AS t;
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.operator_take_attempt(text, text, bigint, text, text, text, boolean) IS
-'The same as operator_take, for the attempt that the operator examined. p_fence is the fence that inspect showed. If another
-attempt has run since, the outcome is stale and nothing changes.';
-
-CREATE OR REPLACE FUNCTION guard.build_response(
-    p_outcome   text,
-    p_status    int,
-    p_headers   text,
-    p_body      bytea,
-    OUT status  int,
-    OUT headers text,
-    OUT body    text
-)
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    v_problem jsonb;
-BEGIN
-    IF p_outcome = 'replay' THEN
-        status := p_status;
-        headers := (p_headers::jsonb || '{"Idempotency-Replayed": "true"}')::text;
-        body := coalesce(convert_from(p_body, 'UTF8'), '');
-        RETURN;
-    END IF;
-    v_problem := guard.get_contract() -> p_outcome;
-    status := (v_problem ->> 'status')::int;
-    headers := jsonb_strip_nulls(jsonb_build_object(
-        'Content-Type', 'application/problem+json', 'Retry-After', nullif(v_problem ->> 'retry_after', '0')))::text;
-    body := (v_problem - 'retry_after')::text;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.build_response(text, int, text, bytea) IS
-'Internal: the HTTP response for a replay of the given response, or for the refusal that p_outcome names.';
-
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.finish(
-    p_ticket    text,
-    p_status    int,
-    p_body      text DEFAULT '',
-    p_headers   text DEFAULT '{"Content-Type": "application/json"}',
-    p_result    text DEFAULT 'by_status',
-    OUT status  int,
-    OUT headers text,
-    OUT body    text
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    v_ticket jsonb := guard.parse_ticket(p_ticket);
-    v_closed record;
-BEGIN
-    IF (p_status BETWEEN 100 AND 599) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_status must be 100 to 599' USING ERRCODE = 'IK008';
-    END IF;
-    -- The work is already done, so accept every spelling of "nothing". PHP encodes an empty map as [].
-    status := p_status;
-    headers := CASE WHEN p_headers NOT IN ('', '[]', 'null') THEN p_headers ELSE '{}' END;
-    body := coalesce(p_body, '');
-    -- The caller's transaction may contain its order. Only an error keeps a second order from committing.
-    IF guard.classify_result(p_result, p_status, false) = 'success' THEN
-        IF NOT guard.hold(v_ticket ->> 'scope', v_ticket ->> 'key', (v_ticket ->> 'fence')::bigint) THEN
-            RAISE EXCEPTION 'this attempt no longer holds its key, so its transaction must not commit'
-                USING ERRCODE = 'IK019';
-        END IF;
-    END IF;
-    SELECT * INTO v_closed
-      FROM guard.close_request(
-               v_ticket ->> 'scope', v_ticket ->> 'key', v_ticket ->> 'fence', (v_ticket ->> 'recovered')::boolean,
-               v_ticket ->> 'target', decode(v_ticket ->> 'hash', 'hex'), status, headers, convert_to(body, 'UTF8'),
-               p_result, p_recovers => (v_ticket ->> 'recovers')::boolean,
-               p_ttl_seconds => (v_ticket ->> 'ttl')::float8, p_schema => v_ticket ->> 'schema');
-    IF v_closed.outcome NOT IN ('completed', 'released', 'abandoned') THEN
-        SELECT * INTO status, headers, body
-          FROM guard.build_response(v_closed.outcome, v_closed.status, v_closed.headers, v_closed.body);
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.finish(text, int, text, text, text) IS
-'Ends a request that start claimed, and returns the status, headers and body to send after the commit. Call it in the
-transaction that writes the work''s rows. p_headers is a JSON object of strings. p_result is that of close_request: by
-default, a success or a decline is stored, and a 5xx leaves the key in doubt.
-A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the
-stored response. Raises IK008, IK009, IK017 and IK018 for invalid arguments.';
-
--- Generated from clients/contract.json by "make generate". Do not edit.
-CREATE OR REPLACE FUNCTION guard.get_contract()
-RETURNS jsonb
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    RETURN $json${
-        "conflict": {
-            "code": "key_in_progress",
-            "detail": "Retry the same request with the same key.",
-            "retry": "same_key",
-            "retry_after": 1,
-            "status": 409,
-            "title": "A request with this key is being worked on",
-            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#key_in_progress"
-        },
-        "failed": {
-            "code": "internal_error",
-            "detail": "The server's log has the reason.",
-            "retry": "same_key",
-            "retry_after": 0,
-            "status": 500,
-            "title": "Something failed on our side",
-            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#internal_error"
-        },
-        "in_doubt": {
-            "code": "outcome_unknown",
-            "detail": "An earlier attempt did not finish. Retry later with the same key.",
-            "retry": "same_key",
-            "retry_after": 60,
-            "status": 409,
-            "title": "Whether the work was done is not known",
-            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#outcome_unknown"
-        },
-        "key_invalid": {
-            "code": "idempotency_key_invalid",
-            "detail": "Use a UUID, for example.",
-            "retry": "changed_request",
-            "retry_after": 0,
-            "status": 400,
-            "title": "The Idempotency-Key is not 1 to 255 printable ASCII characters",
-            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_invalid"
-        },
-        "key_missing": {
-            "code": "idempotency_key_missing",
-            "detail": "Send a random key, such as a UUID, and reuse it for retries.",
-            "retry": "changed_request",
-            "retry_after": 0,
-            "status": 400,
-            "title": "The Idempotency-Key header is missing",
-            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_missing"
-        },
-        "key_parameters": "^(\u003f:; *[a-z*][a-z0-9_.*-]*(\u003f:=(\u003f:-\u003f[0-9]{1,12}\\.[0-9]{1,3}|@\u003f-\u003f[0-9]{1,15}|\"(\u003f:[ !#-\\[\\]-~]|\\\\[\"\\\\])*\"|[A-Za-z*][!#$%\u0026'*+.^_\\x60|~0-9A-Za-z:/-]*|:[A-Za-z0-9+/=]*:|\\\u003f[01]|%\"(\u003f:[ !#$\u0026-~]|%[0-9a-f]{2})*\"))\u003f)*$",
-        "mismatch": {
-            "code": "key_reused",
-            "detail": "The first request with this key may have succeeded. To get its response, repeat it unchanged. Use a new key only for a new operation.",
-            "retry": "never",
-            "retry_after": 0,
-            "status": 422,
-            "title": "This key was used with another request",
-            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#key_reused"
-        },
-        "mismatch_in_doubt": {
-            "code": "key_reused",
-            "detail": "The first request with this key did not finish, and may have done its work. Repeat it unchanged. Do not send it under a new key.",
-            "retry": "never",
-            "retry_after": 0,
-            "status": 422,
-            "title": "This key was used with another request",
-            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#key_reused"
-        },
-        "other_schema": {
-            "code": "key_reused",
-            "detail": "The first request with this key may have succeeded. Use a new key only for a new operation.",
-            "retry": "never",
-            "retry_after": 0,
-            "status": 422,
-            "title": "This key was used with another request",
-            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#key_reused"
-        },
-        "scope_missing": {
-            "code": "scope_missing",
-            "detail": "The caller was not identified. Authenticate and retry.",
-            "retry": "changed_request",
-            "retry_after": 0,
-            "status": 400,
-            "title": "The request does not tell whose key it has",
-            "type": "https://github.com/payonce/payonce/blob/main/docs/problems.md#scope_missing"
-        }
-    }$json$::jsonb;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.get_contract() IS
-'Internal: the refusals and the grammar of a key''s parameters, which start shares with the packages.';
-
--- Reads the header as the packages do: a bare value, or a quoted string of RFC 9651 with optional parameters.
-CREATE OR REPLACE FUNCTION guard.parse_key(p_header text)
-RETURNS text
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    v_key   text := p_header;
-    v_parts text[];
-BEGIN
-    IF octet_length(p_header) > 1000 THEN
-        RETURN NULL;
-    ELSIF starts_with(p_header, '"') THEN
-        v_parts := regexp_match(p_header, E'^"(([^"\\\\]|\\\\["\\\\])*)"(.*)$');
-        v_key := CASE WHEN length(v_parts[3]) <= 255 AND v_parts[3] ~ (guard.get_contract() ->> 'key_parameters')
-                      THEN regexp_replace(v_parts[1], E'\\\\(.)', E'\\1', 'g') END;
-    END IF;
-    RETURN CASE WHEN v_key ~ '^[ -~]+$' AND length(v_key) <= 255 THEN v_key END;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.parse_key(text) IS
-'Internal: the key in an Idempotency-Key header, or null if the header is invalid.';
-
-CREATE OR REPLACE FUNCTION guard.parse_ticket(p_ticket text)
-RETURNS jsonb
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    IF (p_ticket LIKE '{"key": "%"fence": "%"scope": "%"recovered": %}') IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_ticket must be the ticket that guard.start returned; without one, do not do the work'
-            USING ERRCODE = 'IK017';
-    END IF;
-    RETURN p_ticket::jsonb;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.parse_ticket(text) IS 'Internal: the fields of a ticket of start.';
-
--- The limit of ten leases is what lets a reconciler assume that an attempt has ended.
--- Locks: the same as renew_request.
-CREATE OR REPLACE FUNCTION guard.renew(p_ticket text)
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    v_ticket jsonb := guard.parse_ticket(p_ticket);
-    v_left   float8 := date_part('epoch', (v_ticket ->> 'deadline')::timestamptz - clock_timestamp());
-BEGIN
-    IF v_left <= 0 THEN
-        RETURN false;
-    END IF;
-    RETURN guard.renew_request(v_ticket ->> 'scope', v_ticket ->> 'key', v_ticket ->> 'fence',
-                               least((v_ticket ->> 'lease')::float8, v_left));
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.renew(text) IS
-'Holds the key of a ticket of start for another lease from now. Call it in autocommit mode, every third of a lease.
-Returns false once ten leases have passed since start. It does not tell whether the caller still holds the key.';
-
--- A procedure that commits can neither be SECURITY DEFINER nor set its search_path, so this one qualifies every name.
--- Its results are INOUT parameters with defaults, because CALL would need a placeholder for each OUT parameter.
-CREATE OR REPLACE PROCEDURE guard.start(
-    p_scope              text,
-    p_idempotency_key    text,
-    p_target             text,
-    p_request            text,
-    p_attempt            uuid,
-    p_note               text DEFAULT NULL,
-    p_recovers           boolean DEFAULT false,
-    p_lease_seconds      double precision DEFAULT 60,
-    p_ttl_seconds        double precision DEFAULT 86400,
-    INOUT ticket         text DEFAULT NULL,
-    INOUT downstream_key text DEFAULT NULL,
-    INOUT check_first    boolean DEFAULT NULL,
-    INOUT status         int DEFAULT NULL,
-    INOUT headers        text DEFAULT NULL,
-    INOUT body           text DEFAULT NULL
-)
-LANGUAGE plpgsql
-SECURITY INVOKER
-AS $procedure$
-BEGIN
-    -- This block only improves an error message. Its COMMIT always fails, but with this text only if the caller has a
-    -- transaction. On a server with another language, the next COMMIT refuses that caller.
-    BEGIN
-        PERFORM 'pragma:disable:check'; -- plpgsql_check reports that failure
-        COMMIT;
-    EXCEPTION
-        WHEN invalid_transaction_termination THEN
-            IF SQLERRM OPERATOR(pg_catalog.=) 'invalid transaction termination' THEN
-                RAISE EXCEPTION 'call guard.start in autocommit mode: its claim must commit before the work begins'
-                    USING ERRCODE = '2D000';
-            END IF;
-    END;
-    -- Above READ COMMITTED, a concurrent duplicate could get 40001 instead of a response.
-    COMMIT;
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    SELECT * INTO ticket, downstream_key, check_first, status, headers, body
-      FROM guard.start_in_transaction(p_scope, p_idempotency_key, p_target, p_request, p_attempt, p_note, p_recovers,
-                                      p_lease_seconds, p_ttl_seconds);
-    COMMIT;
-END;
-$procedure$;
-
-COMMENT ON PROCEDURE guard.start IS
-'Claims the key of a request, and commits. CALL it in autocommit mode. If ticket is null, send status, headers (a JSON
-object) and body: they are a replay or a refusal. Otherwise do the work, and pass ticket to finish.
-p_scope identifies the caller. p_idempotency_key is the header as it arrived. p_target is the method, path and query, and
-p_request is the body; a retry must repeat both. p_attempt is a new UUID for each call, so that no cache can answer it.
-p_note and p_recovers are those of open_request_with_note, and so are the results downstream_key and check_first.
-Raises 2D000 inside a transaction, and IK001, IK003, IK005, IK006, IK017 and IK020 for invalid arguments.';
-
--- Locks: the same as open_request_with_note.
-CREATE OR REPLACE FUNCTION guard.start_in_transaction(
-    p_scope            text,
-    p_idempotency_key  text,
-    p_target           text,
-    p_request          text,
-    p_attempt          uuid,
-    p_note             text DEFAULT NULL,
-    p_recovers         boolean DEFAULT false,
-    p_lease_seconds    double precision DEFAULT 60,
-    p_ttl_seconds      double precision DEFAULT 86400,
-    p_schema           text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
-    OUT ticket         text,
-    OUT downstream_key text,
-    OUT check_first    boolean,
-    OUT status         int,
-    OUT headers        text,
-    OUT body           text
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    v_key     text := guard.parse_key(p_idempotency_key);
-    v_hash    bytea := sha256(convert_to(coalesce(p_request, ''), 'UTF8'));
-    v_outcome text := CASE WHEN p_idempotency_key IS NULL THEN 'key_missing'
-                           WHEN v_key IS NULL THEN 'key_invalid'
-                           WHEN coalesce(p_scope, '') = '' THEN 'scope_missing' END;
-    v_claim   record;
-    v_stored  bytea;
-BEGIN
-    IF p_attempt IS NULL THEN
-        RAISE EXCEPTION 'p_attempt must be a new UUID for each call' USING ERRCODE = 'IK017';
-    ELSIF coalesce(p_target, '') = '' THEN
-        RAISE EXCEPTION 'p_target must be the method and path, such as POST /charges' USING ERRCODE = 'IK003';
-    ELSIF (p_lease_seconds BETWEEN 0.001 AND 86400) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_lease_seconds must be 0.001 to 86400' USING ERRCODE = 'IK005';
-    ELSIF (p_ttl_seconds BETWEEN p_lease_seconds AND 315360000) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_ttl_seconds must be at least the lease and at most 3650 days' USING ERRCODE = 'IK006';
-    END IF;
-    p_recovers := p_recovers IS TRUE;
-    IF v_outcome IS NULL THEN
-        BEGIN
-            SELECT * INTO v_claim
-              FROM guard.open_request_with_note(
-                       p_scope, v_key, p_target, v_hash, p_token => uuid_send(p_attempt), p_recovers => p_recovers,
-                       p_lease_seconds => p_lease_seconds, p_ttl_seconds => p_ttl_seconds, p_schema => p_schema,
-                       p_note => p_note);
-            v_outcome := CASE WHEN v_claim.outcome = 'mismatch' AND v_claim.in_doubt THEN 'mismatch_in_doubt'
-                              ELSE v_claim.outcome END;
-        EXCEPTION
-            WHEN lock_not_available OR SQLSTATE 'IK010' THEN
-                v_outcome := 'conflict';
-        END;
-    END IF;
-
-    IF v_outcome = 'claimed' THEN
-        downstream_key := v_claim.downstream_key;
-        check_first := v_claim.check_first;
-        ticket := jsonb_build_object(
-            'scope', p_scope, 'key', v_key, 'fence', v_claim.fence, 'recovered', v_claim.recovered, 'target', p_target,
-            'hash', encode(v_hash, 'hex'), 'recovers', p_recovers, 'lease', p_lease_seconds, 'ttl', p_ttl_seconds,
-            'schema', p_schema, 'deadline', clock_timestamp() + make_interval(secs => 10 * p_lease_seconds))::text;
-        RETURN;
-    ELSIF v_outcome = 'replay' THEN
-        status := v_claim.status;
-        headers := v_claim.headers;
-        v_stored := v_claim.body;
-    END IF;
-    SELECT * INTO status, headers, body FROM guard.build_response(v_outcome, status, headers, v_stored);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.start_in_transaction IS
-'The same as start, as a function that does not commit. Use it only if all the work is in this transaction, because a
-rollback forgets the key. A concurrent duplicate waits for 250 ms, and then gets a 409 response. On Citus, it waits
-until this transaction ends.';
-
--- A procedure that commits can neither be SECURITY DEFINER nor set its search_path. This one therefore runs with its
--- caller's privileges, qualifies every name, and leaves all access to the table to purge_batch.
-CREATE OR REPLACE PROCEDURE guard.purge(
-    p_batch          int DEFAULT 100,
-    p_max_batches    int DEFAULT NULL,
-    p_in_doubt_grace interval DEFAULT '30 days',
-    p_share          float8 DEFAULT NULL
-)
-LANGUAGE plpgsql
-SECURITY INVOKER
-AS $procedure$
-DECLARE
-    -- The purge counts as behind if clearing the backlog with pauses would take longer than c_behind. It then works
-    -- without pauses, in batches of c_large keys.
-    c_behind CONSTANT pg_catalog.interval := '1 minute'::pg_catalog.interval;
-    c_large  CONSTANT pg_catalog.int4 := 5000;
-    c_share  CONSTANT pg_catalog.float8 := 0.05::pg_catalog.float8;
-    v_behind pg_catalog.bool := false;
-    v_size   pg_catalog.int4;
-    v_left   pg_catalog.int8 := p_batch::pg_catalog.int8 OPERATOR(pg_catalog.*) p_max_batches;
-    v_from   pg_catalog.timestamptz := '-infinity'::pg_catalog.timestamptz;
-    v_batch  record;
-    v_began  pg_catalog.timestamptz := pg_catalog.clock_timestamp();
-    -- v_mark is an earlier position of the purge, and v_marked is when the purge reached it. Together they measure how
-    -- fast the purge advances.
-    v_mark   pg_catalog.timestamptz;
-    v_marked pg_catalog.timestamptz;
-    -- Stop before the caller's statement_timeout would raise an error.
-    v_limit  pg_catalog.interval := pg_catalog.current_setting('statement_timeout')::pg_catalog.interval;
-    v_end    pg_catalog.timestamptz := pg_catalog.statement_timestamp() OPERATOR(pg_catalog.+) (CASE
-        WHEN v_limit OPERATOR(pg_catalog.>) '0'::pg_catalog.interval THEN v_limit OPERATOR(pg_catalog.*) 0.6::pg_catalog.float8
-        ELSE '100 years'::pg_catalog.interval END);
-    v_share  pg_catalog.float8;
-BEGIN
-    IF p_batch IS NULL OR p_batch OPERATOR(pg_catalog.<) 1 OR p_batch OPERATOR(pg_catalog.>) 100000 THEN
-        RAISE EXCEPTION 'p_batch must be 1 to 100000' USING ERRCODE = 'IK011';
-    END IF;
-    IF p_max_batches OPERATOR(pg_catalog.<) 1 THEN
-        RAISE EXCEPTION 'p_max_batches must be at least 1, or null for no bound' USING ERRCODE = 'IK011';
-    END IF;
-    IF p_in_doubt_grace IS NULL OR p_in_doubt_grace OPERATOR(pg_catalog.<) '0'::pg_catalog.interval THEN
-        RAISE EXCEPTION 'p_in_doubt_grace must not be negative' USING ERRCODE = 'IK011';
-    END IF;
-    IF NOT (p_share OPERATOR(pg_catalog.>) 0.0::pg_catalog.float8 AND p_share OPERATOR(pg_catalog.<=) 1.0::pg_catalog.float8) THEN
-        RAISE EXCEPTION 'p_share must be above 0 and at most 1, or null to let it choose' USING ERRCODE = 'IK011';
-    END IF;
-    -- Override the default isolation level. Above READ COMMITTED a concurrent claim could end the purge with 40001.
-    COMMIT;
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    LOOP
-        v_size := LEAST(CASE WHEN v_behind THEN GREATEST(p_batch, c_large) ELSE p_batch END, v_left)::pg_catalog.int4;
-        SELECT b.deleted, b.last INTO v_batch
-          FROM guard.purge_batch(p_batch => v_size, p_from => v_from, p_in_doubt_grace => p_in_doubt_grace) AS b;
-        COMMIT;
-        SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-        v_left := v_left OPERATOR(pg_catalog.-) v_batch.deleted;
-        EXIT WHEN v_batch.deleted OPERATOR(pg_catalog.<) v_size OR v_left OPERATOR(pg_catalog.<=) 0::pg_catalog.int8;
-        IF pg_catalog.clock_timestamp() OPERATOR(pg_catalog.>) v_end THEN
-            RAISE NOTICE 'stopped before statement_timeout (%) would end the purge; call it again for the rest', v_limit;
-            EXIT;
-        END IF;
-
-        -- Pause, because claims need the same disk and CPU. The pause is proportional to the time that the batch took.
-        -- It is limited to 5 seconds, because a batch that only waited for the disk took long without causing much
-        -- load.
-        v_share := COALESCE(p_share, CASE WHEN v_behind THEN 1.0::pg_catalog.float8 ELSE c_share END);
-        IF v_share OPERATOR(pg_catalog.<) 1.0::pg_catalog.float8 THEN
-            PERFORM pg_catalog.pg_sleep(LEAST(
-                5.0::pg_catalog.float8,
-                pg_catalog.date_part('epoch', v_end OPERATOR(pg_catalog.-) pg_catalog.clock_timestamp()),
-                pg_catalog.date_part('epoch', pg_catalog.clock_timestamp() OPERATOR(pg_catalog.-) v_began)
-                OPERATOR(pg_catalog.*) (1.0::pg_catalog.float8 OPERATOR(pg_catalog.-) v_share) OPERATOR(pg_catalog./) v_share));
-        END IF;
-        v_began := pg_catalog.clock_timestamp();
-
-        CONTINUE WHEN v_batch.last IS NULL;
-        v_from := v_batch.last;
-        IF p_share IS NULL AND v_behind THEN
-            v_behind := v_from OPERATOR(pg_catalog.<) (v_began OPERATOR(pg_catalog.-) c_behind);
-        ELSIF p_share IS NULL AND v_marked IS NULL THEN
-            v_mark := v_from;
-            v_marked := v_began;
-        ELSIF p_share IS NULL AND v_began OPERATOR(pg_catalog.>) (v_marked OPERATOR(pg_catalog.+) '0.5 s'::pg_catalog.interval) THEN
-            -- The purge is behind if, at its current rate, it cannot clear the backlog within c_behind.
-            v_behind := (v_began OPERATOR(pg_catalog.-) v_from) OPERATOR(pg_catalog.>) (
-                c_behind OPERATOR(pg_catalog.*) (
-                    pg_catalog.date_part('epoch', v_from OPERATOR(pg_catalog.-) v_mark) OPERATOR(pg_catalog./)
-                    pg_catalog.date_part('epoch', v_began OPERATOR(pg_catalog.-) v_marked) OPERATOR(pg_catalog.-) 1.0::pg_catalog.float8));
-            v_mark := v_from;
-            v_marked := v_began;
-        END IF;
-    END LOOP;
-END;
-$procedure$;
-
-COMMENT ON PROCEDURE guard.purge(int, int, interval, float8) IS
-'Deletes expired keys. A key in doubt stays for a further p_in_doubt_grace, and then leaves a record in
-guard.dropped_doubts for 90 days. A key within its lease, or with a note, is never deleted.
-Call it outside a transaction: it commits after every p_batch rows (100 by default, 1 to 100000). It skips locked rows and
-stops before a statement_timeout. p_max_batches limits one call; null means no limit.
-p_share is the fraction of the time that it works (more than 0, at most 1); it pauses after each batch to make room for
-claims. With null it works a twentieth of the time, or without pause and in batches of 5000 if that would not catch up
-within a minute. No result of claim depends on whether it has run. Raises IK011 for invalid arguments.';
-
--- Each batch continues where the previous one ended. Deleted rows stay in the index until a vacuum, so a scan from the
--- start would read them again. The header of stats explains why enable_bitmapscan is off.
--- Locks: the deleted rows, until the caller commits. It skips locked rows.
-CREATE OR REPLACE FUNCTION guard.purge_batch(
-    p_batch          int,
-    p_from           timestamptz,
-    p_in_doubt_grace interval,
-    OUT deleted      int,
-    OUT last         timestamptz
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-AS $function$
--- @plpgsql_check_options: other_warnings = off, extra_warnings = off
-DECLARE
-    v_now   timestamptz := clock_timestamp();
-    v_rows  tid[];
-    v_error text;
-    v_whole boolean;
-BEGIN
-    IF guard.is_distributed() THEN
-        PERFORM 'pragma:disable:check'; -- plpgsql_check runs without Citus
-        -- Citus cannot lock rows across shards, so each shard commits a batch of its own. The next batch starts from
-        -- the position of the shard that is furthest behind. A worker that is down is left out.
-        SELECT coalesce(sum((b.batch ->> 0)::int), 0), min((b.batch ->> 1)::timestamptz) FILTER (WHERE (b.batch ->> 0)::int = p_batch),
-               CASE WHEN NOT bool_or(s.success) THEN min(s.result) END, bool_and(s.success)
-          INTO deleted, last, v_error, v_whole
-          FROM run_command_on_shards('guard.idempotency_keys', format($query$
-                   WITH gone AS (
-                       DELETE FROM %%1$s WHERE ctid = ANY (ARRAY(
-                           SELECT ctid FROM %%1$s WHERE response_status IS NOT NULL AND expires_at BETWEEN %2$L AND %3$L AND note IS NULL
-                            ORDER BY expires_at LIMIT %1$s FOR UPDATE SKIP LOCKED))
-                       RETURNING expires_at)
-                   SELECT jsonb_build_array(count(*), max(expires_at)) FROM gone
-               $query$, p_batch, to_jsonb(p_from) ->> 0, to_jsonb(v_now) ->> 0)) AS s,
-               LATERAL (SELECT CASE WHEN s.success THEN s.result::jsonb END) AS b (batch);
-        IF v_error IS NOT NULL THEN
-            RAISE EXCEPTION 'no shard could be purged: %', v_error USING ERRCODE = '57P03';
-        END IF;
-        IF v_whole AND deleted < p_batch THEN
-            deleted := deleted + guard.purge_doubts(p_batch - deleted, p_in_doubt_grace, v_now);
-        END IF;
-        RETURN;
-    END IF;
-    WITH due AS (
-        SELECT k.ctid AS address, k.expires_at
-          FROM guard.idempotency_keys AS k
-         WHERE k.response_status IS NOT NULL
-           AND k.expires_at >= p_from
-           AND k.expires_at <= v_now
-           AND k.note IS NULL
-         ORDER BY k.expires_at
-         LIMIT p_batch
-           FOR UPDATE SKIP LOCKED
-    )
-    SELECT coalesce(array_agg(due.address), '{}'), max(due.expires_at) INTO v_rows, last
-      FROM due;
-    DELETE FROM guard.idempotency_keys AS k
-     WHERE k.ctid = ANY (v_rows);
-    deleted := cardinality(v_rows);
-    IF deleted < p_batch THEN
-        deleted := deleted + guard.purge_doubts(p_batch - deleted, p_in_doubt_grace, v_now);
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.purge_batch(int, timestamptz, interval) IS
-'Internal: deletes at most p_batch keys that expired at p_from or later, oldest first, for the procedure purge. Returns how many
-it deleted and when the last of them expired. On Citus, p_batch applies to each shard.';
-
--- A key in doubt shows that work may have happened, so it is kept for a grace period after it expires. There are few
--- such keys. Each row is first found and then locked, because Citus cannot lock rows across shards.
--- Locks: the deleted rows, until the caller commits. It skips locked rows.
-CREATE OR REPLACE FUNCTION guard.purge_doubts(p_batch int, p_grace interval, p_now timestamptz)
-RETURNS int
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET jit = off
-AS $function$
-DECLARE
-    c_records CONSTANT int := 10000;
-    v_before  timestamptz := p_now - p_grace;
-    v_deleted int := 0;
-    v_scope   text;
-    v_key     text;
-    v_fence   bigint;
-BEGIN
-    FOR v_scope, v_key IN
-        SELECT k.scope, k.key
-          FROM guard.idempotency_keys AS k
-         WHERE k.response_status IS NULL AND k.note IS NULL AND k.expires_at <= v_before
-    LOOP
-        SELECT nullif(k.fence, k.abandoned_fence) INTO v_fence
-          FROM guard.idempotency_keys AS k
-         WHERE k.scope = v_scope AND k.key = v_key
-           AND k.completed_at IS NULL AND k.note IS NULL AND k.expires_at <= v_before AND k.lease_until <= p_now
-           FOR UPDATE SKIP LOCKED;
-        CONTINUE WHEN NOT FOUND;
-        CONTINUE WHEN guard.find_renewal(v_scope, v_key, v_fence) > p_now;
-        PERFORM guard.record_dropped_doubt(v_scope, v_key, 'purged');
-        DELETE FROM guard.idempotency_keys AS k WHERE k.scope = v_scope AND k.key = v_key;
-        v_deleted := v_deleted + 1;
-        IF v_deleted = p_batch THEN
-            RETURN v_deleted;
-        END IF;
-    END LOOP;
-
-    -- The hour keeps this transaction from locking the renewal of a handler that was only paused.
-    v_before := p_now - interval '1 hour';
-    FOR v_scope, v_key, v_fence IN
-        SELECT r.scope, r.key, r.fence FROM guard.renewals AS r WHERE r.lease_until <= v_before LIMIT c_records
-    LOOP
-        -- IS TRUE leaves the planner only the primary key.
-        PERFORM 1 FROM guard.renewals AS r
-          WHERE r.scope = v_scope AND r.key = v_key AND r.fence = v_fence AND (r.lease_until <= v_before) IS TRUE
-            FOR UPDATE SKIP LOCKED;
-        CONTINUE WHEN NOT FOUND;
-        DELETE FROM guard.renewals AS r WHERE r.scope = v_scope AND r.key = v_key AND r.fence = v_fence;
-    END LOOP;
-
-    v_before := p_now - interval '90 days';
-    FOR v_scope, v_key, v_fence IN
-        SELECT d.scope, d.key, d.fence FROM guard.dropped_doubts AS d WHERE d.dropped_at <= v_before LIMIT c_records
-    LOOP
-        PERFORM 1 FROM guard.dropped_doubts AS d
-          WHERE d.scope = v_scope AND d.key = v_key AND d.fence = v_fence
-            FOR UPDATE SKIP LOCKED;
-        CONTINUE WHEN NOT FOUND;
-        DELETE FROM guard.dropped_doubts AS d WHERE d.scope = v_scope AND d.key = v_key AND d.fence = v_fence;
-    END LOOP;
-    RETURN v_deleted;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.purge_doubts(int, interval, timestamptz) IS
-'Internal: deletes at most p_batch unfinished keys for purge_batch, and returns how many. If none are left, it also deletes old
-renewals and records of dropped doubt.';
-
--- Locks: the same as purge_batch.
-CREATE OR REPLACE FUNCTION guard.purge_expired()
-RETURNS int
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    RETURN (guard.purge_batch(p_batch => 1000, p_from => '-infinity', p_in_doubt_grace => '30 days')).deleted;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.purge_expired() IS
-'Deletes at most 1000 of the keys that purge would delete (on Citus, per shard), and returns their number. Commit and
-repeat until it returns 0. Unlike purge, it also works inside a transaction.';
-
--- This reads pg_cron's whole run log, so it is too slow to call for each request.
-CREATE OR REPLACE FUNCTION guard.purge_job()
-RETURNS TABLE (
-    extension    text,
-    database     text,
-    schedule     text,
-    active       boolean,
-    last_status  text,
-    last_message text,
-    last_run_at  timestamptz,
-    log_rows     bigint
-)
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    SELECT c.place, c.database INTO extension, database FROM guard.cron_place() AS c;
-    IF extension = 'here' AND has_schema_privilege('cron', 'USAGE') THEN
-        EXECUTE format($query$
-            SELECT j.schedule, j.active, r.status, r.return_message, coalesce(r.end_time, r.start_time),
-                   (SELECT count(*)
-                      FROM cron.job_run_details AS d
-                      JOIN cron.job AS o ON o.jobid = d.jobid
-                     WHERE o.jobname IN (%1$L, %2$L) AND o.username = j.username)
-              FROM cron.job AS j
-              LEFT JOIN LATERAL (
-                   SELECT d.status, d.return_message, d.start_time, d.end_time
-                     FROM cron.job_run_details AS d
-                    WHERE d.jobid = j.jobid AND d.status IN ('succeeded', 'failed')
-                    ORDER BY d.runid DESC
-                    LIMIT 1) AS r ON true
-             WHERE j.jobname = %1$L AND j.username = current_user
-            $query$, guard.purge_job_name(), 'payonce-purge-log')
-           INTO schedule, active, last_status, last_message, last_run_at, log_rows;
-    END IF;
-    RETURN NEXT;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.purge_job() IS
-'Reports on the job that schedule_purge created. extension is here, elsewhere, not_created or not_loaded. With elsewhere,
-look for the job in the returned database, which is null if the owner of this schema may not read that setting.
-schedule is null if there is no job, and active shows whether pg_cron runs it. last_status (succeeded or failed),
-last_message and last_run_at describe the newest finished run; pg_cron before 1.6.3 records no time if it cannot connect.
-log_rows counts the rows that both jobs have in pg_cron''s run log.';
-
--- pg_cron replaces a job that has the same name and owner, so each schema needs a name of its own. Releases before
--- 0.7.0 used payonce-purge for any schema, so an existing job is recognized by its command.
-CREATE OR REPLACE FUNCTION guard.purge_job_name()
-RETURNS text
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    c_short CONSTANT text := 'payonce-purge';
-    c_long  CONSTANT text := c_short || '/' || 'guard';
-    v_owner text := current_user::text;
-    v_ours  boolean;
-    v_long  boolean;
-BEGIN
-    EXECUTE format('SELECT bool_or(strpos(j.command, %L) > 0) FILTER (WHERE j.jobname = %L), bool_or(j.jobname = %L)'
-                   ' FROM cron.job AS j WHERE j.username = %L', ' guard.purge(', c_short, c_long, v_owner)
-       INTO v_ours, v_long;
-    -- If the short name is free, only the schema with the default name takes it.
-    RETURN CASE WHEN coalesce(v_ours, v_long IS NOT TRUE AND c_long = 'payonce-purge/guard') THEN c_short
-                ELSE c_long END;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.purge_job_name() IS
-'Internal: the name of this schema''s pg_cron job. pg_cron must be in this database.';
-
--- A first attempt's success leaves nothing to reconcile. A retry's success does, because the attempt before it may
--- have charged too.
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.drop_note(p_scope text, p_key text, p_fence bigint)
-RETURNS void
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_address tid;
-BEGIN
-    IF current_setting('transaction_isolation') = 'serializable' THEN
-        PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        UPDATE guard.idempotency_keys AS k
-           SET note = NULL
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.ctid = v_address
-           AND (k.note IS NOT NULL AND k.created_at = k.locked_at) IS TRUE;
-    ELSE
-        -- IS TRUE keeps the planner from choosing the partial index of noted keys (see missing_indexes).
-        UPDATE guard.idempotency_keys AS k
-           SET note = NULL
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.fence = p_fence
-           AND k.completed_at IS NULL
-           AND (k.note IS NOT NULL AND k.created_at = k.locked_at) IS TRUE;
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.drop_note(text, text, bigint) IS
-'Internal: drops the note if the caller holds the key and is its first attempt.';
-
--- Locks: the key's row, until the transaction ends. It waits for a handler that is committing.
-CREATE OR REPLACE FUNCTION guard.lock_doubt(
-    p_scope              text,
-    p_key                text,
-    p_ticket             text DEFAULT NULL,
-    p_schema             text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
-    OUT outcome          text,
-    OUT target           text,
-    OUT note             text,
-    OUT downstream_key   text,
-    OUT first_attempt_at double precision,
-    OUT status           int,
-    OUT headers          text,
-    OUT body             bytea
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_row guard.idempotency_keys;
-BEGIN
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
-    IF p_ticket !~ '^[0-9]+:(early|quiet|final)$' THEN
-        RAISE EXCEPTION 'p_ticket must be the ticket that next_doubt returned, or null' USING ERRCODE = 'IK021';
-    END IF;
-    SELECT * INTO v_row
-      FROM guard.idempotency_keys AS k
-     WHERE k.scope = p_scope AND k.key = p_key
-       FOR NO KEY UPDATE;
-    outcome := CASE
-        WHEN v_row.app_schema IS NOT NULL AND v_row.app_schema IS DISTINCT FROM p_schema THEN 'other_schema'
-        WHEN v_row.note IS NULL AND p_ticket IS NULL THEN 'no_note'
-        WHEN v_row.note IS NULL OR v_row.fence::text <> split_part(p_ticket, ':', 1) THEN 'stale'
-        ELSE 'locked' END;
-    IF outcome IN ('other_schema', 'stale') THEN
-        v_row := NULL;
-    END IF;
-    target := coalesce(v_row.request_path, '');
-    note := v_row.note::text;
-    downstream_key := coalesce(guard.downstream_key(p_scope, p_key, target, v_row.request_hash), '');
-    first_attempt_at := coalesce(date_part('epoch', v_row.created_at), 0);
-    status := coalesce(v_row.response_status, 0);
-    headers := coalesce(v_row.response_headers::text, '{}');
-    body := v_row.response_body;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.lock_doubt(text, text, text, text) IS
-'Locks a key, first in the transaction that records its charge. A webhook passes no ticket. status is 0 unless the key has a
-stored response, which its client may have seen. The outcome is one of:
-  locked        Write your rows, and call settle_doubt.
-  no_note       Without a ticket: the key does not exist or needs no verdict. Record the charge if it is new.
-  stale         The key was claimed or settled after the hand-out. Roll back.
-  other_schema  The key belongs to another tenant. Roll back.
-Raises IK001, IK002 and IK021 for invalid arguments.';
-
--- Citus cannot lock rows across shards, so a key is first found and then locked. A held key is never updated, because
--- that could fail its handler's commit. The header of stats explains why enable_bitmapscan is off.
--- Locks: the row that it hands out. It skips locked rows.
-CREATE OR REPLACE FUNCTION guard.next_doubt(
-    p_match  text DEFAULT '{}',
-    p_schema text DEFAULT coalesce(pg_catalog.current_schema()::text, '')
-)
-RETURNS TABLE (
-    scope            text,
-    key              text,
-    target           text,
-    note             text,
-    downstream_key   text,
-    first_attempt_at double precision,
-    ticket           text
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET enable_bitmapscan = off
-SET enable_hashjoin = off
-SET enable_mergejoin = off
-SET enable_sort = off
-SET plan_cache_mode = force_custom_plan
-SET jit = off
-AS $function$
-DECLARE
-    v_match   jsonb := guard.read_note(coalesce(p_match, '{}'), 'p_match');
-    v_now     timestamptz := clock_timestamp();
-    v_schema  text;
-    v_skipped int;
-    v_scope   text;
-    v_key     text;
-    v_seen    guard.idempotency_keys;
-    v_row     guard.idempotency_keys;
-    v_due     timestamptz;
-BEGIN
-    -- Keys that were claimed without a schema are a second range of the index. The two ranges take turns at random, so
-    -- that a backlog in one cannot block the other.
-    FOREACH v_schema IN ARRAY CASE WHEN random() < 0.5 THEN ARRAY[p_schema, NULL] ELSE ARRAY[NULL, p_schema] END LOOP
-        v_skipped := 0;
-        LOOP
-            SELECT k.scope, k.key, k.fence, k.due_at, k.lease_until
-              INTO v_scope, v_key, v_seen.fence, v_seen.due_at, v_seen.lease_until
-              FROM guard.idempotency_keys AS k
-              LEFT JOIN guard.renewals AS r
-                ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
-             WHERE k.note IS NOT NULL AND k.due_at <= v_now AND k.note @> v_match
-               AND (k.app_schema COLLATE "C" = v_schema OR v_schema IS NULL AND k.app_schema IS NULL)
-               AND (k.completed_at IS NOT NULL OR greatest(k.lease_until, r.lease_until) <= v_now)
-             ORDER BY k.app_schema COLLATE "C", k.due_at
-             LIMIT 1 OFFSET v_skipped;
-            EXIT WHEN NOT FOUND;
-
-            SELECT * INTO v_row
-              FROM guard.idempotency_keys AS k
-             WHERE k.scope = v_scope AND k.key = v_key
-               FOR NO KEY UPDATE SKIP LOCKED;
-            IF NOT FOUND THEN
-                v_skipped := v_skipped + 1;
-            ELSIF v_row.note IS NOT NULL
-                AND (v_row.fence, v_row.due_at, v_row.lease_until) = (v_seen.fence, v_seen.due_at, v_seen.lease_until)
-            THEN
-                v_due := v_now + least(1 << least(coalesce(v_row.lookups, 0), 6), 60) * interval '1 minute';
-                UPDATE guard.idempotency_keys AS k
-                   SET due_at = v_due, lookups = coalesce(k.lookups, 0) + 1
-                 WHERE k.scope = v_scope AND k.key = v_key;
-                scope := v_scope;
-                key := v_key;
-                target := v_row.request_path;
-                note := v_row.note::text;
-                downstream_key := guard.downstream_key(scope, key, target, v_row.request_hash);
-                first_attempt_at := date_part('epoch', v_row.created_at);
-                -- What a look-up proves depends on when it began, not on when its verdict arrives.
-                ticket := v_row.fence::text || ':' || CASE WHEN v_now >= v_row.deadline + interval '24 hours' THEN 'final'
-                                                           WHEN v_now >= v_row.deadline + interval '1 hour' THEN 'quiet'
-                                                           ELSE 'early' END;
-                RETURN NEXT;
-                RETURN;
-            END IF;
-        END LOOP;
-    END LOOP;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.next_doubt(text, text) IS
-'Hands out one key with a note that is due for reconciling, or no row. Call it at READ COMMITTED and commit. Then ask the provider,
-and pass ticket to lock_doubt and settle_doubt in one transaction. If the result is unknown, do nothing: the key is handed out
-again after 1, 2, 4 and at most 60 minutes. A key is first due one lease after its claim, and never while an attempt holds it.
-The note must contain the JSON object p_match, and the key must have been claimed under p_schema or without a schema.
-first_attempt_at is in seconds since 1970. The three functions need a grant of their own. Raises IK020 for an invalid p_match.';
-
--- The error does not quote the text, which may be personal data.
-CREATE OR REPLACE FUNCTION guard.read_note(p_text text, p_name text)
-RETURNS jsonb
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    v_note jsonb;
-BEGIN
-    IF octet_length(p_text) > 2048 THEN
-        RAISE EXCEPTION '% has % bytes, and the limit is 2048', p_name, octet_length(p_text) USING ERRCODE = 'IK020';
-    END IF;
-    BEGIN
-        v_note := p_text::jsonb;
-    EXCEPTION WHEN data_exception THEN
-        v_note := NULL;
-    END;
-    IF jsonb_typeof(v_note) IS DISTINCT FROM 'object' THEN
-        RAISE EXCEPTION '% must be a JSON object without NUL characters', p_name USING ERRCODE = 'IK020';
-    END IF;
-    -- jsonb writes every digit of a number such as 1e100000.
-    IF octet_length(v_note::text) > 8192 THEN
-        RAISE EXCEPTION '% has numbers with too many digits', p_name USING ERRCODE = 'IK020';
-    END IF;
-    RETURN v_note;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.read_note(text, text) IS
-'Internal: parses the note that was passed as the argument p_name. Raises IK020.';
-
--- The formula must never change, or a provider would mistake a retry for a new payment. Each package has a copy.
-CREATE OR REPLACE FUNCTION guard.reference(p_downstream_key text, p_step text)
-RETURNS text
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_digest    bytea := sha256(convert_to(p_downstream_key || ':' || p_step, 'UTF8'));
-    v_reference text := '';
-BEGIN
-    IF ('' NOT IN (p_downstream_key, p_step)) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_downstream_key and p_step must not be null or empty' USING ERRCODE = 'IK021';
-    END IF;
-    FOR v_i IN 0..19 LOOP
-        v_reference := v_reference || substr('0123456789ABCDEFGHJKMNPQRSTVWXYZ', get_byte(v_digest, v_i) % 32 + 1, 1);
-    END LOOP;
-    RETURN v_reference;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.reference(text, text) IS
-'Returns 20 capital letters and digits that identify one provider call, and are the same for every attempt at a request. Give
-each call its own p_step, such as charge or refund-1. Environments that share a provider account put their name in p_step.
-Raises IK021 for an empty argument.';
-
--- Locks: the same as lock_doubt.
-CREATE OR REPLACE FUNCTION guard.settle_doubt(
-    p_scope     text,
-    p_key       text,
-    p_ticket    text,
-    p_verdict   text,
-    p_status    int,
-    p_headers   text,
-    p_body      bytea,
-    p_schema    text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
-    OUT outcome text
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_stage text := split_part(p_ticket, ':', 2);
-    v_row   guard.idempotency_keys;
-    v_kept  timestamptz;
-BEGIN
-    IF (p_verdict = 'paid' OR p_verdict IN ('unpaid', 'closed') AND p_ticket IS NOT NULL) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_verdict must be paid, or with a ticket unpaid or closed' USING ERRCODE = 'IK021';
-    END IF;
-    outcome := (guard.lock_doubt(p_scope, p_key, p_ticket, p_schema)).outcome;
-    IF outcome <> 'locked' THEN
-        RETURN;
-    END IF;
-    -- A call may still be on its way to the provider, or missing from its look-up.
-    IF p_verdict = 'unpaid' AND v_stage = 'early' THEN
-        outcome := 'too_early';
-        RETURN;
-    END IF;
-
-    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
-    -- This never replaces a stored response.
-    PERFORM guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence,
-                           p_status => p_status, p_headers => p_headers::jsonb, p_body => p_body);
-    v_kept := clock_timestamp() + interval '720 hours';
-    v_row.due_at := v_row.deadline + interval '24 hours';
-    IF v_stage = 'final' THEN
-        v_row.note := NULL;
-    END IF;
-    -- With a new fencing token, an attempt that is still running cannot take this response for its own and commit.
-    UPDATE guard.idempotency_keys AS k
-       SET fence = k.fence + 1,
-           claim_token = NULL,
-           verdict = p_verdict,
-           note = v_row.note,
-           due_at = v_row.due_at,
-           lookups = NULL,
-           expires_at = greatest(k.expires_at, v_kept)
-     WHERE k.scope = p_scope AND k.key = p_key;
-    outcome := 'settled';
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.settle_doubt(text, text, text, text, int, text, bytea, text) IS
-'Gives the verdict on a key, in the transaction of lock_doubt. The response is stored unless the key has one, and is replayed for
-at least 30 days. p_headers is a JSON object or null. p_verdict is one of:
-  paid    The provider has a charge, which this transaction records. Pass a success only if the order is fulfilled.
-  unpaid  The provider has no charge. Pass a decline. It needs a hand-out an hour after the deadline, which is ten leases after
-          the last claim.
-  closed  The same, but the reference can never be paid, so there is no wait.
-Commit if the outcome is settled or no_note. Roll back if it is too_early, stale or other_schema.
-A day after the deadline, the key is handed out again, to find late charges. The verdict on that hand-out drops the note.
-Raises the errors of lock_doubt and complete, and IK021 for another verdict.';
-
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.release(p_scope text, p_key text, p_fence bigint)
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_address tid;
-BEGIN
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
-        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        DELETE FROM guard.idempotency_keys AS k
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.ctid = v_address
-           AND (k.note IS NULL OR k.created_at = k.locked_at);
-    ELSE
-        DELETE FROM guard.idempotency_keys AS k
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.fence = p_fence
-           AND k.completed_at IS NULL
-           AND (k.note IS NULL OR k.created_at = k.locked_at);
-    END IF;
-    RETURN FOUND;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.release(text, text, bigint) IS
-'Deletes the key, so that a retry runs as a new request. Call it only if the work certainly had no effect; otherwise call abandon.
-Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
-A key with a note is released only by its first attempt.
-Raises IK001, IK002 and IK007 for invalid arguments.';
-
--- Raises an error if the installed guard is older than p_version. It is IMMUTABLE so that PostgreSQL calls it when it
--- plans a prepared statement, and not on every execution.
-CREATE OR REPLACE FUNCTION guard.require_version(p_version int)
-RETURNS boolean
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    IF p_version > guard.version() THEN
-        RAISE EXCEPTION 'version % of the guard is installed, and the caller needs version %', guard.version(), p_version
-            USING ERRCODE = '42883';
-    END IF;
-    RETURN true;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.require_version(int) IS
-'Returns true, or raises 42883 (undefined_function) if the installed guard is older than p_version. The packages call it within
-their claim. Otherwise a handler could run, and only then find that its response cannot be stored.';
-
--- An attempt usually ends long before its lease does, so a client should retry after a second at most.
-CREATE OR REPLACE FUNCTION guard.retry_after_ms(p_lease_left interval)
-RETURNS int
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    RETURN least(greatest(ceil(extract(epoch FROM p_lease_left) * 1000), 1), 1000)::int;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.retry_after_ms(interval) IS
-'Internal: how many milliseconds a client should wait after a conflict, from 1 to 1000.';
 
 -- Refuses to replay a response that was stored under another application schema. An application may have one schema
 -- per tenant, and forget to put the tenant in the scope. Without this check, one tenant could get another's response.
@@ -4881,568 +5511,6 @@ $function$;
 COMMENT ON FUNCTION guard.take_over IS
 'Internal: returns claimed, in_doubt or other_schema for a key whose lease or TTL has expired.';
 
--- The job belongs to the owner of this schema, whoever calls. Statements on schema cron are
--- dynamic, because the extension may be missing.
-CREATE OR REPLACE FUNCTION guard.schedule_purge(p_schedule text DEFAULT '0 3 * * *')
-RETURNS bigint
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
--- plpgsql_check cannot see that the dynamic statements write.
--- @plpgsql_check_options: performance_warnings = off
-DECLARE
-    -- The purge and the cleanup of its run log are separate jobs, because purge commits and must be a statement of its
-    -- own. The cleanup deletes log rows by age. pg_cron before 1.6.3 records no time for a run that could not connect,
-    -- so those rows are deleted once 10,000 newer runs have followed.
-    c_trim     CONSTANT text :=
-        'DELETE FROM cron.job_run_details AS d USING cron.job AS j '
-        'WHERE j.jobid = d.jobid AND j.jobname LIKE ''payonce-purge%'' '
-        'AND (coalesce(d.end_time, d.start_time) < now() - interval ''7 days'' '
-        'OR (d.start_time IS NULL AND d.status = ''failed'' '
-        'AND d.runid < (SELECT max(r.runid) - 10000 FROM cron.job_run_details AS r)))';
-    c_trim_at  CONSTANT text := '17 4 * * *';
-    v_place    text;
-    v_database text;
-    v_name     text;
-    v_job      bigint;
-BEGIN
-    IF p_schedule IS NULL OR p_schedule = '' THEN
-        RAISE EXCEPTION 'p_schedule must be a cron schedule' USING ERRCODE = 'IK011';
-    END IF;
-
-    SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
-    CASE v_place
-        WHEN 'elsewhere' THEN
-            -- Job names are unique per user across the cluster, so the name includes the database, and the schema
-            -- unless that has its default name. Only a superuser may schedule a job for another role, and a job of the
-            -- superuser's own would run the owner's code with superuser rights. The hint therefore switches to the
-            -- owner's role before it schedules the jobs.
-            RAISE EXCEPTION 'pg_cron is not in database %: nothing is scheduled', current_database()
-                USING ERRCODE = 'IK012',
-                      HINT = concat_ws(E'\n',
-                          coalesce(
-                              'Run in database ' || quote_ident(v_database) || ', as an administrator:',
-                              format('Where cron.database_name is %s, run CREATE EXTENSION pg_cron here. Otherwise '
-                                     'run in the database that it names, as an administrator:', current_database())),
-                          (SELECT format('ALTER ROLE %I LOGIN;', current_user)
-                             FROM pg_roles AS r WHERE r.rolname = current_user AND NOT r.rolcanlogin),
-                          format('GRANT USAGE ON SCHEMA cron TO %I;', current_user),
-                          format('GRANT EXECUTE ON FUNCTION cron.schedule_in_database TO %I;', current_user),
-                          format('SET ROLE %I;', current_user),
-                          format('SELECT cron.schedule_in_database(%L, %L, %L, %L);',
-                                 concat('payonce-purge-', current_database(), nullif('/' || 'guard', '/guard')),
-                                 p_schedule, 'CALL guard.purge()', current_database()),
-                          format('SELECT cron.schedule(%L, %L, %L);', 'payonce-purge-log', c_trim_at, c_trim),
-                          'RESET ROLE;');
-        WHEN 'not_created' THEN
-            RAISE EXCEPTION 'pg_cron is not in database %: nothing is scheduled', current_database()
-                USING ERRCODE = 'IK012', HINT = 'Run here, as an administrator: CREATE EXTENSION pg_cron;';
-        WHEN 'not_loaded' THEN
-            RAISE EXCEPTION 'pg_cron is not loaded by this server: nothing is scheduled'
-                USING ERRCODE = 'IK012',
-                      HINT = format('Install it, set shared_preload_libraries = ''pg_cron'' and '
-                                    'cron.database_name = %L, restart, and run here: CREATE EXTENSION pg_cron;',
-                                    current_database());
-        ELSE
-            NULL;
-    END CASE;
-
-    IF NOT has_schema_privilege('cron', 'USAGE') THEN
-        RAISE EXCEPTION 'role %, which owns the guard, may not use pg_cron', current_user
-            USING ERRCODE = 'insufficient_privilege',
-                  HINT = format('Run as an administrator: GRANT USAGE ON SCHEMA cron TO %I;', current_user);
-    END IF;
-    IF NOT (SELECT r.rolcanlogin FROM pg_roles AS r WHERE r.rolname = current_user) THEN
-        RAISE EXCEPTION 'role %, which owns the guard and would run the job, may not log in', current_user
-            USING ERRCODE = 'insufficient_privilege',
-                  HINT = format('Run as an administrator: ALTER ROLE %I LOGIN;', current_user);
-    END IF;
-
-    v_name := guard.purge_job_name();
-    -- Scheduling an inactive job again does not reactivate it.
-    EXECUTE format('SELECT count(cron.unschedule(j.jobid)) FROM cron.job AS j'
-                   ' WHERE j.jobname IN (%L, %L) AND j.username = current_user AND NOT j.active',
-                   v_name, 'payonce-purge-log');
-    EXECUTE format('SELECT cron.schedule(%L, %L, %L)', 'payonce-purge-log', c_trim_at, c_trim);
-    EXECUTE format('SELECT cron.schedule(%L, %L, %L)', v_name, p_schedule, 'CALL guard.purge()') INTO v_job;
-    RETURN v_job;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.schedule_purge(text) IS
-'Makes pg_cron call guard.purge() as the owner of this schema, and delete that job''s run log after 7 days. p_schedule is a
-cron expression, in GMT unless cron.timezone is set; the default is 03:00 every night. Call it again to change the schedule.
-Returns the ID of the job, which is named payonce-purge, or payonce-purge/SCHEMA if the schema has another name.
-The owner needs LOGIN, and USAGE on schema cron.
-Raises IK011 for an empty schedule, 22023 for an invalid one, and IK012 if pg_cron is not in this database. The hint of
-IK012 has the statements to run.';
-
--- This lists only errors. Business outcomes are returned as data, so they have
--- no SQLSTATE.
-CREATE OR REPLACE FUNCTION guard.sqlstates()
-RETURNS TABLE (sqlstate text, name text, meaning text)
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    RETURN QUERY VALUES
-        ('IK001', 'invalid_scope', 'the scope is null, empty or longer than 255 characters'),
-        ('IK002', 'invalid_key', 'the key is null, empty or longer than 255 characters'),
-        ('IK003', 'invalid_request_path', 'the request path is null, empty or longer than 2048 characters'),
-        ('IK004', 'invalid_request_hash', 'the request hash is not 32 bytes'),
-        ('IK005', 'invalid_lease', 'the lease is not above 0 and at most 1 day'),
-        ('IK006', 'invalid_ttl', 'the time to live is shorter than the lease or longer than 3650 days'),
-        ('IK007', 'invalid_fence', 'the fence is null'),
-        ('IK008', 'invalid_status', 'the response status is not 100 to 599'),
-        ('IK009', 'invalid_headers', 'the response headers are not a JSON object'),
-        ('IK010', 'contention', 'other transactions changed the key too often during one claim; try again'),
-        ('IK011', 'invalid_purge', 'a parameter of purge or schedule_purge is out of range'),
-        ('IK012', 'pg_cron_missing', 'pg_cron is not in this database; the hint says what to do'),
-        ('IK013', 'citus_missing', 'Citus is not in this database; the hint says what to do'),
-        ('IK014', 'invalid_operation', 'a parameter of an operator''s function is out of range'),
-        ('IK015', 'scope_shared', 'the key given to once belongs to a request'),
-        ('IK016', 'invalid_transaction', 'the transaction state is not none, open, committing or ended'),
-        ('IK017', 'invalid_token', 'the claim token is not 16 bytes, or the ticket is not one of start or enter_request'),
-        ('IK018', 'invalid_result', 'the result is not by_status, success, failure, no_effect or unknown'),
-        ('IK019', 'not_stored', 'the response was not stored, so the transaction must not commit'),
-        ('IK020', 'invalid_note', 'the note is not a JSON object of at most 2048 bytes'),
-        ('IK021', 'invalid_reconciling', 'a verdict, its ticket or the step of a reference is invalid'),
-        ('IK101', 'invalid_charge', 'a parameter of a payments function is out of range'),
-        ('IK102', 'journal_is_append_only', 'the journal refuses UPDATE, DELETE and TRUNCATE'),
-        ('IK103', 'order_has_charges', 'an order that has charges cannot be deleted'),
-        ('IK104', 'numbers_taken', 'both numbers for a new charge are other charges'' numbers');
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.sqlstates() IS
-'Lists the SQLSTATEs of class IK that payonce''s functions raise, each with its name and meaning.';
-
-CREATE OR REPLACE FUNCTION guard.state(
-    p_completed_at timestamptz,
-    p_lease_until  timestamptz,
-    p_expires_at   timestamptz,
-    p_now          timestamptz
-)
-RETURNS text
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    IF p_completed_at IS NULL THEN
-        RETURN CASE WHEN p_lease_until > p_now THEN 'held' ELSE 'in_doubt' END;
-    END IF;
-    RETURN CASE WHEN p_expires_at > p_now THEN 'completed' ELSE 'expired' END;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.state(timestamptz, timestamptz, timestamptz, timestamptz) IS
-'Internal: held, in_doubt, completed or expired, as inspect and stats report it.';
-
--- Unfinished keys are always counted exactly, through their partial index. Completed keys are counted exactly if the
--- table has at most c_pages pages. In a larger table, at most c_expired expired keys are counted, and the other figures
--- are estimates.
---
--- enable_bitmapscan is off because, between vacuums, the index of unfinished keys has a dead entry for every completed
--- request. A plain index scan marks each such entry as dead and skips it from then on. A bitmap scan would read all
--- their rows on every call.
-CREATE OR REPLACE FUNCTION guard.stats()
-RETURNS TABLE (
-    total                 bigint,
-    held                  bigint,
-    in_doubt              bigint,
-    completed             bigint,
-    expired               bigint,
-    oldest_expired_at     timestamptz,
-    oldest_lease_past_due timestamptz,
-    in_doubt_since        timestamptz
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET jit = off
-SET enable_bitmapscan = off
-AS $function$
-DECLARE
-    c_pages   CONSTANT int := 4096;
-    c_expired CONSTANT int := 20000;
-    v_now     timestamptz := clock_timestamp();
-    v_pages   bigint := guard.table_pages();
-    v_density float8;
-BEGIN
-    SELECT count(*) FILTER (WHERE k.lease_until > v_now),
-           count(*) FILTER (WHERE k.lease_until <= v_now),
-           min(k.lease_until) FILTER (WHERE k.lease_until <= v_now),
-           -- in_doubt_since also covers a key that was taken over, while its new attempt runs.
-           min(k.created_at) FILTER (WHERE k.lease_until <= v_now OR k.locked_at > k.created_at)
-      INTO held, in_doubt, oldest_lease_past_due, in_doubt_since
-      FROM (SELECT k.created_at, k.locked_at, greatest(k.lease_until, r.lease_until) AS lease_until
-              FROM guard.idempotency_keys AS k
-              LEFT JOIN guard.renewals AS r
-                ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
-             WHERE k.response_status IS NULL) AS k;
-
-    SELECT min(k.expires_at) INTO oldest_expired_at
-      FROM guard.idempotency_keys AS k
-     WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now AND k.note IS NULL;
-
-    -- Keys per page at the last VACUUM or ANALYZE; null before the first one.
-    SELECT c.reltuples / c.relpages INTO v_density
-      FROM pg_class AS c
-     WHERE c.oid = 'guard.idempotency_keys'::regclass AND c.relpages > 0 AND c.reltuples > 0;
-    IF v_pages <= c_pages OR v_density IS NULL THEN
-        SELECT count(*) FILTER (WHERE k.expires_at > v_now OR k.note IS NOT NULL),
-               count(*) FILTER (WHERE k.expires_at <= v_now AND k.note IS NULL)
-          INTO completed, expired
-          FROM guard.idempotency_keys AS k
-         WHERE k.completed_at IS NOT NULL;
-    ELSE
-        SELECT count(*) INTO expired
-          FROM (SELECT 1 FROM guard.idempotency_keys AS k
-                 WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now AND k.note IS NULL
-                 LIMIT c_expired) AS e;
-        IF expired = c_expired THEN
-            SELECT greatest(expired, (v_pages * v_density * count(*) FILTER (WHERE b.bound <= v_now) / greatest(count(*), 1))::bigint)
-              INTO expired
-              FROM pg_stats AS s,
-                   unnest(s.histogram_bounds::text::timestamptz[]) AS b (bound)
-             WHERE s.schemaname = 'guard' AND s.tablename = 'idempotency_keys' AND s.attname = 'expires_at';
-        END IF;
-        completed := greatest((v_pages * v_density)::bigint - held - in_doubt - expired, 0);
-    END IF;
-    total := held + in_doubt + completed + expired;
-    RETURN NEXT;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.stats() IS
-'Counts the keys, in total and by state. It also returns when the oldest expired key expired, when the oldest lease ended
-without a response, and since when a key has been in doubt, even if a retry now holds it. held and in_doubt are exact.
-completed and total are estimates if the table exceeds 32 MB, and so is expired above 20,000.';
-
--- Reports the size of the key table, even to a caller that has no access to the table. stats and the install script use it.
-CREATE OR REPLACE FUNCTION guard.table_pages()
-RETURNS bigint
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    RETURN pg_relation_size('guard.idempotency_keys') / current_setting('block_size')::bigint;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.table_pages() IS
-'Internal: the size of the key table in pages.';
-
--- Claims a key inside the caller's transaction, with advisory locks instead of a row.
--- Locks: the advisory locks of lock_key, until the transaction ends. It leaves no row changed or locked.
-CREATE OR REPLACE FUNCTION guard.enter_request(
-    p_scope            text,
-    p_key              text,
-    p_target           text,
-    p_request_hash     bytea,
-    p_previous_hash    bytea DEFAULT NULL,
-    p_lease_seconds    double precision DEFAULT 60,
-    p_ttl_seconds      double precision DEFAULT 86400,
-    -- A parameter's default is evaluated in the caller's context, so current_schema() here sees the
-    -- application's search_path.
-    p_schema           text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
-    OUT outcome        text,
-    OUT status         int,
-    OUT headers        text,
-    OUT body           bytea,
-    OUT ticket         text,
-    OUT recovered      boolean,
-    OUT downstream_key text,
-    OUT confirm        boolean
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET lock_timeout = '250ms'
-AS $function$
-DECLARE
-    v_now    timestamptz := clock_timestamp();
-    v_locked boolean;
-    v_path   text;
-    v_row    guard.idempotency_keys;
-    v_claim  guard.result;
-BEGIN
-    IF ('' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_request_hash) = 32
-        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000) IS NOT TRUE
-    THEN
-        PERFORM guard.check_claim(
-            p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target), p_request_hash => p_request_hash,
-            p_lease => make_interval(secs => least(coalesce(p_lease_seconds, 0), p_ttl_seconds)), p_ttl => make_interval(secs => p_ttl_seconds));
-    END IF;
-    v_locked := guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'take');
-
-    -- Fast paths for a new key and for a replay. They give the same result as preview_claim, but write nothing, so
-    -- PostgreSQL assigns no transaction ID.
-    IF v_locked AND octet_length(p_target) <= 2048 AND current_setting('transaction_isolation') = 'read committed'
-        AND current_setting('transaction_read_only') = 'off'
-    THEN
-        -- This lookup needs READ COMMITTED, so that it sees what the previous holder of the key's lock committed. At a
-        -- higher isolation level, the snapshot may be older than that commit. The function then calls preview_claim
-        -- instead, whose INSERT conflicts even with a row that the snapshot hides.
-        SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
-        IF NOT FOUND THEN
-            outcome := 'claimed';
-            status := 0;
-            headers := '{}';
-            recovered := false;
-            downstream_key := guard.downstream_key(p_scope, p_key, p_target, p_request_hash);
-        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
-            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
-        THEN
-            outcome := 'replay';
-            status := v_row.response_status;
-            headers := coalesce(v_row.response_headers::text, '{}');
-            body := v_row.response_body;
-            recovered := false;
-        END IF;
-    END IF;
-
-    IF outcome IS NULL THEN
-        v_path := guard.request_path(p_target);
-        IF v_locked THEN
-            v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash,
-                                           make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds), p_schema);
-        ELSE
-            v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
-        END IF;
-        v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
-        outcome := v_claim.outcome;
-        status := coalesce(v_claim.response_status, 0);
-        headers := coalesce(v_claim.response_headers::text, '{}');
-        body := v_claim.response_body;
-        recovered := v_claim.recovered;
-        downstream_key := guard.find_downstream_key(p_scope, p_key, v_path, p_request_hash, p_previous_hash, recovered);
-    END IF;
-
-    confirm := current_setting('synchronous_standby_names') <> '';
-    IF outcome = 'claimed' THEN
-        ticket := encode(int8send((date_part('epoch', v_now) * 1000000)::bigint) || substr(uuid_send(gen_random_uuid()), 9), 'hex')
-            || coalesce('00' || encode(convert_to(p_schema, 'UTF8'), 'hex'), '');
-        RETURN;
-    END IF;
-    ticket := '';
-    downstream_key := '';
-    confirm := confirm AND outcome = 'replay';
-    IF confirm THEN -- see claim_key
-        PERFORM pg_logical_emit_message(true, 'payonce', '');
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.enter_request(text, text, text, bytea, bytea, double precision, double precision, text) IS
-'Claims the key of an HTTP request inside the transaction that does its work. It stores nothing: the claim is a lock, which
-ends with the transaction or after one to two leases. Prefer open_request, whose row outlives a crash or a lost connection.
-Above READ COMMITTED, this call also takes the transaction''s snapshot.
-The arguments, the outcomes and downstream_key are those of open_request. After claimed, set a savepoint, run the handler and
-pass ticket to store_request. After any other outcome, end the transaction. p_schema defaults to the caller''s current_schema();
-null turns that check off.
-recovered means that an earlier durable claim did not finish. confirm means that the server has a synchronous standby: send
-the response, also a replay, only after this transaction has committed without a warning about that standby.
-Raises IK001 to IK006 for invalid arguments, 25006 instead of claiming a key in a read-only transaction, and 55P03 after
-waiting 250 ms for a lock.';
-
--- Locks: the same as lock_key.
-CREATE OR REPLACE FUNCTION guard.pin_claim(
-    p_scope         text,
-    p_key           text,
-    p_ticket        text,
-    p_target        text,
-    p_request_hash  bytea,
-    p_pinned        boolean,
-    p_lease_seconds double precision DEFAULT 60,
-    OUT ok          boolean
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    ok := guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, guard.read_ticket(p_ticket),
-                         CASE WHEN p_pinned THEN 'pin' ELSE 'unpin' END);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.pin_claim(text, text, text, text, bytea, boolean, double precision) IS
-'Carries the claim of enter_request across a full rollback, for a transaction that wrote before its savepoint. Call it with
-p_pinned = true, then ROLLBACK AND CHAIN, and then call it with false. The chain keeps the server connection behind PgBouncer.
-Returns false if another session has locked the key. Raises IK017.';
-
--- Locks: the key's row until the transaction ends.
-CREATE OR REPLACE FUNCTION guard.record_claim(
-    p_scope         text,
-    p_key           text,
-    p_ticket        text,
-    p_target        text,
-    p_request_hash  bytea,
-    p_has_effects   boolean DEFAULT true,
-    p_previous_hash bytea DEFAULT NULL,
-    p_lease_seconds double precision DEFAULT 60,
-    p_ttl_seconds   double precision DEFAULT 86400,
-    OUT ok          boolean
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET lock_timeout = '2s'
-AS $function$
-DECLARE
-    v_claim guard.result;
-BEGIN
-    v_claim := guard.claim_ticket(p_scope, p_key, p_ticket, p_target, p_request_hash, p_previous_hash, p_lease_seconds, p_ttl_seconds);
-    ok := CASE WHEN v_claim.fence IS NULL THEN false
-               WHEN NOT p_has_effects THEN guard.hold(p_scope => p_scope, p_key => p_key, p_fence => v_claim.fence)
-               ELSE guard.record_commit(p_scope => p_scope, p_key => p_key, p_fence => v_claim.fence::text) END;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.record_claim(text, text, text, text, bytea, boolean, bytea, double precision, double precision) IS
-'Writes the claim of enter_request as an unfinished row. Call it just before a commit that does not store the response. After
-that commit, a failure or crash leaves the key in doubt. With p_has_effects = false it only holds the key, as hold_request does.
-Returns false if another attempt has the key: roll back in that case. The request still ends with store_request.
-Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 2 s for a lock.';
-
--- Ends a request that began with enter_request.
--- Locks: the key's row. If another attempt has stored its response but not yet committed, this call waits for it.
-CREATE OR REPLACE FUNCTION guard.store_request(
-    p_scope         text,
-    p_key           text,
-    p_ticket        text,
-    p_target        text,
-    p_request_hash  bytea,
-    p_status        int,
-    p_headers       text,
-    p_body          bytea,
-    p_result        text DEFAULT 'by_status',
-    p_transaction   text DEFAULT 'open',
-    p_store_408     boolean DEFAULT false,
-    p_previous_hash bytea DEFAULT NULL,
-    p_lease_seconds double precision DEFAULT 60,
-    p_ttl_seconds   double precision DEFAULT 86400,
-    OUT outcome     text,
-    OUT status      int,
-    OUT headers     text,
-    OUT body        bytea
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET lock_timeout = '2s'
-AS $function$
-DECLARE
-    v_now     timestamptz := clock_timestamp();
-    v_headers jsonb := p_headers::jsonb;
-    v_schema  text := CASE WHEN octet_length(p_ticket) > 32 THEN convert_from(decode(substr(p_ticket, 35), 'hex'), 'UTF8') END;
-    v_token   bytea;
-    v_claim   guard.result;
-BEGIN
-    -- A fast path for a successful response to a new key. If two attempts get here, the primary key lets only
-    -- one of them insert its row.
-    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
-        AND p_transaction IN ('committing', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) >= 32
-        AND '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
-        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
-        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
-    THEN
-        INSERT INTO guard.idempotency_keys AS k (
-            scope, key, request_path, request_hash, fence, response_status, response_headers, response_body,
-            locked_at, lease_until, completed_at, created_at, expires_at, claim_token, app_schema)
-        VALUES (
-            p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint, p_status, v_headers, p_body,
-            v_now, v_now, v_now, v_now, v_now + make_interval(secs => p_ttl_seconds), decode(left(p_ticket, 32), 'hex'),
-            v_schema)
-        ON CONFLICT (scope, key) DO NOTHING;
-        IF FOUND THEN
-            outcome := 'completed';
-            status := 0;
-            headers := '{}';
-            RETURN;
-        END IF;
-    END IF;
-
-    IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
-        AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
-    THEN
-        -- This attempt has failed, and its advisory locks on the key have been released or have lapsed. A retry has
-        -- locked the key since, and may still succeed. Claiming the key to store the failure would shut that retry
-        -- out. So store the failure only if no new claim is needed, because this attempt has already written the key's
-        -- row. The row then has this attempt's claim token.
-        v_token := decode(left(p_ticket, 32), 'hex');
-        SELECT k.fence INTO v_claim.fence
-          FROM guard.idempotency_keys AS k
-         WHERE k.scope = p_scope AND k.key = p_key AND k.claim_token = v_token;
-        p_transaction := CASE p_transaction WHEN 'none' THEN 'ended' ELSE p_transaction END;
-    ELSE
-        v_claim := guard.claim_ticket(p_scope, p_key, p_ticket, p_target, p_request_hash, p_previous_hash, p_lease_seconds, p_ttl_seconds);
-    END IF;
-    -- v_claim.fence is null if this attempt does not own the key's row. Pass 0 then, which is never a valid fencing
-    -- token, so that close_request treats the key as taken over by another attempt.
-    SELECT c.outcome, c.status, c.headers, c.body INTO outcome, status, headers, body
-      FROM guard.close_request(
-               p_scope => p_scope, p_key => p_key, p_fence => coalesce(v_claim.fence, 0)::text, p_recovered => v_claim.recovered IS TRUE,
-               p_target => p_target, p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
-               p_result => p_result, p_transaction => p_transaction, p_store_408 => p_store_408, p_ttl_seconds => p_ttl_seconds,
-               p_schema => v_schema) AS c;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.store_request(text, text, text, text, bytea, int, text, bytea, text, text, boolean, bytea, double precision, double precision) IS
-'Ends a request that enter_request claimed, and takes the same request, lease and TTL. It is safe to repeat, on any connection.
-p_result and the outcomes are those of close_request. p_transaction is one of:
-  open        The handler succeeded, and its rows are in this transaction. Commit only if the outcome is completed.
-  committing  The same, but any other outcome raises IK019. COMMIT can therefore be sent without waiting for the result.
-  ended       The handler''s rows are rolled back. Roll back to the savepoint, which keeps duplicates out, then call this and commit.
-  none        The same, for a handler that did its work outside the transaction. An error is treated as unknown.
-If open does not complete, or if a call or its commit fails, roll back and call again with ended (or none) in a new transaction.
-That call also returns completed if a commit that seemed lost went through.
-Raises the errors of enter_request and close_request, IK017 for an invalid ticket, and 55P03 after waiting 2 s for a lock.';
-
--- Undoes a claim that committed although its caller got no reply. This function exists only for earlier releases of
--- the packages and the proxy.
--- Locks: the key's row. If another transaction is still committing a claim of the key, this call waits for it.
-CREATE OR REPLACE FUNCTION guard.unclaim(p_scope text, p_key text, p_ttl interval)
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
-    IF (extract(microseconds FROM p_ttl) % 1000000 <> 0) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_ttl must have microseconds by which the claim is known' USING ERRCODE = 'IK006';
-    END IF;
-    RETURN guard.undo_claim(p_scope => p_scope, p_key => p_key, p_token => NULL, p_ttl => p_ttl);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.unclaim(text, text, interval) IS
-'Undoes a claim whose result was lost, so that a retry can start at once. New code should use cancel_request. The claim is
-identified by its p_ttl alone, which must therefore have random microseconds. Returns false, and changes nothing, if there
-is no such claim. Raises IK001, IK002, and IK006 for a TTL of whole seconds.';
-
 -- Undoes a claim whose caller never received the fencing token, so the claim must be identified in another way. Two
 -- functions call undo_claim:
 --   - cancel_request passes the claim's random token (p_token).
@@ -5483,73 +5551,6 @@ $function$;
 
 COMMENT ON FUNCTION guard.undo_claim(text, text, bytea, interval) IS
 'Internal: the rules of cancel_request and unclaim.';
-
-CREATE OR REPLACE FUNCTION guard.unschedule_purge()
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
--- plpgsql_check cannot see that the dynamic statements write.
--- @plpgsql_check_options: performance_warnings = off
-DECLARE
-    v_place    text;
-    v_database text;
-    v_name     text;
-    v_log      text;
-    v_done     boolean;
-BEGIN
-    SELECT c.place, c.database INTO v_place, v_database FROM guard.cron_place() AS c;
-    IF v_place = 'elsewhere' THEN
-        RAISE EXCEPTION 'pg_cron is not in database %: its jobs are out of reach', current_database()
-            USING ERRCODE = 'IK012',
-                  HINT = concat_ws(E'\n',
-                      format('Run in the database that cron.database_name names (%s), as %I or a superuser:',
-                             coalesce(v_database, 'unknown to the owner of the guard'), current_user),
-                      format('SELECT cron.unschedule(jobid) FROM cron.job WHERE database = %L AND command = %L;',
-                             current_database(), 'CALL guard.purge()'));
-    END IF;
-    IF v_place <> 'here' OR NOT has_schema_privilege('cron', 'USAGE') THEN
-        RETURN false;
-    END IF;
-
-    v_name := guard.purge_job_name();
-    -- All guards of one owner share the job that trims the run log, so only the last one removes it.
-    EXECUTE format('SELECT %1$L WHERE NOT EXISTS (SELECT FROM cron.job AS j WHERE j.username = current_user'
-                   ' AND starts_with(j.jobname, %2$L) AND j.jobname NOT IN (%1$L, %3$L))',
-                   'payonce-purge-log', 'payonce-purge', v_name)
-       INTO v_log;
-    EXECUTE format('DELETE FROM cron.job_run_details AS d USING cron.job AS j'
-                   ' WHERE j.jobid = d.jobid AND j.jobname IN (%L, %L) AND j.username = current_user',
-                   v_name, v_log);
-    EXECUTE format('SELECT count(cron.unschedule(j.jobid)) > 0 FROM cron.job AS j'
-                   ' WHERE j.jobname IN (%L, %L) AND j.username = current_user',
-                   v_name, v_log)
-       INTO v_done;
-    RETURN v_done;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.unschedule_purge() IS
-'Removes the jobs of schedule_purge and their run log. Returns false if there were none. Raises IK012 if pg_cron is in
-another database; the hint has the statement to run there.';
-
--- The number is GuardVersion in sql/sql.go.
-CREATE OR REPLACE FUNCTION guard.version()
-RETURNS int
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    RETURN 16;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.version() IS
-'The version of the installed guard. An install never replaces a newer one.';
 
 -- Runs after this version's functions are created, in the same transaction. It changes only the objects in its own
 -- lists, which are generated from the source files.
@@ -5680,17 +5681,17 @@ DECLARE
     v_role     pg_catalog.regrole;
 BEGIN
     -- Retire the functions that this version no longer has. Servers of the old version may still call them. A function
-    -- is dropped if the same call resolves to its successor. Otherwise it is replaced with a stub that raises the
-    -- retryable error 57P03, and the next version drops the stub.
+    -- is dropped if the same call resolves to its successor, or if only the guard itself called it. Otherwise it is
+    -- replaced with a stub that raises the retryable error 57P03, and the next version drops the stub.
     FOR v_object IN
-        SELECT p.oid::pg_catalog.regprocedure AS name,
+        SELECT p.oid::pg_catalog.regprocedure AS name, n.nspname = 'guard' AS in_guard,
                pg_catalog.format('%I.%I(%s) RETURNS %s', n.nspname, p.proname,
                    pg_catalog.pg_get_function_arguments(p.oid), pg_catalog.pg_get_function_result(p.oid)) AS head,
                coalesce(pg_catalog.obj_description(p.oid, 'pg_proc'), '') AS comment,
                p.prorettype = 'pg_catalog.trigger'::pg_catalog.regtype
                    OR p.pronargs BETWEEN s.pronargs - s.pronargdefaults AND s.pronargs
                    AND (s.proargtypes::oid[])[0:p.pronargs - 1] = (p.proargtypes::oid[])[0:p.pronargs - 1]
-                   AND s.proargnames[1:p.pronargs] IS NOT DISTINCT FROM p.proargnames[1:p.pronargs] AS needless
+                   AND s.proargnames[1:p.pronargs] = coalesce(p.proargnames[1:p.pronargs], '{}') AS needless
           FROM pg_catalog.pg_proc AS p
           JOIN pg_catalog.pg_namespace AS n ON n.oid = p.pronamespace AND n.nspname = ANY (c_schemas)
           LEFT JOIN pg_catalog.pg_proc AS s
@@ -5700,6 +5701,7 @@ BEGIN
            AND p.prokind = 'f' AND p.proconfig @> ARRAY['search_path=pg_catalog, pg_temp']
     LOOP
         IF v_object.needless
+            OR NOT c_partial AND v_object.in_guard AND v_object.comment LIKE 'Internal:%'
             OR NOT c_partial AND v_object.comment LIKE 'Gone since version %' AND v_object.comment <> c_gone
         THEN
             EXECUTE pg_catalog.format('DROP FUNCTION %s', v_object.name);
